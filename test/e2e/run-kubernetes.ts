@@ -13,11 +13,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { helmProgram } from '../tooling/kubernetes/binaries.ts';
+import { helmProgram, kubernetesVersion } from '../tooling/kubernetes/binaries.ts';
 import { buildImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
-import { KUBERNETES_VERSION } from '../tooling/kubernetes/versions.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
 import { phases } from './phases.ts';
 import type { Phase } from './phases.ts';
@@ -85,7 +84,7 @@ async function inside({ form, only, report: file, diagnoses, helm, archive, imag
   await node.runtime.ctr('images', 'tag', now ?? '', next ?? '');
   const cluster = new TestCluster(node, helm);
   const startSeconds = (performance.now() - started) / 1000;
-  console.log(`the Kubernetes ${KUBERNETES_VERSION} node is ready after ${startSeconds.toFixed(0)} s`);
+  console.log(`the Kubernetes ${kubernetesVersion()} node is ready after ${startSeconds.toFixed(0)} s`);
   const client = new AppendingClient(cluster.address);
   const notes: string[] = [];
   const scene: Scene = {
@@ -99,7 +98,7 @@ async function inside({ form, only, report: file, diagnoses, helm, archive, imag
     note: (line) => void notes.push(line),
   };
   const reports: PhaseReport[] = [];
-  const report: Report = { form, kubernetes: KUBERNETES_VERSION, startSeconds, imageBytes, phases: reports };
+  const report: Report = { form, kubernetes: kubernetesVersion(), startSeconds, imageBytes, phases: reports };
   // The first phases create the store that the others need.
   const isWanted = ({ name }: Phase, at: number): boolean =>
     at < 3 || only.length === 0 || only.some((text) => name.includes(text));

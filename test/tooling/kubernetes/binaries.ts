@@ -1,14 +1,15 @@
 /**
  * Provides the programs of the Kubernetes tests: etcd, Kubernetes, Helm and CoreDNS. By convention,
  * `KUBEBUILDER_ASSETS` names a folder with `etcd`, `kube-apiserver` and `kubectl`. Otherwise etcd
- * is unpacked from Debian's package and the others are built, once, into a cache.
+ * is unpacked from Debian's package and the others are downloaded or built, once, into a cache.
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { condaPrograms, hasMicromamba } from './conda-programs.ts';
 import { buildPrograms, cacheDirectory } from './go-programs.ts';
 import type { GoModule } from './go-programs.ts';
-import { COREDNS_VERSION, HELM_VERSION, KUBERNETES_VERSION } from './versions.ts';
+import { CONDA_VERSIONS, COREDNS_VERSION, HELM_VERSION, KUBERNETES_VERSION } from './versions.ts';
 
 /** The paths of the programs for an API server. */
 export interface ApiServerPrograms {
@@ -87,24 +88,29 @@ export async function apiServerPrograms(): Promise<ApiServerPrograms> {
   return { etcd: found('etcd'), apiServer: found('kube-apiserver'), kubectl: found('kubectl') };
 }
 
-/** All programs of Kubernetes, and etcd. Builds them if necessary. */
+/** The version of {@link kubernetesPrograms} on this machine. */
+export function kubernetesVersion(): string {
+  return hasMicromamba() ? CONDA_VERSIONS.kubernetes : KUBERNETES_VERSION;
+}
+
+/** All programs of Kubernetes, and etcd. Downloads or builds them if necessary. */
 export async function kubernetesPrograms(): Promise<KubernetesPrograms> {
   const etcd = etcdProgram();
-  const built = await buildPrograms(KUBERNETES);
+  const folder = await (hasMicromamba() ? condaPrograms('kubernetes') : buildPrograms(KUBERNETES));
   return {
     etcd,
-    apiServer: join(built, 'kube-apiserver'),
-    kubectl: join(built, 'kubectl'),
-    controllerManager: join(built, 'kube-controller-manager'),
-    scheduler: join(built, 'kube-scheduler'),
-    kubelet: join(built, 'kubelet'),
-    kubeProxy: join(built, 'kube-proxy'),
+    apiServer: join(folder, 'kube-apiserver'),
+    kubectl: join(folder, 'kubectl'),
+    controllerManager: join(folder, 'kube-controller-manager'),
+    scheduler: join(folder, 'kube-scheduler'),
+    kubelet: join(folder, 'kubelet'),
+    kubeProxy: join(folder, 'kube-proxy'),
   };
 }
 
-/** The path of Helm. Builds it if necessary. */
+/** The path of Helm. Downloads or builds it if necessary. */
 export async function helmProgram(): Promise<string> {
-  return join(await buildPrograms(HELM), 'helm');
+  return join(await (hasMicromamba() ? condaPrograms('kubernetes-helm') : buildPrograms(HELM)), 'helm');
 }
 
 /** The path of the pause program. Builds it if necessary. */

@@ -64,23 +64,28 @@ export function programDirectory(module: GoModule): string {
  * The folder with the module's programs. Builds them if necessary, which takes minutes and prints
  * its progress.
  */
-export async function buildPrograms(module: GoModule): Promise<string> {
+export function buildPrograms(module: GoModule): Promise<string> {
   const target = programDirectory(module);
+  return createOnce(target, () => build(module, target));
+}
+
+/** Calls `create` unless the folder `target` exists, in one process at a time. Returns `target`. */
+export async function createOnce(target: string, create: () => Promise<void>): Promise<string> {
   if (existsSync(target)) return target;
   const cache = cacheDirectory();
   mkdirSync(cache, { recursive: true });
   const lock = openSync(join(cache, 'build.lock'), 'w');
   try {
-    await locked(lock, module);
+    await locked(lock, target);
     // Another process may have built it in the meantime.
-    if (!existsSync(target)) await build(module, target);
+    if (!existsSync(target)) await create();
     return target;
   } finally {
     closeSync(lock);
   }
 }
 
-async function locked(lock: number, module: GoModule): Promise<void> {
+async function locked(lock: number, target: string): Promise<void> {
   const started = performance.now();
   for (let logged = started; !tryLock(lock);) {
     const now = performance.now();
@@ -88,7 +93,7 @@ async function locked(lock: number, module: GoModule): Promise<void> {
       throw new Error(`another process has held ${cacheDirectory()}/build.lock for too long`);
     if (now - logged >= PROGRESS_MILLIS) {
       logged = now;
-      console.log(`waiting for another build before building ${module.name}: ${seconds(started)} s so far`);
+      console.log(`waiting for another build before creating ${target}: ${seconds(started)} s so far`);
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
   }

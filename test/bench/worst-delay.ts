@@ -11,10 +11,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { format, resolveConfig } from 'prettier';
 import { ROOT } from '../tooling/source-tree.ts';
-import { ATTACKS } from './worst-delay/attacks.ts';
-import type { Attack } from './worst-delay/attacks.ts';
+import type { Attack } from './worst-delay/attack.ts';
+import { EVENT_ATTACKS } from './worst-delay/event-attacks.ts';
+import { MANAGEMENT_ATTACKS } from './worst-delay/management-attacks.ts';
 import { startMeasured } from './worst-delay/measured-server.ts';
 
+const ATTACKS = [...EVENT_ATTACKS, ...MANAGEMENT_ATTACKS];
 const QUIET_MILLIS = 2_000;
 const README = `${ROOT}/test/bench/worst-delay/README.md`;
 const FIGURES = /(<!-- figures -->\n)[^]*(<!-- end of figures -->)/;

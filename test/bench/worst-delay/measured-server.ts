@@ -10,7 +10,7 @@ import { startHonestClient } from '../../abuse/honest-client.ts';
 import type { startVictim } from '../../abuse/victim-server.ts';
 import { eventually } from '../../support/eventually.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import type { Attack } from './attacks.ts';
+import type { Attack } from './attack.ts';
 import { fill } from './fill.ts';
 
 /** Time limit for an attack. After that, its calls are cancelled. */

@@ -1,29 +1,8 @@
-/**
- * The attacks of a single caller: each kind of call, as expensive as the limits allow. An attack
- * ends by itself or with its signal, and returns a short description of its outcome.
- */
+/** Attacks with the calls that append and read events. */
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { Filter } from '../../../src/client/index.ts';
-
-export interface AttackTools {
-  readonly client: GraveyarClient;
-  readonly address: string;
-  readonly signal: AbortSignal;
-}
-
-export interface Attack {
-  /** Method of the API. */
-  readonly call: string;
-  readonly what: string;
-  readonly run: (tools: AttackTools) => Promise<string>;
-}
-
-function times<T>(count: number, make: (n: number) => T): T[] {
-  return Array.from({ length: count }, (_, n) => make(n));
-}
-
-const events = (count: number, tags: number) =>
-  times(count, (n) => ({ type: 'worst', data: {}, tags: times(tags, (tag) => `w${n % 50}-${tag}`) }));
+import { atOnce, events, times } from './attack.ts';
+import type { Attack, AttackTools } from './attack.ts';
 
 /** 32 items that contain frequent tags and types but match nothing. */
 const hopeless = (seed: number) => ({
@@ -74,7 +53,7 @@ async function subscribe(
   return `${confirmed} confirmed`;
 }
 
-export const ATTACKS: readonly Attack[] = [
+export const EVENT_ATTACKS: readonly Attack[] = [
   {
     call: 'AppendEvent',
     what: '10,000 events',
@@ -118,10 +97,28 @@ export const ATTACKS: readonly Attack[] = [
   {
     call: 'AppendTransaction',
     what: '20 such conditions at once',
-    run: async (tools) => {
-      const outcomes = await Promise.allSettled(times(20, (n) => transaction(tools, hopeless(n))));
-      return `${outcomes.filter(({ status }) => status === 'fulfilled').length} accepted`;
+    run: (tools) => atOnce(20, (n) => transaction(tools, hopeless(n))),
+  },
+  {
+    call: 'AppendUnordered',
+    what: '20,000 appends at once',
+    run: ({ client }) => atOnce(20_000, (n) => client.append(`worst-unordered-${n}`, events(1, 0))),
+  },
+  {
+    call: 'AppendSession',
+    what: '1,000 appends of 100 events at once',
+    run: async ({ client }) => {
+      const session = client.session({ window: 1000 });
+      const outcome = await atOnce(1000, (n) => session.append(`worst-session-${n}`, events(100, 0)));
+      await session.close();
+      return outcome;
     },
+  },
+  {
+    call: 'ReadStream',
+    what: '200 streams backwards at once',
+    run: ({ client, signal }) =>
+      atOnce(200, (n) => Array.fromAsync(client.readStream(`fill-${n}`, { direction: 'backwards', signal }).batches())),
   },
   { call: 'ReadAll', what: 'everything', run: (tools) => readAll(tools) },
   {

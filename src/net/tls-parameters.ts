@@ -21,3 +21,6 @@ export const CLIENT_TLS_PARAMETERS = { minVersion: 'TLSv1.2', ciphers: CIPHERS }
 
 /** Between members, which all run this program: TLS 1.3. */
 export const MEMBER_TLS_PARAMETERS = { ...CLIENT_TLS_PARAMETERS, minVersion: 'TLSv1.3' } as const;
+
+/** Object identifiers of the extended key usages of certificates (RFC 5280, section 4.2.1.12). */
+export const KEY_USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;

@@ -8,7 +8,7 @@
  */
 import type { PeerCertificate } from 'node:tls';
 import { checkServerIdentity } from 'node:tls';
-import { KEY_USAGES } from '../net/key-usages.ts';
+import { KEY_USAGES } from '../net/tls-parameters.ts';
 
 /**
  * Returns why a member must not use this certificate, or null when it may. The authority has

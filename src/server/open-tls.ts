@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { Settings } from '../config/settings.ts';
-import { KEY_USAGES } from '../net/key-usages.ts';
+import { KEY_USAGES } from '../net/tls-parameters.ts';
 import { TlsFileError, TlsFiles } from '../net/tls-files.ts';
 import type { TlsFilesOptions, TlsPaths } from '../net/tls-files.ts';
 import type { TlsPart } from '../net/tls-rotation.ts';

@@ -61,10 +61,10 @@ describe('imports of', () => {
     expect(importersOf('@kubernetes/client-node').filter((path) => path.startsWith('src/'))).toEqual([]);
   });
 
-  it('grpc-js occur only in wire, the two APIs and the SDK', () => {
+  it('grpc-js occur only in wire, the two APIs, the SDK and the baseline of benchmarks', () => {
     const users = productSources
       .filter(({ imports }) => imports.some((to) => to.startsWith('@grpc/')))
       .map(({ path }) => path);
-    expect(users.filter((path) => !/^src\/(wire|grpc|kurrent|client)\//.test(path))).toEqual([]);
+    expect(users.filter((path) => !/^src\/(wire|grpc|kurrent|client|cli\/bench)\//.test(path))).toEqual([]);
   });
 });

@@ -11,7 +11,7 @@ const HOST = '127.0.0.1';
 /** Adds the command. */
 export function addEmptyServerCommand(program: Command, terminal: Terminal): void {
   program.command(EMPTY_SERVER_COMMAND, { hidden: true }).action(async () => {
-    const { startEmptyServer } = await import('../../grpc/empty-server.ts');
+    const { startEmptyServer } = await import('./empty-server.ts');
     const port = await startEmptyServer(HOST);
     await writeJson(terminal.stderr, { message: EMPTY_SERVER_READY, host: HOST, port });
     await new Promise<void>((resolve) => {

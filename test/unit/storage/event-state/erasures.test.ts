@@ -1,20 +1,20 @@
 // Erased events: what reads show of them from the moment their erasure is applied.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/erasure.ts';
-import { mergeRanges } from '../../../src/domain/erasure.ts';
-import type { RevisionRange } from '../../../src/domain/erasure.ts';
-import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
-import { eraseEvents } from '../../../src/storage/erase-events.ts';
-import { ErasedRevisions } from '../../../src/storage/event-state/erased-revisions.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { StoredRecord, verifyRecord } from '../../../src/storage/record.ts';
-import type { StoredAppend } from '../../../src/storage/stored-append.ts';
-import { RecordedEvent as GeneratedEvent } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { anyEvent, Decider } from '../../support/store/decided.ts';
-import { proposed } from '../../support/events.ts';
+import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../../src/domain/erasure.ts';
+import { mergeRanges } from '../../../../src/domain/erasure.ts';
+import type { RevisionRange } from '../../../../src/domain/erasure.ts';
+import type { ProposedEvent, RecordedEvent } from '../../../../src/domain/event.ts';
+import { eraseEvents } from '../../../../src/storage/erase-events.ts';
+import { ErasedRevisions } from '../../../../src/storage/event-state/erased-revisions.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { encodeGroup } from '../../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { StoredRecord, verifyRecord } from '../../../../src/storage/record.ts';
+import type { StoredAppend } from '../../../../src/storage/stored-append.ts';
+import { RecordedEvent as GeneratedEvent } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { anyEvent, Decider } from '../../../support/store/decided.ts';
+import { proposed } from '../../../support/events.ts';
 
 const NOTHING = new Uint8Array(0);
 const withoutContent = (event: RecordedEvent): RecordedEvent => ({

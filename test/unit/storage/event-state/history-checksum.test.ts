@@ -1,14 +1,14 @@
 // The checksum by which members notice that their states differ.
 import { describe, expect, it } from 'vitest';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import type { StateEntry } from '../../../src/storage/event-state/event-state.ts';
-import { HistoryChecksum } from '../../../src/storage/event-state/history-checksum.ts';
-import { encodeGroup, joinGroup } from '../../../src/storage/group.ts';
-import type { EncodedGroup } from '../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { metaKeys } from '../../../src/storage/keys.ts';
-import { proposed } from '../../support/events.ts';
-import { Subject } from '../../support/store/grouped-appends.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import type { StateEntry } from '../../../../src/storage/event-state/event-state.ts';
+import { HistoryChecksum } from '../../../../src/storage/event-state/history-checksum.ts';
+import { encodeGroup, joinGroup } from '../../../../src/storage/group.ts';
+import type { EncodedGroup } from '../../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { metaKeys } from '../../../../src/storage/keys.ts';
+import { proposed } from '../../../support/events.ts';
+import { Subject } from '../../../support/store/grouped-appends.ts';
 
 describe('the checksum of the history', () => {
   const entries = (groups: readonly EncodedGroup[], from = 1): StateEntry[] =>

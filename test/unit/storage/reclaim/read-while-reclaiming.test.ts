@@ -2,8 +2,8 @@
 // result is the same as without it.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { answersOf, anyTwinStep, Twins } from '../../support/store/state-twins.ts';
-import { runs } from '../../support/runs.ts';
+import { answersOf, anyTwinStep, Twins } from '../../../support/store/state-twins.ts';
+import { runs } from '../../../support/runs.ts';
 
 const DELETION = '{"$tb":9223372036854775807}';
 

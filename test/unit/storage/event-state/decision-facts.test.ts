@@ -1,14 +1,14 @@
 // The facts about streams that decisions need, from memory and from the engine.
 import { describe, expect, it } from 'vitest';
-import type { DecisionNeed } from '../../../src/domain/append.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { RecentHeads } from '../../../src/storage/event-state/recent-heads.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { keyKinds } from '../../../src/storage/keys.ts';
-import { proposed } from '../../support/events.ts';
-import { Decider } from '../../support/store/decided.ts';
-import { Subject } from '../../support/store/grouped-appends.ts';
+import type { DecisionNeed } from '../../../../src/domain/append.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { RecentHeads } from '../../../../src/storage/event-state/recent-heads.ts';
+import { encodeGroup } from '../../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { keyKinds } from '../../../../src/storage/keys.ts';
+import { proposed } from '../../../support/events.ts';
+import { Decider } from '../../../support/store/decided.ts';
+import { Subject } from '../../../support/store/grouped-appends.ts';
 
 /** Counts read keys. */
 class CountingKeyValue extends MemoryKeyValue {

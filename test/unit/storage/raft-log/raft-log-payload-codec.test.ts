@@ -1,7 +1,7 @@
 // What a payload of the Raft log may contain.
 import { expect, it } from 'vitest';
-import { EntryType } from '../../../src/raft/messages.ts';
-import { decodePayload } from '../../../src/storage/raft-log/payload-codec.ts';
+import { EntryType } from '../../../../src/raft/messages.ts';
+import { decodePayload } from '../../../../src/storage/raft-log/payload-codec.ts';
 
 function entryPayload(type: number): Uint8Array {
   const payload = new Uint8Array(18);

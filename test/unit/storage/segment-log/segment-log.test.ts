@@ -2,9 +2,9 @@
 // test/integration/storage.
 import { describe, expect, it } from 'vitest';
 
-import { StoreError } from '../../../src/domain/errors.ts';
-import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
-import { LOG_DIRECTORY, openSegmentLog as openLog, payload } from '../../support/disk/segment-logs.ts';
+import { StoreError } from '../../../../src/domain/errors.ts';
+import { MemoryFileSystem } from '../../../support/disk/memory-file-system.ts';
+import { LOG_DIRECTORY, openSegmentLog as openLog, payload } from '../../../support/disk/segment-logs.ts';
 
 describe('segment log', () => {
   it('returns payloads in order, after a close and after a kill', async () => {

@@ -5,8 +5,8 @@
  */
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import type { ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
-import { limits } from '../domain/limits.ts';
-import { EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
+import { limits } from '../../domain/limits.ts';
+import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 
 const identity = (bytes: Buffer): Buffer => bytes;
 const nothing = Buffer.alloc(0);

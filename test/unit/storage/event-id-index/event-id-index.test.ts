@@ -2,29 +2,29 @@
 // and merging of runs.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checkState } from '../../../src/storage/check-state.ts';
-import { hashId, hashIdBytes } from '../../../src/storage/event-id-index/event-id-hash.ts';
+import { checkState } from '../../../../src/storage/check-state.ts';
+import { hashId, hashIdBytes } from '../../../../src/storage/event-id-index/event-id-hash.ts';
 import {
   decodeProgress,
   DEFAULT_SHAPE,
   encodeProgress,
   NOTHING_INDEXED,
-} from '../../../src/storage/event-id-index/index-shape.ts';
-import type { IndexShape } from '../../../src/storage/event-id-index/index-shape.ts';
-import type { RunRange } from '../../../src/storage/event-id-index/run-ranges.ts';
-import { RecentIds } from '../../../src/storage/event-id-index/recent-ids.ts';
-import { BucketFilters } from '../../../src/storage/event-id-index/bucket-filters.ts';
-import { bucketsOf, findInBucket, mergeBuckets } from '../../../src/storage/event-id-index/id-bucket.ts';
-import type { HashedEvents } from '../../../src/storage/event-id-index/id-bucket.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
-import type { KeyValue } from '../../../src/storage/key-value/key-value.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { kindRange } from '../../../src/storage/keys.ts';
-import { readMeta } from '../../../src/storage/event-state/state-meta.ts';
-import { Decider } from '../../support/store/decided.ts';
-import { eventId, proposed } from '../../support/events.ts';
-import { runs } from '../../support/runs.ts';
+} from '../../../../src/storage/event-id-index/index-shape.ts';
+import type { IndexShape } from '../../../../src/storage/event-id-index/index-shape.ts';
+import type { RunRange } from '../../../../src/storage/event-id-index/run-ranges.ts';
+import { RecentIds } from '../../../../src/storage/event-id-index/recent-ids.ts';
+import { BucketFilters } from '../../../../src/storage/event-id-index/bucket-filters.ts';
+import { bucketsOf, findInBucket, mergeBuckets } from '../../../../src/storage/event-id-index/id-bucket.ts';
+import type { HashedEvents } from '../../../../src/storage/event-id-index/id-bucket.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { encodeGroup } from '../../../../src/storage/group.ts';
+import type { KeyValue } from '../../../../src/storage/key-value/key-value.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { kindRange } from '../../../../src/storage/keys.ts';
+import { readMeta } from '../../../../src/storage/event-state/state-meta.ts';
+import { Decider } from '../../../support/store/decided.ts';
+import { eventId, proposed } from '../../../support/events.ts';
+import { runs } from '../../../support/runs.ts';
 
 const shapes: readonly IndexShape[] = [
   { runBits: 1, bucketBits: 1, mergeBits: 1 },

@@ -1,7 +1,7 @@
 // The reserve file after it was deleted by hand.
 import { expect, it } from 'vitest';
-import { ReserveFile } from '../../../src/storage/directory/reserve-file.ts';
-import { MemoryFileSystem } from '../../../src/storage/memory-file-system.ts';
+import { ReserveFile } from '../../../../src/storage/directory/reserve-file.ts';
+import { MemoryFileSystem } from '../../../../src/storage/memory-file-system.ts';
 
 it('a reserve that a person has deleted is written again', async () => {
   const fileSystem = new MemoryFileSystem();

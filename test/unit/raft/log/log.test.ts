@@ -2,12 +2,12 @@
 // byte limits, and which entries are returned for applying.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { entriesSize, entrySize, limitSize } from '../../../src/raft/log/entry-size.ts';
-import { RaftLog } from '../../../src/raft/log/log.ts';
-import { MemoryStorage } from '../../support/raft/memory-storage.ts';
-import { EMPTY_CONF_STATE, EntryType, NO_DATA } from '../../../src/raft/messages.ts';
-import type { Entry } from '../../../src/raft/messages.ts';
-import { entriesOf } from '../../support/raft/node.ts';
+import { entriesSize, entrySize, limitSize } from '../../../../src/raft/log/entry-size.ts';
+import { RaftLog } from '../../../../src/raft/log/log.ts';
+import { MemoryStorage } from '../../../support/raft/memory-storage.ts';
+import { EMPTY_CONF_STATE, EntryType, NO_DATA } from '../../../../src/raft/messages.ts';
+import type { Entry } from '../../../../src/raft/messages.ts';
+import { entriesOf } from '../../../support/raft/node.ts';
 
 function withData(index: number, size: number): Entry {
   return { type: EntryType.Normal, term: 1, index, data: new Uint8Array(size) };

@@ -1,9 +1,9 @@
 // A leader's view of a peer: its states, and the effect of outdated responses.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Inflights } from '../../../src/raft/tracker/inflights.ts';
-import { Progress } from '../../../src/raft/tracker/progress.ts';
-import { ProgressState } from '../../../src/raft/status.ts';
+import { Inflights } from '../../../../src/raft/tracker/inflights.ts';
+import { Progress } from '../../../../src/raft/tracker/progress.ts';
+import { ProgressState } from '../../../../src/raft/status.ts';
 
 function progressAt(match: number, next: number, window = 3): Progress {
   return new Progress(match, next, new Inflights(window, Infinity), false);

@@ -1,18 +1,18 @@
 // The event state: applying, the format check, pages, and gaps, which reads must never skip.
 import { describe, expect, it } from 'vitest';
-import { InvariantViolation } from '../../../src/lib/assert.ts';
-import { eraseEvents } from '../../../src/storage/erase-events.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { STATE_FORMAT } from '../../../src/storage/event-state/state-meta.ts';
-import { encodeGroup, joinGroup } from '../../../src/storage/group.ts';
-import type { EncodedGroup } from '../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../../../src/storage/keys.ts';
-import { INLINE_PAGE_BYTES, PAGE_BYTES, itemsOfPage, pagesOf } from '../../../src/storage/page.ts';
-import { StoredRecord } from '../../../src/storage/record.ts';
-import { Decider } from '../../support/store/decided.ts';
-import { proposed } from '../../support/events.ts';
-import { Subject } from '../../support/store/grouped-appends.ts';
+import { InvariantViolation } from '../../../../src/lib/assert.ts';
+import { eraseEvents } from '../../../../src/storage/erase-events.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { STATE_FORMAT } from '../../../../src/storage/event-state/state-meta.ts';
+import { encodeGroup, joinGroup } from '../../../../src/storage/group.ts';
+import type { EncodedGroup } from '../../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../../../../src/storage/keys.ts';
+import { INLINE_PAGE_BYTES, PAGE_BYTES, itemsOfPage, pagesOf } from '../../../../src/storage/page.ts';
+import { StoredRecord } from '../../../../src/storage/record.ts';
+import { Decider } from '../../../support/store/decided.ts';
+import { proposed } from '../../../support/events.ts';
+import { Subject } from '../../../support/store/grouped-appends.ts';
 
 async function drain(chunks: AsyncIterable<unknown>): Promise<unknown[]> {
   const all: unknown[] = [];

@@ -2,13 +2,13 @@
 // see test/integration/storage.
 import { describe, expect, it } from 'vitest';
 
-import { StoreError } from '../../../src/domain/errors.ts';
-import type { Snapshot } from '../../../src/raft/messages.ts';
-import type { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
-import { SNAPSHOT_DATA_BYTES_MAX } from '../../../src/storage/raft-log/split-batch.ts';
-import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
-import { SyncGate } from '../../support/disk/sync-gate.ts';
-import { CONF, entry, openRaftLog as openLog, plain, run } from '../../support/disk/raft-logs.ts';
+import { StoreError } from '../../../../src/domain/errors.ts';
+import type { Snapshot } from '../../../../src/raft/messages.ts';
+import type { RaftLogStore } from '../../../../src/storage/raft-log/raft-log-store.ts';
+import { SNAPSHOT_DATA_BYTES_MAX } from '../../../../src/storage/raft-log/split-batch.ts';
+import { MemoryFileSystem } from '../../../support/disk/memory-file-system.ts';
+import { SyncGate } from '../../../support/disk/sync-gate.ts';
+import { CONF, entry, openRaftLog as openLog, plain, run } from '../../../support/disk/raft-logs.ts';
 
 describe('Raft log', () => {
   it('reads the same from memory, from disk and after a restart', async () => {

@@ -2,23 +2,23 @@
 // ranges of a snapshot, and those that are forgotten later.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { yieldToEventLoop } from '../../../src/lib/clock.ts';
-import { checkState } from '../../../src/storage/check-state.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { readMeta, STATE_FORMAT } from '../../../src/storage/event-state/state-meta.ts';
-import { encodeGroup, joinGroup } from '../../../src/storage/group.ts';
-import type { WriteBatch } from '../../../src/storage/key-value/key-value.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { kindRange } from '../../../src/storage/keys.ts';
-import { forgetIds } from '../../../src/storage/reclaim/forget-ids.ts';
-import { ForgottenPositions } from '../../../src/storage/reclaim/forgotten-positions.ts';
-import { Pace } from '../../../src/storage/reclaim/pace.ts';
-import { RemovedRange } from '../../../src/storage/removed-records.ts';
-import type { PageItem } from '../../../src/storage/removed-records.ts';
-import { proposed } from '../../support/events.ts';
-import { ManualClock } from '../../support/manual-clock.ts';
-import { runs } from '../../support/runs.ts';
-import { Decider } from '../../support/store/decided.ts';
+import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
+import { checkState } from '../../../../src/storage/check-state.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { readMeta, STATE_FORMAT } from '../../../../src/storage/event-state/state-meta.ts';
+import { encodeGroup, joinGroup } from '../../../../src/storage/group.ts';
+import type { WriteBatch } from '../../../../src/storage/key-value/key-value.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { kindRange } from '../../../../src/storage/keys.ts';
+import { forgetIds } from '../../../../src/storage/reclaim/forget-ids.ts';
+import { ForgottenPositions } from '../../../../src/storage/reclaim/forgotten-positions.ts';
+import { Pace } from '../../../../src/storage/reclaim/pace.ts';
+import { RemovedRange } from '../../../../src/storage/removed-records.ts';
+import type { PageItem } from '../../../../src/storage/removed-records.ts';
+import { proposed } from '../../../support/events.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+import { runs } from '../../../support/runs.ts';
+import { Decider } from '../../../support/store/decided.ts';
 
 const SIGNAL = new AbortController().signal;
 const shapes = [

@@ -1,19 +1,19 @@
 // The metadata of a stream changes while a read or the reclaimer looks at it. The old limit must
 // not be applied to the new end of the stream: it would remove events that it never covered.
 import { describe, expect, it } from 'vitest';
-import { changeRetention, encodeRetention, KEEP_ALL } from '../../../src/domain/retention.ts';
-import type { Retention } from '../../../src/domain/retention.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { keyKinds } from '../../../src/storage/keys.ts';
-import { CHECK_MILLIS, CHECKS_MAX } from '../../../src/storage/reclaim/reclaimer.ts';
-import { proposed } from '../../support/events.ts';
-import { ManualClock } from '../../support/manual-clock.ts';
-import { Decider } from '../../support/store/decided.ts';
-import type { Wanted } from '../../support/store/decided.ts';
-import { settle } from '../../support/store/controlled-store.ts';
-import { reclaimerOf } from '../../support/store/state-twins.ts';
+import { changeRetention, encodeRetention, KEEP_ALL } from '../../../../src/domain/retention.ts';
+import type { Retention } from '../../../../src/domain/retention.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { encodeGroup } from '../../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { keyKinds } from '../../../../src/storage/keys.ts';
+import { CHECK_MILLIS, CHECKS_MAX } from '../../../../src/storage/reclaim/reclaimer.ts';
+import { proposed } from '../../../support/events.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+import { Decider } from '../../../support/store/decided.ts';
+import type { Wanted } from '../../../support/store/decided.ts';
+import { settle } from '../../../support/store/controlled-store.ts';
+import { reclaimerOf } from '../../../support/store/state-twins.ts';
 
 /** Runs `interrupt` before it reads the heads of streams for the n-th time. */
 class InterruptedKeyValue extends MemoryKeyValue {

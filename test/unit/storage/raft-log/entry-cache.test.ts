@@ -1,7 +1,7 @@
 // Entries that are about to be applied stay in memory, within a bound.
 import { describe, expect, it } from 'vitest';
-import { EntryType } from '../../../src/raft/messages.ts';
-import { EntryCache } from '../../../src/storage/raft-log/entry-cache.ts';
+import { EntryType } from '../../../../src/raft/messages.ts';
+import { EntryCache } from '../../../../src/storage/raft-log/entry-cache.ts';
 
 const BYTES = 1_000_000;
 

@@ -2,13 +2,13 @@
 // the log.
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { CompiledQuery } from '../../../src/domain/compiled-query.ts';
-import type { Query } from '../../../src/domain/query.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { proposed } from '../../support/events.ts';
-import { Decider } from '../../support/store/decided.ts';
+import { CompiledQuery } from '../../../../src/domain/compiled-query.ts';
+import type { Query } from '../../../../src/domain/query.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { encodeGroup } from '../../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { proposed } from '../../../support/events.ts';
+import { Decider } from '../../../support/store/decided.ts';
 
 const PAGES = 6000;
 

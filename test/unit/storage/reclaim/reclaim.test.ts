@@ -2,19 +2,19 @@
 // check must not notice it, except for the space.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { RecordedEvent } from '../../../src/domain/event.ts';
-import { yieldToEventLoop } from '../../../src/lib/clock.ts';
-import { checkState } from '../../../src/storage/check-state.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { joinGroup } from '../../../src/storage/group.ts';
-import { keyKinds, pageKey } from '../../../src/storage/keys.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { eraseContent } from '../../../src/storage/reclaim/erase-content.ts';
-import type { Pace } from '../../../src/storage/reclaim/pace.ts';
-import { PagePass } from '../../../src/storage/reclaim/page-pass.ts';
-import { ManualClock } from '../../support/manual-clock.ts';
-import { runs } from '../../support/runs.ts';
-import { answersOf, anyTwinStep, reclaimerOf, Twins } from '../../support/store/state-twins.ts';
+import type { RecordedEvent } from '../../../../src/domain/event.ts';
+import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
+import { checkState } from '../../../../src/storage/check-state.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { joinGroup } from '../../../../src/storage/group.ts';
+import { keyKinds, pageKey } from '../../../../src/storage/keys.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { eraseContent } from '../../../../src/storage/reclaim/erase-content.ts';
+import type { Pace } from '../../../../src/storage/reclaim/pace.ts';
+import { PagePass } from '../../../../src/storage/reclaim/page-pass.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+import { runs } from '../../../support/runs.ts';
+import { answersOf, anyTwinStep, reclaimerOf, Twins } from '../../../support/store/state-twins.ts';
 
 const SIGNAL = new AbortController().signal;
 const DELETION = '{"$tb":9223372036854775807}';

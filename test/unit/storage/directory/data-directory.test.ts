@@ -1,8 +1,8 @@
 // The identity file of a data directory, when several changes of it come at once. For everything
 // else, see test/integration/storage.
 import { describe, expect, it } from 'vitest';
-import { DataDirectory } from '../../../src/storage/directory/data-directory.ts';
-import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
+import { DataDirectory } from '../../../../src/storage/directory/data-directory.ts';
+import { MemoryFileSystem } from '../../../support/disk/memory-file-system.ts';
 
 describe('data directory', () => {
   it('records changes that are requested at the same time', async () => {

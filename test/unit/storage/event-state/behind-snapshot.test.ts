@@ -2,14 +2,14 @@
 // its own old records, so the later ones may leave gaps in streams.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checkState } from '../../../src/storage/check-state.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { joinGroup } from '../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
-import { runs } from '../../support/runs.ts';
-import { answersOf, anyTwinStep, reclaimerOf, Twins } from '../../support/store/state-twins.ts';
-import type { TwinStep } from '../../support/store/state-twins.ts';
+import { checkState } from '../../../../src/storage/check-state.ts';
+import { EventState } from '../../../../src/storage/event-state/event-state.ts';
+import { joinGroup } from '../../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { MemoryStore } from '../../../../src/storage/memory-store.ts';
+import { runs } from '../../../support/runs.ts';
+import { answersOf, anyTwinStep, reclaimerOf, Twins } from '../../../support/store/state-twins.ts';
+import type { TwinStep } from '../../../support/store/state-twins.ts';
 
 const SIGNAL = new AbortController().signal;
 const SHAPE = { runBits: 3, bucketBits: 1, mergeBits: 1 };

@@ -9,7 +9,7 @@ import {
   majorityVoteResult,
   sortedIds,
   VoteResult,
-} from '../../../src/raft/tracker/quorum.ts';
+} from '../../../../src/raft/tracker/quorum.ts';
 
 const config = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 9 }).map(sortedIds);
 const acks = fc.dictionary(fc.integer({ min: 1, max: 9 }).map(String), fc.nat(12));

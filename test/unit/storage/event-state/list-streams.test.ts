@@ -1,7 +1,7 @@
 // Listings of streams among many that are deleted.
 import { expect, it } from 'vitest';
-import { keyKinds } from '../../../src/storage/keys.ts';
-import { Twins } from '../../support/store/state-twins.ts';
+import { keyKinds } from '../../../../src/storage/keys.ts';
+import { Twins } from '../../../support/store/state-twins.ts';
 
 it('a short listing passes many deleted streams in few reads', async () => {
   const twins = await Twins.open();

@@ -1,7 +1,7 @@
 // Compares the in-flight window with a plain list.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Inflights } from '../../../src/raft/tracker/inflights.ts';
+import { Inflights } from '../../../../src/raft/tracker/inflights.ts';
 
 describe('Inflights', () => {
   it('behaves like a list of unacknowledged messages', () => {

@@ -1,9 +1,9 @@
 // The retentions in memory, which all reads and decisions use.
 import { describe, expect, it } from 'vitest';
-import { encodeRetention, tombstone } from '../../../src/domain/retention.ts';
-import { Retentions } from '../../../src/storage/event-state/retentions.ts';
-import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { retentionKey } from '../../../src/storage/keys.ts';
+import { encodeRetention, tombstone } from '../../../../src/domain/retention.ts';
+import { Retentions } from '../../../../src/storage/event-state/retentions.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { retentionKey } from '../../../../src/storage/keys.ts';
 
 describe('retentions', () => {
   it('are right when a lookup makes the full memory start again', async () => {

@@ -13,7 +13,7 @@ import { controllerUid } from '../observe/kinds.ts';
 import { clusterLabels, FIELD_MANAGER } from '../resources/names.ts';
 
 /** The name is taken by an object that does not belong to this cluster. */
-export class ForeignObject extends Error {
+class ForeignObject extends Error {
   override readonly name = 'ForeignObject';
 }
 

@@ -6,7 +6,7 @@ import { encodeAppends } from '../wire/append-lists.ts';
 import type { ListedAppend } from '../wire/append-lists.ts';
 
 /** The server may pause after this many appends of a message. */
-export const MESSAGE_APPENDS_MAX = 256;
+const MESSAGE_APPENDS_MAX = 256;
 /**
  * A message gets no further append beyond this size. Servers read messages of less than 64 KiB at
  * once. A larger append has a message of its own.

@@ -104,7 +104,6 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     },
   });
   const healing = new Healing({ ...parts, admin, signal });
-  attester.inviteThrough(healing);
   const keyRotation = new KeyRotation({ ...parts, admin, signal });
   const joins = new JoinRequests({ ...parts, discovery, admin, signal });
   const selfDescription = new SelfDescription({ ...parts, joins, signal });

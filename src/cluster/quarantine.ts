@@ -39,7 +39,7 @@ function isLasting(kind: QuarantineKind): boolean {
 }
 
 /** The text for `Identity.damage`: the kind, unless it is `damaged`, and the finding. */
-export function encodeReason({ kind, finding }: QuarantineReason): string {
+function encodeReason({ kind, finding }: QuarantineReason): string {
   return isLasting(kind) ? `${kind}: ${finding}` : finding;
 }
 

@@ -118,6 +118,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
 
   async #begin(): Promise<void> {
     const { driver, leadership, discovery, removal, bootstrap, transport, self, ownClusterId, logger } = this.#parts;
+    const { attester, healing } = this.#parts;
     const { signal } = this.#stopping;
     this.#copy(driver.configuration);
     const receivers = {
@@ -126,12 +127,12 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
       connections: this.#connections,
       discovery,
       joins: this.#parts.joins,
-      attestation: this.#parts.attester,
+      attestation: { attest: (from: number, request: Uint8Array) => attester.attest(from, request, healing) },
       adoption: this.#parts.adoption,
     };
     await transport?.start(receivers, () => discovery.transportSelf);
     discovery.configured(driver.configuration.members);
-    this.#parts.attester.configured();
+    attester.configured();
     driver.start(this);
     this.#reclaiming = keepReclaiming(this.#parts, signal);
     if (ownClusterId !== null) await bootstrap.create(ownClusterId, [self]);

@@ -99,7 +99,7 @@ function appendCount({ streams }: Append): number {
 }
 
 /** Throws INVALID_ARGUMENT with a path such as `condition.query…` or `condition.after_position`. */
-export function validateCondition(condition: AppendCondition): void {
+function validateCondition(condition: AppendCondition): void {
   validateQuery(condition.query, 'condition.query');
   if (condition.afterPosition !== null) {
     validateInteger(condition.afterPosition, 0, () => 'condition.after_position');

@@ -4,6 +4,7 @@
  * `https_proxy`, `http_proxy`, `no_grpc_proxy`, `no_proxy`).
  */
 import { BlockList, isIP, isIPv4 } from 'node:net';
+import { parseHostPort } from './host-port.ts';
 import type { HostPort } from './host-port.ts';
 
 /** An HTTP proxy that supports CONNECT. */
@@ -72,9 +73,9 @@ function matches(entry: string, host: string, port: number): boolean {
   const [, subnet, prefix] = /^([\d.a-f:]+)\/(\d{1,3})$/.exec(entry) ?? [];
   if (subnet !== undefined) return isInSubnet(host, subnet, Number(prefix));
   if (isIP(entry) !== 0) return entry === host;
-  const [, name = entry, only] = /^(.+):(\d+)$/.exec(entry) ?? [];
-  if (only !== undefined && Number(only) !== port) return false;
-  const domain = name.replace(/^\*?\.|^\[|\]$/g, '');
+  const named = parseHostPort(entry, port);
+  if (named?.port !== port) return false;
+  const domain = named.host.replace(/^\*?\./, '');
   return host === domain || (isIP(host) === 0 && host.endsWith(`.${domain}`));
 }
 

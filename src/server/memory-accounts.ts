@@ -40,7 +40,7 @@ export function reportMemory(
       used: () => budget.used,
     })),
     { name: 'appends', limit: plan.appends, used: () => pipeline.appends.queuedBytes },
-    { name: 'subscriptions', limit: plan.subscriptions, used: () => pipeline.subscriptions.gauges().windowBytes },
+    { name: 'subscriptions', limit: plan.subscriptions, used: () => pipeline.subscriptions.gauges().windowBytesMax },
     { name: 'replication', limit: plan.replication, used: () => ofStore('log_queued_bytes', 'apply_backlog_bytes') },
     { name: 'event-ids', limit: plan.idFilters, used: () => ofStore('event_id_filter_bytes') },
     { name: 'erasures', limit: plan.erasures, used: () => ofStore('erasure_bytes') },

@@ -204,7 +204,7 @@ function openPipeline(settings: Settings, { clock, logger }: ServerContext, part
       admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends },
       unappliedBytesMax: memory.replication,
     },
-    subscribe: { observer: createSubscriptionMetrics(registry), settings: { windowBytes: memory.subscriptions } },
+    subscribe: { observer: createSubscriptionMetrics(registry), settings: { windowBytesMax: memory.subscriptions } },
   });
 }
 

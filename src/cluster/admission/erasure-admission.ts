@@ -13,7 +13,7 @@ import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from '../membership/configuration.ts';
 
 export interface ErasureAdmissionParts {
-  readonly driver: Pick<RaftDriver, 'id' | 'configuration' | 'status' | 'isActive'>;
+  readonly driver: RaftDriver;
   readonly reports: Pick<MemberReports, 'of'>;
 }
 

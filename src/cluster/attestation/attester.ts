@@ -12,7 +12,7 @@ import { isOutOfSpace } from '../../storage/out-of-space.ts';
 import type { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
 import type { Failure } from '../driver/failure.ts';
 import { memberIds } from '../membership/configuration.ts';
-import type { AttestationService, Transport } from '../transport.ts';
+import type { Transport } from '../transport.ts';
 import type { Attestation, LogPlace, MemberStart } from './attestation.ts';
 import { decodeAttestation, encodeAttestation } from './attestation.ts';
 import { HistoryReview } from './history-review.ts';
@@ -53,7 +53,7 @@ export interface AttesterParts extends StartReviewParts, HistoryReviewParts {
   readonly signal: AbortSignal;
 }
 
-export class Attester implements AttestationService {
+export class Attester {
   readonly #parts: AttesterParts;
   readonly #review: StartReview;
   readonly #histories: HistoryReview;
@@ -70,17 +70,11 @@ export class Attester implements AttestationService {
   #hasRecovered = false;
   /** Since when other members report another process with this member's id. Null: they do not. */
   #conflictSince: number | null = null;
-  #inviter: Inviter | null = null;
 
   constructor(parts: AttesterParts) {
     this.#parts = parts;
     this.#review = new StartReview(parts);
     this.#histories = new HistoryReview(parts);
-  }
-
-  /** From now on, members that ask to join again get their invitations from `inviter`. */
-  inviteThrough(inviter: Inviter): void {
-    this.#inviter = inviter;
   }
 
   /**
@@ -114,7 +108,8 @@ export class Attester implements AttestationService {
     pauses.abort(new Error('a report is due'));
   }
 
-  async attest(from: number, request: Uint8Array): Promise<Uint8Array> {
+  /** See `AttestationService`. A member that asks to rejoin gets its invitation from `inviter`. */
+  async attest(from: number, request: Uint8Array, inviter: Inviter): Promise<Uint8Array> {
     const other = decodeAttestation(request);
     this.#take(from, other);
     if (other.recognised) await this.#parts.records.remember(from, other);
@@ -122,7 +117,7 @@ export class Attester implements AttestationService {
       ...this.#own(from),
       historyThere: this.#parts.state.history.at(other.history.end),
       termThere: this.#histories.committedTerm(other.applied.index),
-      invitation: other.asksToRejoin ? (this.#inviter?.tokenFor(from) ?? null) : null,
+      invitation: other.asksToRejoin ? inviter.tokenFor(from) : null,
     });
   }
 
@@ -238,7 +233,7 @@ export class Attester implements AttestationService {
     }
     const finding =
       found === 'later-start'
-        ? `its data directory is a copy or was set back: another member knows start ${record?.generation ?? 0} of this member, but this is start ${start.generation}`
+        ? `its data directory is a copy or was set back: it records ${start.generation - 1} earlier starts of this member, but another member has seen ${record?.generation ?? 0}`
         : `its data directory was set back: entry ${record?.acknowledged.index ?? 0} of term ${record?.acknowledged.term ?? 0}, which it had acknowledged, is missing`;
     quarantine.enter({ kind: 'set-back', finding });
   }

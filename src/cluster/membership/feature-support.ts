@@ -9,7 +9,7 @@ import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from './configuration.ts';
 
 export interface FeatureSupportParts {
-  readonly driver: Pick<RaftDriver, 'id' | 'configuration'>;
+  readonly driver: RaftDriver;
   readonly records: Pick<PeerRecords, 'levelOf'>;
   /** This member's own level. */
   readonly featureLevel: number;

@@ -155,7 +155,7 @@ export class AppendPipeline {
       };
       const decided = decideGroup(group, inFlight, facts, timeOf, this.#store);
       this.#postpone(decided.postponed);
-      if (decided.members.length === 0) return;
+      if (decided.decisions.length === 0) return;
       const bytes = this.#groups.launch(decided, this.#epoch);
       if (bytes === 0) return;
       inFlight.closeGroup(bytes);

@@ -15,7 +15,7 @@ import type { InFlightState } from './in-flight-state.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /** An append with the answer that its caller gets once the group is durable. */
-export interface DecidedMember {
+export interface AppendDecision {
   readonly pending: PendingAppend;
   /**
    * A promise while the positions of duplicate events are looked up. It never rejects with a
@@ -26,7 +26,7 @@ export interface DecidedMember {
 
 export interface DecidedGroup {
   /** In the order of the group, without appends that were answered before. */
-  readonly members: readonly DecidedMember[];
+  readonly decisions: readonly AppendDecision[];
   /** All accepted appends, in the order of positions. May be empty. */
   readonly accepted: readonly DecidedAppend[];
   /** Appends that are not decided yet, because their conditions need a search of the store. */
@@ -48,7 +48,7 @@ export function decideGroup(
   store: Store,
 ): DecidedGroup {
   const view = new DecisionOverlay(inFlight, facts, store.removals);
-  const members: DecidedMember[] = [];
+  const decisions: AppendDecision[] = [];
   const accepted: DecidedAppend[] = [];
   const postponed: PendingAppend[] = [];
   for (const pending of group) {
@@ -61,28 +61,28 @@ export function decideGroup(
       case 'accepted': {
         const refusal = refusalOf(pending, store);
         if (refusal !== null) {
-          members.push({ pending, answer: refusal });
+          decisions.push({ pending, answer: refusal });
           break;
         }
         for (const part of decision.parts) {
           inFlight.add(part);
           accepted.push(part);
         }
-        members.push({ pending, answer: decision.parts.map(acceptedResult) });
+        decisions.push({ pending, answer: decision.parts.map(acceptedResult) });
         break;
       }
       case 'duplicate':
-        members.push({ pending, answer: locateAll(decision.parts, view, inFlight, store) });
+        decisions.push({ pending, answer: locateAll(decision.parts, view, inFlight, store) });
         break;
       case 'rejected':
-        members.push({ pending, answer: decision.error });
+        decisions.push({ pending, answer: decision.error });
         break;
       case 'condition-unknown':
         postponed.push(pending);
         break;
     }
   }
-  return { members, accepted, postponed };
+  return { decisions, accepted, postponed };
 }
 
 /** Why an append that is otherwise accepted must wait; null: it need not. */

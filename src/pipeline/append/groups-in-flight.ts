@@ -20,7 +20,7 @@ import { encodeGroup } from '../../storage/group.ts';
 import type { EncodedGroup } from '../../storage/group.ts';
 import type { CommitOutcome, Store } from '../../storage/store.ts';
 import { LARGE_APPEND_BYTES } from './append-lanes.ts';
-import type { DecidedGroup, DecidedMember } from './decide-group.ts';
+import type { DecidedGroup, AppendDecision } from './decide-group.ts';
 import type { AnswerContext, PendingAppend } from './pending-append.ts';
 
 /** Errors of a commit that guarantee that nothing was done. */
@@ -74,10 +74,10 @@ export class GroupsInFlight {
     const encoded = group.accepted.length === 0 ? null : encodeGroup(group.accepted);
     const bytes = encoded?.bytes.length ?? 0;
     this.#count += 1;
-    if (hasLarge(group.members)) this.#large += 1;
+    if (hasLarge(group.decisions)) this.#large += 1;
     const before = this.#newest;
     const outcome = encoded === null ? this.#confirm(epoch) : this.#commit(encoded, epoch);
-    this.#newest = this.#settle(group.members, before, outcome, encoded !== null);
+    this.#newest = this.#settle(group.decisions, before, outcome, encoded !== null);
     return bytes;
   }
 
@@ -123,7 +123,7 @@ export class GroupsInFlight {
   }
 
   async #settle(
-    members: readonly DecidedMember[],
+    decisions: readonly AppendDecision[],
     before: Promise<void>,
     committed: Promise<Outcome>,
     commits: boolean,
@@ -139,27 +139,27 @@ export class GroupsInFlight {
     const stands = outcome === 'committed' || outcome instanceof StoreError;
     const ended = stands ? outcome : (this.#failure ?? outcome);
     if (ended === 'committed' || ended === 'empty') {
-      await answerAll(members);
+      await answerAll(decisions);
     } else if (ended === 'lost-race') {
-      for (const { pending } of members) this.#lost.push(pending);
+      for (const { pending } of decisions) this.#lost.push(pending);
     } else {
       const error = asOutcome(ended);
-      for (const { pending } of members) pending.fail(error);
+      for (const { pending } of decisions) pending.fail(error);
     }
     this.#count -= 1;
-    if (hasLarge(members)) this.#large -= 1;
+    if (hasLarge(decisions)) this.#large -= 1;
     this.#onSettled();
   }
 }
 
 /** Many small appends do not count: they would keep large ones from ever having a turn. */
-function hasLarge(members: readonly DecidedMember[]): boolean {
-  return members.some(({ pending }) => pending.bytes >= LARGE_APPEND_BYTES);
+function hasLarge(decisions: readonly AppendDecision[]): boolean {
+  return decisions.some(({ pending }) => pending.bytes >= LARGE_APPEND_BYTES);
 }
 
-async function answerAll(members: readonly DecidedMember[]): Promise<void> {
+async function answerAll(decisions: readonly AppendDecision[]): Promise<void> {
   const late: Promise<void>[] = [];
-  for (const { pending, answer } of members) {
+  for (const { pending, answer } of decisions) {
     if (answer instanceof Promise) late.push(answer.then((found) => answerOne(pending, found)));
     else answerOne(pending, answer);
   }

@@ -33,7 +33,7 @@ export interface SubscriptionGauges {
   readonly deepestAppends: number;
   readonly deepestBytes: number;
   /** Bytes that all live queues hold together. */
-  readonly windowBytes: number;
+  readonly windowBytesMax: number;
 }
 
 /** The subscribe method of {@link EventPipeline}, with the same contract. */
@@ -176,5 +176,5 @@ function gauges(hub: LiveHub, subscribers: number): SubscriptionGauges {
     deepestAppends = Math.max(deepestAppends, consumer.queuedAppends);
     deepestBytes = Math.max(deepestBytes, consumer.queuedBytes);
   }
-  return { subscribers, attached: hub.attached, deepestAppends, deepestBytes, windowBytes: hub.windowBytes };
+  return { subscribers, attached: hub.attached, deepestAppends, deepestBytes, windowBytesMax: hub.windowBytesMax };
 }

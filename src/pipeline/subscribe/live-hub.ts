@@ -65,7 +65,7 @@ export class LiveHub {
   }
 
   /** Bytes of recent groups that live queues keep in memory together. Visits every consumer. */
-  get windowBytes(): number {
+  get windowBytesMax(): number {
     let oldest = this.#bytes;
     for (const { oldestAge } of this.consumers()) oldest = Math.min(oldest, oldestAge ?? oldest);
     return this.#bytes - oldest;
@@ -140,11 +140,11 @@ export class LiveHub {
    * window has passed.
    */
   #checkWindow(): void {
-    const { windowBytes } = this.#settings;
-    if (this.#bytes - this.#windowCheckedAt < windowBytes / 4) return;
+    const { windowBytesMax } = this.#settings;
+    if (this.#bytes - this.#windowCheckedAt < windowBytesMax / 4) return;
     this.#windowCheckedAt = this.#bytes;
     for (const consumer of this.consumers()) {
-      if (consumer.oldestAge !== null && this.#bytes - consumer.oldestAge > windowBytes) consumer.fallBehind();
+      if (consumer.oldestAge !== null && this.#bytes - consumer.oldestAge > windowBytesMax) consumer.fallBehind();
     }
   }
 

@@ -16,14 +16,14 @@ export interface SubscriptionSettings {
    * Appends that may wait for one consumer. Must exceed the number that is applied at once;
    * otherwise fast consumers fall behind too.
    */
-  readonly queueAppends: number;
+  readonly queueAppendsMax: number;
   /** Bytes that may wait for one consumer. */
-  readonly queueBytes: number;
+  readonly queueBytesMax: number;
   /**
    * Consumers drop queued events once this many bytes of newer appends have been applied, and read
    * them from the store later. Bounds the memory of all live queues together.
    */
-  readonly windowBytes: number;
+  readonly windowBytesMax: number;
   /** A checkpoint is sent when this many positions were examined since the last message. */
   readonly checkpointPositions: number;
   /** A checkpoint is sent after this time if the position has advanced since the last message. */
@@ -42,9 +42,9 @@ const MiB = 1024 * 1024;
 const defaultSubscriptionSettings: SubscriptionSettings = {
   subscriptionsMax: 10_000,
   regexInstructionsMax: 10_000,
-  queueAppends: 8192,
-  queueBytes: 8 * MiB,
-  windowBytes: 128 * MiB,
+  queueAppendsMax: 8192,
+  queueBytesMax: 8 * MiB,
+  windowBytesMax: 128 * MiB,
   checkpointPositions: 65_536,
   checkpointMillis: 10_000,
   attachWithin: 4096,

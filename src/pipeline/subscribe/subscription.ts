@@ -72,7 +72,7 @@ export class Subscription implements LiveConsumer {
     this.#visibility = (target.kind === 'all' ? target.visibility : undefined) ?? null;
     this.#filter = filter;
     this.#progress = new Progress(target, hub.end);
-    this.#queue = new LiveQueue({ appends: settings.queueAppends, bytes: settings.queueBytes });
+    this.#queue = new LiveQueue({ appends: settings.queueAppendsMax, bytes: settings.queueBytesMax });
     this.#builder = new BatchBuilder(settings.batchBytesMax);
     this.#leave = hub.join(this);
   }

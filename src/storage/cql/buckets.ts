@@ -6,7 +6,7 @@
 import type { LogTable, LogTail } from './log-table.ts';
 
 /** Positions per bucket. Part of the format. */
-export const BUCKET_POSITIONS = 4096;
+const BUCKET_POSITIONS = 4096;
 
 /** The bucket of a group that begins at this position. */
 export function bucketOf(position: number): number {

@@ -10,7 +10,7 @@ import { StoreError } from '../../domain/errors.ts';
 import { checksum } from '../checksum.ts';
 
 /** Format version of the whole data directory that this code writes. Newer versions are refused. */
-export const DIRECTORY_FORMAT_VERSION = 3;
+const DIRECTORY_FORMAT_VERSION = 3;
 
 /** The defaults apply to files of version 1, which have only the first three fields. */
 const IDENTITY = z.object({

@@ -72,9 +72,9 @@ async function round(seed: number): Promise<{ fellBehind: number; checkpoints: n
   const clock = new ManualClock();
   let fellBehind = 0;
   const settings = {
-    queueAppends: random.between(1, 8),
-    queueBytes: random.between(500, 6000),
-    windowBytes: random.between(4000, 60_000),
+    queueAppendsMax: random.between(1, 8),
+    queueBytesMax: random.between(500, 6000),
+    windowBytesMax: random.between(4000, 60_000),
     checkpointPositions: random.between(1, 60),
     checkpointMillis: 1600,
     attachWithin: random.between(1, 40),
@@ -106,8 +106,8 @@ async function round(seed: number): Promise<{ fellBehind: number; checkpoints: n
       if (random.below(200) === 0) subscriber.abort.abort(new Error('left'));
     }
     const { deepestAppends, deepestBytes } = subscriptions.gauges();
-    expect(deepestAppends).toBeLessThanOrEqual(settings.queueAppends);
-    expect(deepestBytes).toBeLessThanOrEqual(Math.max(settings.queueBytes, largestGroup));
+    expect(deepestAppends).toBeLessThanOrEqual(settings.queueAppendsMax);
+    expect(deepestBytes).toBeLessThanOrEqual(Math.max(settings.queueBytesMax, largestGroup));
   }
 
   // Subscriptions with a pending read get the new events. All others are then read to the end.
@@ -128,7 +128,7 @@ async function round(seed: number): Promise<{ fellBehind: number; checkpoints: n
     attached: 0,
     deepestAppends: 0,
     deepestBytes: 0,
-    windowBytes: 0,
+    windowBytesMax: 0,
   });
   for (const subscriber of all.filter((one) => one.failure !== null)) {
     expect(subscriber.failure?.message).toMatch(/^(left|done)$/);

@@ -190,7 +190,7 @@ export class NodeProcess extends SimulatedProcess {
         nextTurn: this.#nextTurn,
       },
       read: { consistencyWaitMillis: 1_000 },
-      subscribe: { settings: { queueAppends: 8, attachWithin: 4, endWaitMillis: 1_000 } },
+      subscribe: { settings: { queueAppendsMax: 8, attachWithin: 4, endWaitMillis: 1_000 } },
     });
     if (this.#world.groupProfile !== null) {
       const { pipeline, clock } = this;

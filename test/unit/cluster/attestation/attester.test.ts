@@ -48,9 +48,9 @@ it('judges no history before it has applied the configuration that its log has',
     ...{ votes: new VotePermission(() => ({ term: 2, index: 10 })), selfRepair: { isWanted: false } },
     ...{ clock: new ManualClock(), logger: silentLogger, signal: new AbortController().signal },
   } as unknown as AttesterParts);
-  await attester.attest(2, encodeAttestation(other));
+  await attester.attest(2, encodeAttestation(other), { tokenFor: () => null });
   expect(quarantine.reason).toBeNull();
   applier.appliedIndex = 10;
-  await attester.attest(2, encodeAttestation(other));
+  await attester.attest(2, encodeAttestation(other), { tokenFor: () => null });
   expect(quarantine.reason?.kind).toBe('set-back');
 });

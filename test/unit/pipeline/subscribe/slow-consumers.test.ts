@@ -26,7 +26,7 @@ afterEach(() => scene.stop());
 
 describe('a slow consumer', () => {
   it('falls behind when its queue is full, gets one message about it, and continues from the store', async () => {
-    scene.open({ queueAppends: 3 });
+    scene.open({ queueAppendsMax: 3 });
     const one = scene.toAll();
     await one.pullUntil('caught-up');
     for (let n = 0; n < 3; n++) await scene.write('a', 2);
@@ -38,7 +38,7 @@ describe('a slow consumer', () => {
       attached: 0,
       deepestAppends: 0,
       deepestBytes: 0,
-      windowBytes: 0,
+      windowBytesMax: 0,
     });
     for (let n = 0; n < 10; n++) await scene.write('a', 2);
     expect(await one.pull()).toEqual({ kind: 'fell-behind', position: null });
@@ -49,7 +49,7 @@ describe('a slow consumer', () => {
   });
 
   it('gets its last delivered position, even inside an append', async () => {
-    scene.open({ queueAppends: 1, batchBytesMax: 300 });
+    scene.open({ queueAppendsMax: 1, batchBytesMax: 300 });
     const one = scene.toAll();
     await one.pullUntil('caught-up');
     await scene.write('a', 10);
@@ -63,7 +63,7 @@ describe('a slow consumer', () => {
   });
 
   it('drops events that are older than the window, which limits all queues together', async () => {
-    scene.open({ windowBytes: 20_000, queueAppends: 1000 });
+    scene.open({ windowBytesMax: 20_000, queueAppendsMax: 1000 });
     const ones = [scene.toAll(), scene.toAll(BEGINNING, { kind: 'stream-prefix', prefix: 'a' })];
     for (const one of ones) await one.pullUntil('caught-up');
     await scene.write('a', 1);
@@ -132,7 +132,7 @@ describe('the end of a subscription', () => {
       subscribers: 0,
       attached: 0,
       deepestBytes: 0,
-      windowBytes: 0,
+      windowBytesMax: 0,
     });
     await came;
     for (const one of [idles, unborn, reads]) expect(await one.pull()).toBeNull();
@@ -162,7 +162,7 @@ describe('the end of a subscription', () => {
       subscribers: 0,
       attached: 0,
       deepestBytes: 0,
-      windowBytes: 0,
+      windowBytesMax: 0,
     });
   });
 

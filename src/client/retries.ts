@@ -6,9 +6,7 @@ import type { ClientSettings } from './client-options.ts';
 import { DeadlineExceededError, GraveyarError, NotLeaderError, OverloadedError, UnavailableError } from './errors.ts';
 import { pause } from './pause.ts';
 
-/**
- * The server refuses a call with these errors before it looks for the effect of an earlier attempt.
- */
+/** These errors do not tell whether an earlier attempt took effect. */
 const REFUSALS: ReadonlySet<string> = new Set([
   'OVERLOADED',
   'DISK_FULL',

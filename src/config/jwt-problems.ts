@@ -19,7 +19,7 @@ export function jwtProblems(settings: Settings): readonly string[] {
   }
   const [flag, url] = keys === null ? ['--jwt-issuer', issuer] : ['--jwt-keys', keys];
   if ((keys === null || isWebUrl(keys)) && !isTrustedUrl(url)) {
-    problems.push(`${flag}: must be an https URL, because whoever changes the keys can be any user`);
+    problems.push(`${flag}: must be an https URL, because forged keys would let an attacker be any user`);
   }
   return problems;
 }

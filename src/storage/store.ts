@@ -1,6 +1,6 @@
 /**
  * The store port: what the pipeline needs from storage, independent of the engine. Implementations:
- * memory (`memory-store.ts`), and a replicated log with the state in RocksDB (`src/cluster`).
+ * a Raft log with the state in RocksDB (`src/cluster`), and a CQL database (`src/cluster/cql`).
  * Neither this file nor the layers above it may assume RocksDB or Raft.
  *
  * The pipeline always works in the same way. It loads the facts for a decision, decides (a pure
@@ -15,8 +15,8 @@ import type { EncodedGroup } from './group.ts';
 import type { StoredAppend } from './stored-append.ts';
 
 /**
- * `lost-race`: nothing of the group became durable, because another writer was faster. The decision
- * must be repeated.
+ * `lost-race`: nothing of the group became durable, because this leader was deposed or another
+ * writer was faster. The decision must be repeated.
  */
 export type CommitOutcome = 'committed' | 'lost-race';
 

@@ -1,6 +1,6 @@
 /**
  * The cluster port of a node over a CQL database. Its nodes come and go by themselves: they have no
- * data, and nobody adds or removes them. So this only reports.
+ * data, and are not added or removed. So this only reports.
  */
 import { membershipRefused } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -222,7 +222,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     await this.#parts.disconnect();
   }
 
-  /** Looks who leads, and leads if nobody else does. */
+  /** Looks up the leader, and takes over if there is none. */
   async #look(): Promise<void> {
     const { election } = this.#parts;
     await election.look(this.#closed.signal);

@@ -1,7 +1,7 @@
 /**
  * Finds out who leads a store in a CQL database, and when this node should. A node leads as long as
  * the others see its beat change; they measure that with their own clocks. This only decides who
- * appends, so that nodes do not hinder each other. The log is safe whoever leads: see `FencedLog`.
+ * appends, so that nodes do not hinder each other. Safety does not depend on it: see `FencedLog`.
  */
 import { randomUUID } from 'node:crypto';
 import { ConditionWaiters } from '../../lib/condition-waiters.ts';

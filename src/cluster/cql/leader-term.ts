@@ -73,7 +73,7 @@ export class LeaderTerm {
   }
 
   /**
-   * Begins a term with an epoch that nobody else has used: ends the earlier ones, and writes the
+   * Begins a term with an unused epoch: ends the earlier ones, and writes the
    * indexes that their leaders did not get to. Null if a later epoch has begun.
    *
    * @param known Number of events that the log is known to have.

@@ -1,6 +1,6 @@
 /**
  * Shows the log on this node: to its readers, in the order of positions, and to its subscribers.
- * Whoever writes the indexes of the events, they are complete before the events are shown.
+ * Events are shown only when their indexes are complete, regardless of which node wrote them.
  */
 import { newestTail } from '../../storage/cql/buckets.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';

@@ -80,8 +80,8 @@ export class AppendRoom {
   }
 
   /**
-   * A member whose disk is not at one of the `levels`, when the members that are there are no
-   * majority. Null when they are one, and when too few members answer to have one anyway.
+   * The fullest voter, if the reachable voters at `levels` do not form a majority. Null if they do,
+   * or if no majority is reachable.
    */
   #withoutMajority(levels: readonly DiskLevel[]): FullMember | null {
     const { driver, reports } = this.#parts;

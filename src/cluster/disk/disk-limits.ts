@@ -6,7 +6,7 @@
 /**
  * `ample`: everything goes on.
  * `full`: the reserve is in use. It is for deletions, metadata and the member's own upkeep; events
- * are not appended.
+ * are appended only while a majority has room.
  * `exhausted`: the reserve is nearly used up. The member takes no more entries.
  */
 export const DISK_LEVELS = ['ample', 'full', 'exhausted'] as const;

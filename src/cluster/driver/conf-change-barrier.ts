@@ -1,5 +1,5 @@
 /**
- * The barrier behind a configuration change: a no-op entry that the leader commits after each
+ * The barrier after a configuration change: a no-op entry that the leader commits after each
  * change it applies. When it is committed, a majority of the new configuration has the change on
  * disk as committed, so that it survives power loss of the remaining members, even when the disk of
  * a removed member is gone. (The commit index goes to disk with later entries. Without the barrier,

@@ -275,7 +275,7 @@ export class ReadyLoop {
     // peer.
     this.#notices.flush();
     role.configuration = configuration;
-    // The change is durable on a majority, but its commit is not yet. A no-op behind it makes the
+    // The change is durable on a majority, but its commit is not yet. A no-op after it makes the
     // commit durable, too.
     if (memberIds(configuration.confState).has(id)) barrier.propose();
     this.#listener?.configured(configuration);

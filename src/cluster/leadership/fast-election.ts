@@ -47,7 +47,7 @@ export class FastElection implements ConnectionListener {
     this.#begin(electionMillis / 5, 0);
   }
 
-  /** Cancels this member's turns, and schedules no more. */
+  /** Cancels this member's turns, and stops scheduling them. */
   stop(): void {
     this.#stopped = true;
     this.#end();

@@ -40,7 +40,7 @@ export class Leadership {
     if (!hint.self) throw notLeader(hint);
   }
 
-  /** Leadership is being transferred: until that has ended, this member decides nothing new. */
+  /** Leadership is being transferred: meanwhile, this member accepts no new appends. */
   set transferring(transferring: boolean) {
     this.#transferring = transferring;
     this.changed();

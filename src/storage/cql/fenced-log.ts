@@ -55,9 +55,9 @@ export class FencedLog {
   }
 
   /**
-   * Begins an epoch, which nobody else may have used. Ends all earlier ones: every group that they
+   * Begins an epoch, which must not have been used. Ends all earlier ones: every group that they
    * committed is now below {@link next}, and they commit none from now on. Null if a later epoch
-   * has begun. Rejects with {@link Unanswered}; nobody has lost anything then, but earlier epochs
+   * has begun. Rejects with {@link Unanswered}; nothing is lost then, but earlier epochs
    * may have ended.
    *
    * @param known A position that the log is known to have, to find its end quickly; 0 if none is.

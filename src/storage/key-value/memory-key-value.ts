@@ -1,5 +1,5 @@
 /**
- * The key-value port in memory, for tests and as the reference implementation. Entries are held in
+ * The key-value port in memory, for tests and members with unreadable data. Entries are held in
  * sorted leaves of bounded size, so a million keys are no problem. Keys are strings with one
  * character per byte, which compare like the bytes.
  */

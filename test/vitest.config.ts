@@ -5,6 +5,10 @@ import { defineConfig } from 'vitest/config';
 const ON_DEMAND = process.env['CQL'] === '1' ? [] : ['test/cql/**'];
 const SHARED_WORKERS = ['test/unit/**/*.test.ts', 'test/tidy/**/*.test.ts'];
 
+// The tests start the program hundreds of times. With this cache, a start takes less than half of
+// the processor time.
+process.env['NODE_COMPILE_CACHE'] ??= new URL('../node_modules/.cache/node', import.meta.url).pathname;
+
 export default defineConfig({
   root: new URL('..', import.meta.url).pathname,
   test: {

@@ -44,8 +44,8 @@ function workerOfTest(worker: Worker): void {
   atEnd.push(() => worker.stop());
 }
 
-/** Defines the suite. */
-export function consumerGroupsContract(title: string, open: () => Promise<GroupsSubject>): void {
+/** Defines the suite. `canErase`: whether the store supports erasures. */
+export function consumerGroupsContract(title: string, open: () => Promise<GroupsSubject>, canErase = true): void {
   describe(`a consumer group on ${title}`, () => {
     let subject: GroupsSubject;
     let client: GraveyarClient;
@@ -86,6 +86,25 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       const refused = client.groups.create('g', { settings: { inFlightMax: 1001 } });
       await expect(refused).rejects.toBeInstanceOf(InvalidArgumentError);
       await expect(refused).rejects.toMatchObject({ field: 'settings.in_flight_max', limit: '1 to 1,000' });
+      const huge = client.groups.create('g', { settings: { retriesMax: 2 ** 32 } });
+      await expect(huge).rejects.toMatchObject({ field: 'settings.retriesMax' });
+      const both = client.groups.create('g', { stream: 'a', filter: { kind: 'type-prefix', prefix: 'b' } });
+      await expect(both).rejects.toMatchObject({ field: 'filter' });
+    });
+
+    it('retries after any delay that a policy computes', async () => {
+      await client.groups.create('g', { stream: 'a', settings: { firstRetryMillis: 1 } });
+      await appendNumbers(client, ['a'], 1);
+      const delays = [1.5, -1, NaN, Infinity];
+      const worker = client.consume('g', () => Promise.reject(new Error('never')), {
+        onError: () => ({ action: 'retry', delayMillis: delays.shift() ?? 0 }),
+      });
+      await eventually(
+        'the longest delay',
+        async () => delays.length === 0 && (await client.groups.get('g')).delayed === 1,
+      );
+      await worker.stop();
+      expect(worker.metrics.failed).toBe(4);
     });
 
     it('delivers the events of each stream in order, and continues where it stopped', async () => {
@@ -221,6 +240,8 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
         [3, 0, held],
       ]);
       isBroken = false;
+      expect(await client.groups.discard('g', { ids: [] })).toBe(0);
+      expect(await client.groups.replay('g', { ids: [] })).toBe(0);
       expect(await client.groups.discard('g', { ids: [parked[1]?.id ?? -1] })).toBe(1);
       // The first one still holds its stream.
       await client.append('a', [event(4)]);
@@ -238,14 +259,11 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       await appendNumbers(client, ['doomed', 'personal'], 2);
       await client.groups.create('careful', { filter: { kind: 'stream-regex', pattern: '^(doomed|personal)$' } });
       await client.deleteStream('doomed');
-      await client.eraseEvents('personal', [0], { reason: 'r' });
+      if (canErase) await client.eraseEvents('personal', [0], { reason: 'r' });
       const seen: unknown[] = [];
       workerOfTest(client.consume('careful', (one) => void seen.push([one.streamId, one.erased, one.json()])));
       await eventually('both events', () => seen.length === 2);
-      expect(seen).toEqual([
-        ['personal', true, undefined],
-        ['personal', false, 1],
-      ]);
+      expect(seen).toEqual([canErase ? ['personal', true, undefined] : ['personal', false, 0], ['personal', false, 1]]);
     });
   });
 }

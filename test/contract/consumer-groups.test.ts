@@ -1,7 +1,9 @@
-// Runs the contract of consumer groups in memory, on RocksDB, and on a cluster of three members.
+// Runs the contract of consumer groups on every store.
+import { openCqlStore } from '../../src/cluster/cql/open-cql-store.ts';
 import { EventState } from '../../src/storage/event-state/event-state.ts';
 import { MemoryStore } from '../../src/storage/memory-store.ts';
 import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
+import { memoryTables } from '../support/cql/memory-tables.ts';
 import { clusterOfThree, singleServer } from '../support/groups/groups-subjects.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { consumerGroupsContract } from './consumer-groups.contract.ts';
@@ -21,3 +23,12 @@ consumerGroupsContract('RocksDB', async () => {
 });
 
 consumerGroupsContract('a cluster of three members', clusterOfThree);
+
+consumerGroupsContract(
+  'a CQL database in memory',
+  async () => {
+    const node = { id: 1, name: 'node-1', endpoint: '' };
+    return singleServer((await openCqlStore(memoryTables(), { node, followMillis: 1 })).store);
+  },
+  false,
+);

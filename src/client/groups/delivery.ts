@@ -2,12 +2,13 @@
  * An event that a consumer group has delivered, and the messages that deliver it.
  */
 import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { RecordedEvent, readEvent } from '../recorded-event.ts';
 
 /** What happens to an event that was not handled. */
 export type Refusal =
-  /** It is delivered again. Default delay: that of the consumer group, which grows. */
+  /** It is delivered again, after an hour at most. Default: the consumer group's growing delay. */
   | { readonly action: 'retry'; readonly delayMillis?: number; readonly reason?: string }
   /** It is set aside until it is replayed or discarded. */
   | { readonly action: 'park'; readonly reason?: string }
@@ -96,5 +97,8 @@ function actionOf(refusal: Refusal): RefusalMessage['action'] {
   if (refusal.action === 'park') return { $case: 'park', park: {} };
   if (refusal.action === 'skip') return { $case: 'skip', skip: {} };
   const { delayMillis } = refusal;
-  return delayMillis === undefined ? undefined : { $case: 'retryAfterMillis', retryAfterMillis: delayMillis };
+  if (delayMillis === undefined || Number.isNaN(delayMillis)) return undefined;
+  // Delays are computed, with jitter and powers. An error here would end the consumer.
+  const retryAfterMillis = Math.min(Math.max(0, Math.ceil(delayMillis)), GROUP_RANGES.longestRetryMillis.max);
+  return { $case: 'retryAfterMillis', retryAfterMillis };
 }

@@ -2,8 +2,8 @@
  * Converts consumer groups to and from their messages.
  */
 import { randomUUID } from 'node:crypto';
-import { GROUP_NUMBERS } from '../../domain/consumer-group.ts';
-import type { GroupSettings, GroupStats } from '../../domain/consumer-group.ts';
+import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
+import type { GroupNumbers, GroupSettings, GroupStats } from '../../domain/consumer-group.ts';
 import type { Filter } from '../../domain/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { CreateGroupRequest } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -71,7 +71,7 @@ export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
 export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessage {
   checkObject(settings, 'settings');
   const { strategy, parkedPolicy, tagPrefix } = settings;
-  const numbers = GROUP_NUMBERS.map((name) => [name, checkOptionalWhole(settings[name], `settings.${name}`)] as const);
+  const numbers = GROUP_NUMBERS.map((name) => [name, checkNumber(settings[name], name)] as const);
   return {
     ...Object.fromEntries(numbers),
     strategy: strategy === undefined ? 0 : STRATEGIES[checkWord(strategy, wordsOf(STRATEGIES), 'settings.strategy')],
@@ -98,7 +98,17 @@ export function groupOf(message: GroupMessage): ConsumerGroup {
   };
 }
 
+/** The server checks the range, but the message has only 32 bits for a number. */
+function checkNumber(value: unknown, name: keyof GroupNumbers): number | undefined {
+  const number = checkOptionalWhole(value, `settings.${name}`);
+  if (number === undefined || number < 2 ** 32) return number;
+  throw invalid(`settings.${name}`, `is ${number}`, `${GROUP_RANGES[name].min} to ${GROUP_RANGES[name].max}`);
+}
+
 function sourceMessage(group: GroupSource): CreateGroupRequest['source'] {
+  if ('stream' in group && 'filter' in group && group.filter !== undefined) {
+    throw invalid('filter', 'is set together with stream', 'one of them');
+  }
   if ('stream' in group) return { kind: { $case: 'streamId', streamId: checkText(group.stream, 'stream') } };
   const { filter, includeSystem = false } = group;
   return { kind: { $case: 'all', all: { filter: filterMessage(filter), includeSystem } } };

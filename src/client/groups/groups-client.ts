@@ -107,9 +107,12 @@ export class GroupsClient {
   }
 
   /** The requests to replay and to discard are alike. */
-  #unpark(path: string, group: string, selection: ParkedSelection, options: CallOptions): Promise<number> {
+  async #unpark(path: string, group: string, selection: ParkedSelection, options: CallOptions): Promise<number> {
+    const selected = selectionMessage(selection);
+    // The server cannot tell an empty list from a missing one, and would select all.
+    if (selection.ids?.length === 0) return 0;
     const request = (): Uint8Array =>
-      ReplayParkedRequest.encode({ group: checkText(group, 'group'), selection: selectionMessage(selection) }).finish();
+      ReplayParkedRequest.encode({ group: checkText(group, 'group'), selection: selected }).finish();
     const read = (answer: Uint8Array): number => ReplayParkedResponse.decode(answer).count;
     return this.#caller.unary(path, request, read, options, 'append');
   }

@@ -28,6 +28,7 @@ export interface ParkedEvent {
 
 /** Which parked events to replay or discard. Default: all. */
 export interface ParkedSelection {
+  /** An empty list selects none. */
   readonly ids?: readonly number[];
   /** Those that were parked before this time. */
   readonly before?: ReadTime;

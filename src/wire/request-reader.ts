@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { StoreError } from '../domain/errors.ts';
-import { invalidArgument } from '../domain/validate-text.ts';
+import { countText, invalidArgument } from '../domain/validate-text.ts';
 
 /** Up to this length, decoding text byte by byte is faster than a call into the runtime. */
 const SHORT_TEXT_BYTES = 24;
@@ -111,10 +111,46 @@ export interface MessageDecoder<T> {
   decode(reader: RequestReader): T;
 }
 
+/** Tags, lengths and numbers in one request. That is 100 for each event of the largest append. */
+const VALUES_MAX = 1_000_000;
+
+/** Stops at a limit. Millions of tiny fields would otherwise block the server for seconds. */
+class CountingReader extends RequestReader {
+  readonly #valuesMax: number;
+  #values = 0;
+
+  constructor(message: Uint8Array, valuesMax: number) {
+    super(message);
+    this.#valuesMax = valuesMax;
+    // The library defines this one as a property, which a method cannot override.
+    const uint32 = this.uint32.bind(this);
+    this.uint32 = () => {
+      this.#count();
+      return uint32();
+    };
+  }
+
+  override uint64(): bigint | string {
+    this.#count();
+    return super.uint64();
+  }
+
+  #count(): void {
+    if (++this.#values <= this.#valuesMax) return;
+    throw invalidArgument(
+      'request',
+      'has too many fields',
+      `at most ${countText(this.#valuesMax)} tags, lengths and numbers`,
+    );
+  }
+}
+
 /** Decodes a request message. Throws INVALID_ARGUMENT with the reason. */
-export function decodeRequest<T>(decoder: MessageDecoder<T>, message: Uint8Array): T {
+export function decodeRequest<T>(decoder: MessageDecoder<T>, message: Uint8Array, valuesMax = VALUES_MAX): T {
   try {
-    return decoder.decode(new RequestReader(message));
+    return decoder.decode(
+      message.length > valuesMax ? new CountingReader(message, valuesMax) : new RequestReader(message),
+    );
   } catch (error) {
     throw invalidRequest(error);
   }

@@ -14,6 +14,8 @@ const NAME_BYTES_MAX = 256;
 const REASON_BYTES_MAX = 1024;
 const CREDITS_MAX = 1_000_000;
 const RETRY_MILLIS_MAX = 3_600_000;
+/** A consumer holds at most 1,000 events, and a refusal has eight tags, lengths and numbers. */
+const VALUES_MAX = 100_000;
 
 /** An event that was refused. */
 export interface RefusedDelivery {
@@ -31,7 +33,7 @@ export interface ConsumerRequest extends Pick<ConsumeRequest, 'group' | 'consume
 
 /** Reads a ConsumeRequest message. Throws INVALID_ARGUMENT. */
 export function readConsume(message: Uint8Array, isFirst: boolean): ConsumerRequest {
-  const request = decodeRequest(ConsumeRequest, message);
+  const request = decodeRequest(ConsumeRequest, message, VALUES_MAX);
   const { group, consumer, credits, refused } = request;
   if (isFirst) validateGroupName(group, 'group');
   else if (group !== '') throw invalidArgument('group', 'is set again', 'only in the first request');

@@ -54,7 +54,7 @@ export interface NewGroup {
 /** The parts and settings of consumer groups. */
 export interface ConsumerGroupsOptions {
   readonly pipeline: EventPipeline;
-  readonly store: Pick<Store, 'onApplied' | 'appliedEnd'>;
+  readonly store: Pick<Store, 'onApplied' | 'appliedEnd' | 'expiries'>;
   /** Default: this process always leads. */
   readonly leadership?: Leadership;
   readonly clock?: Clock;
@@ -137,8 +137,7 @@ export class ConsumerGroups {
    */
   async update(name: string, change: (settings: GroupSettings) => GroupSettings, annotation?: string): Promise<void> {
     const directory = await this.#directory();
-    const settings = change(directory.get(name).definition.settings);
-    await this.#changing(directory.update({ name, settings, ...(annotation === undefined ? {} : { annotation }) }));
+    await this.#changing(directory.update(name, change, annotation));
   }
 
   /** Succeeds when there is no such consumer group, so that a request can be repeated. */

@@ -5,16 +5,20 @@
 import { compileFilter, matchesFilter } from '../domain/compiled-filter.ts';
 import type { CompiledFilter } from '../domain/compiled-filter.ts';
 import type { GroupSettings, GroupSource } from '../domain/consumer-group.ts';
-import type { RecordedEvent } from '../domain/event.ts';
 import type { EventBatch, EventPipeline, SubscriptionStart, SubscriptionTarget } from '../pipeline/event-pipeline.ts';
 import type { SourceEvent } from './dispatch/entry.ts';
 import type { Postponed } from './dispatch/postponed-keys.ts';
+import { EventKeys } from './event-keys.ts';
 import { isNotFound, LOCAL } from './state/stream-reads.ts';
 import { wireEvents } from './wire-events.ts';
 import type { WireEvent } from './wire-events.ts';
 
 /** An event that was read. */
-export type ReadEvent = SourceEvent & { readonly streamId: string; readonly content: Uint8Array };
+export type ReadEvent = SourceEvent & {
+  readonly streamId: string;
+  readonly content: Uint8Array;
+  readonly isErased: boolean;
+};
 
 /** What a subscription has found. */
 export interface SourceStep {
@@ -33,6 +37,7 @@ const GAP_MAX = 256;
 const LOAD_BYTES = 1024 * 1024;
 
 export class EventSource {
+  readonly keys: EventKeys;
   readonly #pipeline: EventPipeline;
   readonly #source: GroupSource;
   readonly #settings: GroupSettings;
@@ -42,6 +47,7 @@ export class EventSource {
     this.#pipeline = pipeline;
     this.#source = source;
     this.#settings = settings;
+    this.keys = new EventKeys(settings);
   }
 
   /** Follows the events after a place. Rejects as {@link EventPipeline.subscribe} does. */
@@ -50,7 +56,9 @@ export class EventSource {
       switch (message.kind) {
         case 'events': {
           const last = this.#source.kind === 'stream' ? message.batch.lastRevision : message.batch.lastPosition;
-          yield { events: this.#events(message.batch), examined: last, isLive: null };
+          const events = this.#events(message.batch);
+          for (const event of events) if (event.isErased) this.keys.claim(event, event.key);
+          yield { events, examined: last, isLive: null };
           break;
         }
         case 'confirmed':
@@ -111,8 +119,8 @@ export class EventSource {
       for await (const batch of this.#readKey(postponed, signal)) {
         for (const event of this.#events(batch, this.#filter)) {
           if (event.place > postponed.last) return { events, isEnd: true };
-          if (event.key !== postponed.key) continue;
-          events.push(event);
+          if (!this.keys.claim(event, postponed.key)) continue;
+          events.push({ ...event, key: postponed.key });
           bytes += event.content.length;
           if (events.length >= limit || bytes >= LOAD_BYTES) return { events, isEnd: false };
         }
@@ -160,16 +168,11 @@ export class EventSource {
       place: isStream ? event.revision : event.position,
       streamId: event.streamId,
       revision: event.revision,
-      key: this.#keyOf(event),
+      key: this.keys.of(event),
+      isErased: event.erased === true,
       createdAt: event.createdAt,
       // A copy, because one small event would keep a whole group of appends in memory.
       content: Buffer.from(message),
     }));
-  }
-
-  #keyOf({ streamId, tags }: RecordedEvent): string {
-    const { strategy, tagPrefix } = this.#settings;
-    if (strategy !== 'by-tag') return streamId;
-    return tags.find((tag) => tag.startsWith(tagPrefix)) ?? streamId;
   }
 }

@@ -4,12 +4,14 @@
  */
 import type { Dispatched, Refusal } from './dispatch/delivery.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
+import type { Removals } from './removals.ts';
 
 /** The consumer group, as its consumers see it. */
 export interface ConsumerHost {
   readonly dispatcher: Dispatcher;
   /** Counts contents until they are sent. */
   readonly memory: { sending: number };
+  readonly removals: Removals;
   now(): number;
   /** The dispatcher has got new input. */
   changed(): void;
@@ -50,6 +52,20 @@ export class GroupConsumer {
    * Rejects when the consumer group ends: with the reason, for example NOT_LEADER.
    */
   async next(): Promise<readonly Dispatched[]> {
+    const { dispatcher, removals } = this.#host;
+    for (;;) {
+      const part = await this.#nextPart();
+      const expired = await removals.expired(part);
+      if (this.#ended !== null) throw this.#ended;
+      if (expired.length > 0) this.acknowledge(expired);
+      const left = part.filter(({ delivery }) => dispatcher.holds(this.id, delivery));
+      // The client cannot return the credits of events that it never sees.
+      if (left.length < part.length) this.request(part.length - left.length);
+      if (left.length > 0) return left;
+    }
+  }
+
+  async #nextPart(): Promise<readonly Dispatched[]> {
     const { dispatcher } = this.#host;
     this.#sent();
     dispatcher.makeRoom(this.id, PART_BYTES);
@@ -87,6 +103,7 @@ export class GroupConsumer {
   /** Gets the full time again for these events. */
   extend(deliveries: readonly number[]): void {
     for (const delivery of deliveries) this.#host.dispatcher.extend(this.id, delivery, this.#host.now());
+    this.#host.changed();
   }
 
   /**

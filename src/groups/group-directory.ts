@@ -8,6 +8,7 @@
  */
 import type { StreamAppend } from '../domain/append.ts';
 import { groupStreams } from '../domain/consumer-group.ts';
+import type { GroupSettings } from '../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../domain/errors.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import { checkpointAt } from './dispatch/checkpoint.ts';
@@ -93,9 +94,10 @@ export class GroupDirectory {
   /**
    * Changes settings. The consumers connect again, and get the events that they had not settled.
    */
-  update(update: UpdatedGroup): Promise<void> {
-    const { name } = update;
+  update(name: string, change: (settings: GroupSettings) => GroupSettings, annotation?: string): Promise<void> {
     return this.#exclusively(async () => {
+      const settings = change(this.get(name).definition.settings);
+      const update: UpdatedGroup = { name, settings, ...(annotation === undefined ? {} : { annotation }) };
       const reason = notServing(`the settings of consumer group "${name}" have changed: connect again`);
       await this.get(name).pause(reason, () => this.#append({ kind: 'updated', ...update }, []));
     });
@@ -165,6 +167,7 @@ export class GroupDirectory {
       group.definition = definition;
       return;
     }
+    group.isDeleted = true;
     this.#groups.delete(change.name);
     this.#sorted = null;
     this.#charge(-bytesOf(group.definition));

@@ -15,6 +15,7 @@ import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
+import type { EventKeys } from './event-keys.ts';
 import { EventSource } from './event-source.ts';
 import { GroupConsumer } from './group-consumer.ts';
 import type { ConsumerHost } from './group-consumer.ts';
@@ -54,6 +55,7 @@ export class GroupRunner implements ConsumerHost {
   readonly memory: GroupMemory;
   readonly #journal: GroupJournal;
   readonly #schedule: CheckpointSchedule;
+  readonly #keys: EventKeys;
   readonly #feed: GroupFeed;
   /** Null: all events have the same key. */
   readonly #postponed: PostponedFeed | null;
@@ -81,6 +83,7 @@ export class GroupRunner implements ConsumerHost {
     const { dispatcher } = this;
     const { settings } = definition;
     const source = new EventSource(pipeline, definition.source, settings);
+    this.#keys = source.keys;
     const changed = (): void => {
       this.changed();
     };
@@ -115,7 +118,7 @@ export class GroupRunner implements ConsumerHost {
     const runner = new GroupRunner(parts, definition, journal);
     const isHolding = definition.settings.parkedPolicy === 'hold' && journal.checkpoint.parked > 0;
     for (const { key, place } of isHolding ? await parts.parkedList.read(definition, signal) : []) {
-      runner.dispatcher.parked.hold(key, place);
+      runner.dispatcher.parked.hold(runner.#keys.current(key), place);
     }
     const end = (): void => {
       runner.end(signal.reason as Error);
@@ -146,6 +149,10 @@ export class GroupRunner implements ConsumerHost {
   /** Whether it accepts no further consumers: wait for {@link ended}. */
   get isEnding(): boolean {
     return this.#ending;
+  }
+
+  get removals(): Removals {
+    return this.#parts.removals;
   }
 
   now(): number {
@@ -183,6 +190,12 @@ export class GroupRunner implements ConsumerHost {
     this.#stop.signal.throwIfAborted();
     await this.#write(unparking);
     this.#stop.signal.throwIfAborted();
+  }
+
+  /** Resolves when the events that count as parked now are durable, or at the end of the run. */
+  async flushParked(): Promise<void> {
+    await this.#writing;
+    if (this.dispatcher.counts.parking > 0 && !this.#stop.signal.aborted) await (this.#writing ?? this.#write());
   }
 
   left(consumer: GroupConsumer, clean: boolean): void {
@@ -267,7 +280,7 @@ export class GroupRunner implements ConsumerHost {
     if (!this.#ending) this.#postponed?.pump(now, !this.#hasRoom());
     this.#feed.pump();
     // Events that wait without their content are read again.
-    if (!this.memory.count(dispatcher.fixedBytes, dispatcher.bytes)) dispatcher.forgetContents();
+    if (!this.memory.count(dispatcher.fixedBytes + this.#keys.bytes, dispatcher.bytes)) dispatcher.forgetContents();
     if (this.#writing === null && this.#schedule.isDue(dispatcher, now)) void this.#write();
     this.#arm(now);
   }
@@ -295,12 +308,12 @@ export class GroupRunner implements ConsumerHost {
   }
 
   #unparked({ events, reason }: Unparking): void {
-    for (const { key, place, parkedAt } of events) {
-      this.dispatcher.parked.delete(key, place);
-      // The rest becomes known when its content is read.
-      const event = { place, key, createdAt: parkedAt, streamId: null, revision: 0, content: null };
-      if (reason === 'replayed') this.dispatcher.offer(event);
-    }
+    // The rest becomes known when the content is read.
+    const unknown = { streamId: null, revision: 0, content: null };
+    const known = events.map(({ key, place, parkedAt }) => {
+      return { ...unknown, place, key: this.#keys.current(key), createdAt: parkedAt };
+    });
+    this.dispatcher.unpark(known, reason === 'replayed');
   }
 
   #arm(now: number): void {

@@ -1,25 +1,42 @@
 /**
  * Tells running consumer groups from which streams events may have been removed or erased, so that
- * they drop the contents that they hold in memory.
+ * they drop the contents that they hold in memory. No event announces what a maximum age or count
+ * removes, so that is looked up before each delivery.
  */
 import { decodeErasure, ERASURES_STREAM } from '../domain/erasure.ts';
 import { subjectOf } from '../domain/stream-metadata.ts';
 import type { Store } from '../storage/store.ts';
 import type { StoredAppend } from '../storage/stored-append.ts';
+import type { Dispatched } from './dispatch/delivery.ts';
+import { messageEvent } from './wire-events.ts';
 
 /** Called with the ids of streams. Must not throw. */
 export type RemovalListener = (streamIds: readonly string[]) => void;
 
 export class Removals {
+  readonly #store: Pick<Store, 'expiries'>;
   readonly #listeners = new Set<RemovalListener>();
   /** Ends the use of the store. */
   readonly close: () => void;
 
-  constructor(store: Pick<Store, 'onApplied'>) {
+  constructor(store: Pick<Store, 'onApplied' | 'expiries'>) {
+    this.#store = store;
     this.close = store.onApplied((appends) => {
       if (this.#listeners.size === 0) return;
       const streamIds = appends.flatMap((append) => (append.isSystem ? changedBy(append) : []));
       if (streamIds.length > 0) for (const listener of this.#listeners) listener(streamIds);
+    });
+  }
+
+  /** The deliveries whose events are beyond the maximum age or count of their streams now. */
+  async expired(part: readonly Dispatched[]): Promise<readonly number[]> {
+    const expiries = await this.#store.expiries(part.map(({ streamId }) => streamId));
+    if (expiries.size === 0) return [];
+    return part.flatMap(({ streamId, content, delivery }) => {
+      const from = expiries.get(streamId);
+      if (from === undefined) return [];
+      const { revision, createdAt } = messageEvent(content);
+      return revision < from.revision || createdAt < from.createdAt ? delivery : [];
     });
   }
 

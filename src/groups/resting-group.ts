@@ -11,7 +11,7 @@ import type { SourceEvent } from './dispatch/entry.ts';
 import { EventSource } from './event-source.ts';
 import { readCheckpoint } from './state/checkpoint-event.ts';
 import type { GroupDefinition } from './state/records.ts';
-import { lastEvent, LOCAL } from './state/stream-reads.ts';
+import { isNotFound, lastEvent, LOCAL } from './state/stream-reads.ts';
 
 export class RestingGroup {
   readonly checkpoint: Checkpoint;
@@ -64,8 +64,24 @@ export class RestingGroup {
    * store.
    */
   async look(end: number, late: number, signal: AbortSignal): Promise<void> {
-    if (this.first !== null || end === this.#end) return;
+    if (this.first === null && end === this.#end) return;
     this.lookedAt = this.#clock.monotonicMillis();
+    if (this.first !== null) {
+      const { place } = this.first;
+      if ((await this.#source.load([place], signal)).events.length > 0) return;
+      // It was removed meanwhile.
+      this.first = null;
+      this.examined = place;
+    }
+    try {
+      await this.#findFirst(end, late, signal);
+    } catch (error) {
+      // Nothing waits in a tombstoned stream.
+      if (!isNotFound(error)) throw error;
+    }
+  }
+
+  async #findFirst(end: number, late: number, signal: AbortSignal): Promise<void> {
     for await (const { events, examined, isLive } of this.#source.follow(this.examined, signal)) {
       const [first] = events;
       if (first !== undefined) {

@@ -2,6 +2,7 @@
  * A consumer group on the leader. It runs only while it has consumers: without them, it costs
  * nothing but the memory of its definition.
  */
+import { groupNotFound } from '../domain/errors.ts';
 import type { StoreError } from '../domain/errors.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupRunner } from './group-runner.ts';
@@ -14,6 +15,8 @@ const nothing = (): void => undefined;
 
 export class ServedGroup {
   definition: GroupDefinition;
+  /** Its streams may then belong to a new consumer group with the same name. */
+  isDeleted = false;
   readonly #parts: GroupParts;
   readonly #signal: AbortSignal;
   #opening: Promise<GroupRunner> | null = null;
@@ -39,6 +42,7 @@ export class ServedGroup {
       this.#signal.throwIfAborted();
       // Nothing may run during a change: it may be the deletion.
       if (change !== this.#changing) continue;
+      if (this.isDeleted) throw groupNotFound(this.definition.name);
       const runner = await (this.#opening ??= this.#open());
       const consumer = runner.join(name);
       if (consumer !== null) return consumer;
@@ -52,6 +56,8 @@ export class ServedGroup {
    */
   async unpark(isSelected: (event: ParkedEvent) => boolean, reason: Unparking['reason']): Promise<number> {
     const unparked = this.#changing.then(async () => {
+      if (this.isDeleted) throw groupNotFound(this.definition.name);
+      await this.runner?.flushParked();
       const all = await this.#parts.parkedList.read(this.definition, this.#signal);
       const events = all.filter(isSelected);
       if (events.length === 0) return 0;

@@ -8,6 +8,7 @@
  */
 import { notServing } from '../domain/errors.ts';
 import type { Query } from '../domain/query.ts';
+import type { VisibleFrom } from '../domain/retention.ts';
 import type { EventReads } from './event-state/event-reads.ts';
 import type { EventState } from './event-state/event-state.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from './store.ts';
@@ -60,6 +61,10 @@ export abstract class StateReads<S extends ReadableState = EventState> {
 
   get removals(): number {
     return this.state.reads.removals;
+  }
+
+  expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>> {
+    return this.#read(() => this.state.reads.expiries(streamIds));
   }
 
   metadata(streamId: string): Promise<StreamDocument | null> {

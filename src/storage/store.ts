@@ -10,6 +10,7 @@
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import type { StoreError } from '../domain/errors.ts';
 import type { Query } from '../domain/query.ts';
+import type { VisibleFrom } from '../domain/retention.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import type { EncodedGroup } from './group.ts';
 import type { StoredAppend } from './stored-append.ts';
@@ -185,6 +186,12 @@ export interface Store {
    * 0 if no stream ever had metadata, so that nothing was ever removed.
    */
   readonly removals: number;
+
+  /**
+   * What is visible now of those of the streams that have a maximum age or count. Such events
+   * expire without a change of {@link removals}.
+   */
+  expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>>;
 
   /**
    * The stream's metadata document and the revision of its event. Null if the stream never had

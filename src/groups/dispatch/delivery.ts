@@ -9,6 +9,7 @@ export interface Dispatched {
   readonly delivery: number;
   /** 1 for the first delivery of the event. */
   readonly attempt: number;
+  readonly streamId: string;
   readonly content: Uint8Array;
   /** Milliseconds of the monotonic clock. */
   readonly dueAt: number;

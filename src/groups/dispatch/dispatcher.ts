@@ -10,6 +10,7 @@
  */
 import { isKeyed, retryDelay } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
+import { defined } from '../../lib/assert.ts';
 import { checkpointOf } from './checkpoint.ts';
 import type { Checkpoint, Parking } from './checkpoint.ts';
 import type { Dispatched, DispatcherCounts, Refusal } from './delivery.ts';
@@ -29,7 +30,9 @@ export class Dispatcher {
   readonly postponed: PostponedKeys;
   readonly #settings: GroupSettings;
   readonly #queue: EventQueue;
-  readonly #holders = new Holders();
+  readonly #holders = new Holders((active) => {
+    this.#queue.rebalance(active);
+  });
   readonly #open = new OpenEvents();
   readonly #delayed = new Set<Entry>();
   #missing: number[] = [];
@@ -79,6 +82,11 @@ export class Dispatcher {
     return this.#holders.heldBy(id);
   }
 
+  /** Whether the consumer still holds the event of a delivery. */
+  holds(id: number, delivery: number): boolean {
+    return this.#holders.holds(id, delivery);
+  }
+
   /** Bytes of the contents that wait in memory. */
   get bytes(): number {
     return this.#open.contentBytes;
@@ -121,6 +129,17 @@ export class Dispatcher {
     this.#add(event, attempts, false);
   }
 
+  /** These events are no longer parked. `isReplay`: they are delivered again. */
+  unpark(events: readonly SourceEvent[], isReplay: boolean): void {
+    // Held events that found no room among the parked ones. While they are delayed, they would stay
+    // ahead of the earlier events that come back now.
+    for (const entry of this.#delayed) if (entry.attempts === 0) this.#putBack(entry);
+    for (const event of events) {
+      this.parked.delete(event.key, event.place);
+      if (isReplay) this.offer(event);
+    }
+  }
+
   #add(event: SourceEvent, attempts: number, isFresh: boolean): void {
     const entry = this.#open.add(event, attempts, isFresh);
     if (entry !== null) this.#queue.add(entry);
@@ -156,7 +175,10 @@ export class Dispatcher {
   /** See {@link PostponedKeys.take}. */
   resume(asked: Postponed, events: readonly SourceEvent[], isEnd: boolean): void {
     if (!this.postponed.take(asked, events, isEnd)) return;
+    const before = this.#open.size;
     for (const event of events) this.#add(event, 0, true);
+    // Erased events may be in memory already, with another key.
+    if (this.#open.size === before) this.postponed.drain(asked.key);
   }
 
   /** Records that there are no more events up to `place`. */
@@ -167,7 +189,6 @@ export class Dispatcher {
   /** Adds a consumer, which gets nothing before {@link request} and {@link makeRoom}. */
   join(id: number): void {
     this.#holders.join(id);
-    this.#queue.rebalance(this.#holders.ids);
   }
 
   /**
@@ -176,7 +197,6 @@ export class Dispatcher {
    */
   leave(id: number, clean: boolean, now: number): void {
     const held = this.#holders.leave(id);
-    this.#queue.rebalance(this.#holders.ids);
     for (const entry of held) {
       if (clean) entry.attempts -= 1;
       this.#failed(entry, 'the consumer disconnected', 0, now);
@@ -224,7 +244,7 @@ export class Dispatcher {
   /** Hands out the events that wait, one to each consumer in turn. */
   dispatch(now: number): Dispatched[] {
     const dispatched: Dispatched[] = [];
-    const holders = this.#holders.all;
+    const holders = this.#holders.active;
     for (let idle = 0; idle < holders.length; idle++) {
       const holder = holders[this.#turn++ % holders.length];
       const entry = holder === undefined ? null : this.#next(holder, now);
@@ -307,6 +327,7 @@ export class Dispatcher {
       consumer: holder.id,
       delivery: this.#holders.give(holder, entry, content.length, now),
       attempt,
+      streamId: defined(entry.streamId, 'the stream of an event with content'),
       content,
       dueAt,
     };

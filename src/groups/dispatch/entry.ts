@@ -35,7 +35,7 @@ export interface Entry {
   readonly key: string;
   readonly createdAt: number;
   /** It was read from the source with all earlier ones of its key, and can be postponed. */
-  readonly isFresh: boolean;
+  isFresh: boolean;
   /** Null: not in memory. */
   content: Uint8Array | null;
   state: EntryState;
@@ -72,6 +72,6 @@ export interface EventQueue {
   trim(drop: (entries: readonly Entry[], isWhole: boolean) => boolean): void;
   /** The consumer that gets the events of a key. Null: there is none, or any may get them. */
   ownerOf(key: string): number | null;
-  /** Consumers have come or gone. `consumers` are all, in the order in which they joined. */
+  /** Consumers have come or gone. `consumers` are those that get events, oldest first. */
   rebalance(consumers: readonly number[]): void;
 }

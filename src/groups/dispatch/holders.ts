@@ -1,6 +1,9 @@
 /**
  * The consumers of one consumer group, and the events that each holds. Must not know in which order
  * events are delivered.
+ *
+ * A consumer that lets an event time out may be frozen although its connection is open. It stands
+ * by until it answers again, so that the others get its share.
  */
 import type { Entry } from './entry.ts';
 
@@ -24,17 +27,17 @@ const ACTIVE_MILLIS = 1_000;
 
 export class Holders {
   readonly #holders = new Map<number, Holder>();
+  /** Consumers that have not answered since one of their events timed out. */
+  readonly #silent = new Set<number>();
+  readonly #rebalance: (active: readonly number[]) => void;
   /** Events that are held. */
   count = 0;
+  /** The consumers that get events, in the order in which they joined or last timed out. */
+  active: readonly Holder[] = [];
 
-  /** In the order in which they joined. */
-  get ids(): readonly number[] {
-    return [...this.#holders.keys()];
-  }
-
-  /** In the order in which they joined. */
-  get all(): readonly Holder[] {
-    return [...this.#holders.values()];
+  /** `rebalance` gets the ids of the active consumers whenever they may have changed. */
+  constructor(rebalance: (active: readonly number[]) => void) {
+    this.#rebalance = rebalance;
   }
 
   /** When the first held event is due; Infinity: never. */
@@ -52,9 +55,14 @@ export class Holders {
     return this.#holders.get(id)?.held.size ?? 0;
   }
 
+  /** Whether the consumer still holds the event of a delivery. */
+  holds(id: number, delivery: number): boolean {
+    return this.#holders.get(id)?.held.has(delivery) === true;
+  }
+
   /** Whether any consumer could take an event. */
   canAnyTake(inFlightMax: number): boolean {
-    for (const { credits, held } of this.#holders.values()) if (credits > 0 && held.size < inFlightMax) return true;
+    for (const { credits, held } of this.active) if (credits > 0 && held.size < inFlightMax) return true;
     return false;
   }
 
@@ -73,12 +81,15 @@ export class Holders {
   /** Adds a consumer without credits and room. */
   join(id: number): void {
     this.#holders.set(id, { id, credits: 0, room: 0, deliveries: 0, gotAt: -Infinity, held: new Map() });
+    this.#activate();
   }
 
   /** Removes a consumer, and returns the events that it held. */
   leave(id: number): readonly Entry[] {
     const held = [...(this.#holders.get(id)?.held.values() ?? [])];
     this.#holders.delete(id);
+    this.#silent.delete(id);
+    this.#activate();
     this.count -= held.length;
     return held;
   }
@@ -87,6 +98,7 @@ export class Holders {
   request(id: number, credits: number): void {
     const holder = this.#holders.get(id);
     if (holder !== undefined) holder.credits += credits;
+    this.#answered(id);
   }
 
   /** Sets the room of a consumer. */
@@ -108,6 +120,7 @@ export class Holders {
 
   /** Takes an event from the consumer. Null: it no longer holds it. */
   release(id: number, delivery: number): Entry | null {
+    this.#answered(id);
     const held = this.#holders.get(id)?.held;
     const entry = held?.get(delivery);
     if (held === undefined || entry === undefined) return null;
@@ -129,13 +142,35 @@ export class Holders {
   /** Takes the events that were due before or at `now`. */
   takeOverdue(now: number): readonly Entry[] {
     const overdue: Entry[] = [];
-    for (const { id, held } of this.#holders.values()) {
-      for (const [delivery, entry] of held) {
+    const late = new Set<Holder>();
+    for (const holder of this.#holders.values()) {
+      for (const [delivery, entry] of holder.held) {
         if (entry.dueAt > now) break;
-        this.release(id, delivery);
+        holder.held.delete(delivery);
         overdue.push(entry);
+        late.add(holder);
       }
     }
+    this.count -= overdue.length;
+    for (const holder of late) {
+      this.#silent.add(holder.id);
+      // To the end: with `single`, it must not displace its successor when it is back.
+      this.#holders.delete(holder.id);
+      this.#holders.set(holder.id, holder);
+    }
+    if (late.size > 0) this.#activate();
     return overdue;
+  }
+
+  #answered(id: number): void {
+    if (this.#silent.delete(id)) this.#activate();
+  }
+
+  /** If all consumers are silent, those with credits get another try. */
+  #activate(): void {
+    const all = [...this.#holders.values()];
+    const answering = all.filter(({ id }) => !this.#silent.has(id));
+    this.active = answering.length > 0 ? answering : all.filter(({ credits }) => credits > 0);
+    this.#rebalance(this.active.map(({ id }) => id));
   }
 }

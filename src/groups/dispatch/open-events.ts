@@ -45,7 +45,12 @@ export class OpenEvents {
   /** Adds an event that waits. Null: it is there already. */
   add(event: SourceEvent, attempts: number, isFresh: boolean): Entry | null {
     const { place, streamId, revision, key, createdAt, content } = event;
-    if (this.#entries.has(place)) return null;
+    const known = this.#entries.get(place);
+    if (known !== undefined) {
+      // Another key has claimed it after its erasure, so its own key would not find it again.
+      known.isFresh = false;
+      return null;
+    }
     const facts = { place, streamId, revision, key, createdAt, content };
     const entry: Entry = { ...facts, isFresh, state: 'waiting', attempts, dueAt: 0 };
     this.#entries.set(place, entry);

@@ -49,7 +49,7 @@ export function readCheckpoint(data: Uint8Array, ordering: Ordering): Checkpoint
 
 /** What decides the key of an event. */
 function orderOf({ strategy, tagPrefix }: Ordering): string {
-  return strategy === 'by-tag' ? `${strategy} ${tagPrefix}` : strategy;
+  return strategy === 'by-tag' ? `by-tag-hash ${tagPrefix}` : strategy;
 }
 
 /** Open places are written as distances, because there may be thousands. */

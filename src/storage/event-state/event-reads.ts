@@ -9,6 +9,7 @@ import type { StreamHead } from '../../domain/append.ts';
 import { streamTombstoned } from '../../domain/errors.ts';
 import type { Query } from '../../domain/query.ts';
 import { streamExists, visibleFrom } from '../../domain/retention.ts';
+import type { VisibleFrom } from '../../domain/retention.ts';
 import { isSystemStream, metadataStreamOf, METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -25,7 +26,8 @@ import { placeOf, readStreamBackwards, readStreamForwards } from './read-stream.
 import type { Retentions } from './retentions.ts';
 import { readHeads } from './state-view.ts';
 import type { StateView } from './state-view.ts';
-import { visibleAppends } from './visible-appends.ts';
+import { visibleAppends, visibleBounds } from './visible-appends.ts';
+import type { RemovalView } from './visible-appends.ts';
 
 /** Sorts after the ids of all system streams, which begin with `$`. */
 const LAST_SYSTEM_ID = '$\u{10ffff}\u{10ffff}';
@@ -149,7 +151,17 @@ export class EventReads {
 
   /** Leaves removed events, and the content of erased ones, out of what a read has fetched. */
   visible(appends: readonly StoredAppend[], erasures: ErasedForRead): Promise<readonly StoredAppend[]> {
-    return visibleAppends(appends, {
+    return visibleAppends(appends, this.#removalView(), erasures);
+  }
+
+  async expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>> {
+    const retentions = await this.#retentions.of(streamIds);
+    const limited = streamIds.filter((_, i) => retentions[i]?.maxCount !== null || retentions[i].maxAge !== null);
+    return limited.length === 0 ? new Map() : visibleBounds([...new Set(limited)], this.#removalView());
+  }
+
+  #removalView(): RemovalView {
+    return {
       any: this.#retentions.any,
       of: (streamIds) => this.#retentions.of(streamIds),
       lastRevisions: async (streamIds) => {
@@ -159,8 +171,7 @@ export class EventReads {
         return heads.map((head) => head?.lastRevision ?? 0);
       },
       nowMicros: () => this.#nowMicros(),
-      erasures,
-    });
+    };
   }
 
   /**

@@ -3,7 +3,7 @@
  * conditions pass through here. `src/domain/retention.ts` decides which events are removed.
  */
 import { visibleFrom } from '../../domain/retention.ts';
-import type { Retention } from '../../domain/retention.ts';
+import type { Retention, VisibleFrom } from '../../domain/retention.ts';
 import { eraseEvents } from '../erase-events.ts';
 import { StoredRecord } from '../record.ts';
 import type { StoredAppend } from '../stored-append.ts';
@@ -20,8 +20,6 @@ export interface RemovalView {
   lastRevisions(streamIds: readonly string[]): Promise<readonly number[]>;
   /** Microseconds since the epoch. */
   nowMicros(): number;
-  /** Events whose content must not be read. */
-  readonly erasures: ErasedForRead;
 }
 
 /**
@@ -31,9 +29,9 @@ export interface RemovalView {
 export async function visibleAppends(
   appends: readonly StoredAppend[],
   removals: RemovalView,
+  erasures: ErasedForRead,
 ): Promise<readonly StoredAppend[]> {
   const left = await withoutRemoved(appends, removals);
-  const { erasures } = removals;
   return erasures.any() ? left.map((append) => withoutErased(append, erasures.of(append.streamId))) : left;
 }
 
@@ -51,20 +49,7 @@ async function withoutRemoved(
 ): Promise<readonly StoredAppend[]> {
   if (!removals.any || appends.length === 0) return appends;
   const streamIds = [...new Set(appends.map(({ streamId }) => streamId))];
-  // Retentions are read last: an outdated one, applied to newer events or a later time, would
-  // remove what the current one keeps.
-  const now = removals.nowMicros();
-  let retentions = await removals.of(streamIds);
-  const counted = streamIds.filter((_, i) => retentions[i]?.maxCount !== null);
-  const lastRevisions = counted.length === 0 ? [] : await removals.lastRevisions(counted);
-  if (counted.length > 0) retentions = await removals.of(streamIds);
-  const bounds = new Map(
-    streamIds.flatMap((streamId, i) => {
-      const retention = retentions[i];
-      if (retention === undefined) return [];
-      return [[streamId, visibleFrom(retention, lastRevisions[counted.indexOf(streamId)] ?? 0, now)] as const];
-    }),
-  );
+  const bounds = await visibleBounds(streamIds, removals);
   return appends.flatMap((append) => {
     const from = bounds.get(append.streamId);
     if (from === undefined || (append.firstRevision >= from.revision && append.createdAt >= from.createdAt))
@@ -72,4 +57,25 @@ async function withoutRemoved(
     const removed = append.createdAt < from.createdAt ? append.count : from.revision - append.firstRevision;
     return removed >= append.count ? [] : new TrimmedAppend(append, removed);
   });
+}
+
+/** What is visible now of each of these distinct streams. */
+export async function visibleBounds(
+  streamIds: readonly string[],
+  removals: RemovalView,
+): Promise<ReadonlyMap<string, VisibleFrom>> {
+  // Retentions are read last: an outdated one, applied to newer events or a later time, would
+  // remove what the current one keeps.
+  const now = removals.nowMicros();
+  let retentions = await removals.of(streamIds);
+  const counted = streamIds.filter((_, i) => retentions[i]?.maxCount !== null);
+  const lastRevisions = counted.length === 0 ? [] : await removals.lastRevisions(counted);
+  if (counted.length > 0) retentions = await removals.of(streamIds);
+  return new Map(
+    streamIds.flatMap((streamId, i) => {
+      const retention = retentions[i];
+      if (retention === undefined) return [];
+      return [[streamId, visibleFrom(retention, lastRevisions[counted.indexOf(streamId)] ?? 0, now)] as const];
+    }),
+  );
 }

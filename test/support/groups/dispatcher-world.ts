@@ -20,6 +20,8 @@ import type { Fact } from './dispatcher-judge.ts';
 interface Member {
   readonly id: number;
   credits: number;
+  /** It has not answered since one of its events timed out. */
+  isSilent: boolean;
   readonly held: Map<number, Fact>;
 }
 
@@ -146,7 +148,7 @@ export class DispatcherWorld {
 
   #join(): void {
     const id = this.#nextMember++;
-    this.#members.set(id, { id, credits: 0, held: new Map() });
+    this.#members.set(id, { id, credits: 0, isSilent: false, held: new Map() });
     this.#dispatcher.join(id);
     this.#dispatcher.makeRoom(id, Infinity);
   }
@@ -162,6 +164,7 @@ export class DispatcherWorld {
     for (const member of this.#members.values()) {
       const credits = this.#random.below(5);
       member.credits += credits;
+      member.isSilent = false;
       this.#dispatcher.request(member.id, credits);
     }
   }
@@ -171,6 +174,7 @@ export class DispatcherWorld {
     const delivery = this.#random.pick([...(member?.held.keys() ?? [])]);
     if (member === undefined || delivery === undefined) return;
     const fact = member.held.get(delivery);
+    member.isSilent = false;
     const action = this.#random.weighted({ acknowledge: 12, retry: 3, park: 1, skip: 1, extend: 2 });
     if (action === 'acknowledge') {
       this.#acknowledge(member, delivery);
@@ -204,10 +208,16 @@ export class DispatcherWorld {
     const { dueAt } = this.#dispatcher;
     this.#dispatcher.tick(this.#now);
     if (dueAt > this.#now) return;
-    // Consumers still believe that they hold what was taken from them.
-    for (const member of this.#members.values()) {
-      for (const delivery of [...member.held.keys()]) {
-        if (!this.#dispatcher.extend(member.id, delivery, this.#now)) member.held.delete(delivery);
+    for (const member of [...this.#members.values()]) {
+      const lost = [...member.held.keys()].filter((delivery) => !this.#dispatcher.holds(member.id, delivery));
+      if (lost.length === 0) continue;
+      this.#members.delete(member.id);
+      this.#members.set(member.id, member);
+      member.isSilent = this.#random.chance(0.5);
+      for (const delivery of lost) {
+        member.held.delete(delivery);
+        // It still believes that it holds what was taken from it.
+        if (!member.isSilent) expect(this.#dispatcher.extend(member.id, delivery, this.#now)).toBe(false);
       }
     }
   }
@@ -278,9 +288,8 @@ export class DispatcherWorld {
     if (parking === undefined || fact === undefined) return;
     this.#write('done');
     this.#parked.delete(parking.place);
-    this.#dispatcher.parked.delete(parking.key, parking.place);
     Object.assign(fact, { settled: false, settledUnder: 0, isReplayed: true });
-    this.#dispatcher.offer(fact);
+    this.#dispatcher.unpark([fact], true);
     this.#write('done');
   }
 
@@ -317,7 +326,9 @@ export class DispatcherWorld {
         isHolding: this.#settings.parkedPolicy === 'hold',
       });
     }
-    if (this.#settings.strategy === 'single') expect(consumer).toBe(this.#members.keys().next().value);
+    const first = [...this.#members.values()].find(({ isSilent }) => !isSilent);
+    if (first !== undefined) expect(member.isSilent).toBe(false);
+    if (first !== undefined && this.#settings.strategy === 'single') expect(consumer).toBe(first.id);
     member.held.set(delivery, fact);
   }
 }

@@ -30,14 +30,14 @@ export interface GroupsInMemory {
   create(name: string, settings?: Partial<GroupSettings>, source?: GroupSource): Promise<void>;
   /** Appends an event, by default to the stream `orders`. */
   appendOrder(streamId?: string, data?: Uint8Array): Promise<void>;
-  /** Sets the metadata of a stream, so that it keeps 1,000 events. */
-  limitStream(streamId: string): Promise<void>;
+  /** Sets the metadata of a stream, by default so that it keeps 1,000 events. */
+  limitStream(streamId: string, limits?: object): Promise<void>;
 }
 
 /** Opens them until the test has finished. */
-export async function openGroups(clock = systemClock): Promise<GroupsInMemory> {
-  const store = await MemoryStore.open();
-  const pipeline = createPipeline(store);
+export async function openGroups(clock = systemClock, storeClock = systemClock): Promise<GroupsInMemory> {
+  const store = await MemoryStore.open(storeClock);
+  const pipeline = createPipeline(store, { clock: storeClock });
   const append = pipeline.append.bind(pipeline);
   pipeline.append = async (asked, aborted) => {
     await subject.beforeAppend(asked);
@@ -61,8 +61,8 @@ export async function openGroups(clock = systemClock): Promise<GroupsInMemory> {
     },
     appendOrder: (streamId = 'orders', data = new Uint8Array(0)) =>
       write({ streamId, events: [proposed(ids++, { data })], expectedVersion: ANY }),
-    limitStream: (streamId) => {
-      const data = new TextEncoder().encode(JSON.stringify({ $maxCount: 1000 }));
+    limitStream: (streamId, limits = { $maxCount: 1000 }) => {
+      const data = new TextEncoder().encode(JSON.stringify(limits));
       const event = proposed(ids++, { type: METADATA_EVENT_TYPE, data });
       return write({ streamId: metadataStreamOf(streamId), events: [event], expectedVersion: ANY, change: 'set' });
     },

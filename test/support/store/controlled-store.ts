@@ -159,6 +159,10 @@ export class ControlledStore implements Store {
     });
   }
 
+  expiries(): Promise<ReadonlyMap<string, never>> {
+    return Promise.resolve(new Map<string, never>());
+  }
+
   positionOf(streamId: string, revision: number): Promise<number | null> {
     for (const one of this.log.slice(0, this.appliedAppends)) {
       const ordinal = revision - one.firstRevision;

@@ -27,6 +27,7 @@ const dispatched = fc.record({
   consumer: fc.constant(1),
   delivery: fc.integer({ min: 1, max: 2 ** 40 }),
   attempt: fc.integer({ min: 1, max: 70_000 }),
+  streamId: fc.constant('orders'),
   dueAt: fc.integer({ min: 0, max: 3_600_000 }),
   event: eventMessage,
 });
@@ -69,5 +70,23 @@ describe('a request of a consumer', () => {
   ])('has a limit for %s', (field, allowed, refused) => {
     expect(allowed).not.toThrow();
     expect(refused).toThrow(expect.objectContaining({ details: expect.objectContaining({ field }) as unknown }));
+  });
+});
+
+describe('a large request of a consumer', () => {
+  const read = (request: Partial<ConsumeRequest>) => () => {
+    const empty = { group: '', consumer: '', credits: 0, acknowledged: [], refused: [], extended: [] };
+    return readConsume(ConsumeRequest.encode({ ...empty, ...request }).finish(), false);
+  };
+
+  it('may refuse all events that it can hold, with the longest reasons', () => {
+    const refused = Array.from({ length: 1_000 }, (_, delivery) => ({ delivery, reason: 'x'.repeat(1024) }));
+    expect(read({ refused })().refused).toHaveLength(1_000);
+  });
+
+  it('is not decoded beyond a limit', () => {
+    expect(read({ acknowledged: new Array<number>(100_000).fill(1) })).toThrow('too many fields');
+    const emptyRefusals = Buffer.alloc(100_002, Uint8Array.of(0x2a, 0));
+    expect(() => readConsume(emptyRefusals, false)).toThrow('too many fields');
   });
 });

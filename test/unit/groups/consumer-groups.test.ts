@@ -162,3 +162,43 @@ it('accepts no consumer while it is being deleted', async () => {
   written.resolve(undefined);
   await Promise.all([deleted, expect(joined).rejects.toMatchObject({ code: 'GROUP_NOT_FOUND' })]);
 });
+
+it('keeps both of two concurrent changes of settings', async () => {
+  const subject = await openGroups();
+  await subject.create('g');
+  const changes = [{ retriesMax: 7 }, { inFlightMax: 8 }];
+  await Promise.all(changes.map((change) => subject.groups.update('g', (settings) => ({ ...settings, ...change }))));
+  const { definition } = await subject.groups.status('g', new AbortController().signal);
+  expect(definition.settings).toMatchObject({ retriesMax: 7, inFlightMax: 8 });
+});
+
+it('does not run after its deletion, on the checkpoint of a new one with its name', async () => {
+  const subject = await openGroups();
+  await subject.create('g');
+  const [deleting, created] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
+  subject.beforeAppend = () => {
+    deleting.resolve(undefined);
+    return yieldToEventLoop();
+  };
+  const readStream = subject.pipeline.readStream.bind(subject.pipeline);
+  subject.pipeline.readStream = async function* (read, aborted) {
+    if (read.streamId === '$group-g') await created.promise;
+    yield* readStream(read, aborted);
+  };
+  const deleted = subject.groups.delete('g');
+  await deleting.promise;
+  const joined = subject.groups.join('g', '').catch((error: unknown) => error);
+  await deleted;
+  await subject.create('g', {}, { kind: 'stream', streamId: 'others' });
+  created.resolve(undefined);
+  expect(await joined).toMatchObject({ code: 'GROUP_NOT_FOUND' });
+});
+
+it('replays an event that is being parked', async () => {
+  const subject = await openGroups();
+  await subject.create('g');
+  await subject.appendOrder();
+  const consumer = await join(subject);
+  for (const { delivery } of await consumer.next()) consumer.refuse(delivery, { kind: 'park' }, 'broken');
+  expect(await subject.groups.unpark('g', () => true, 'replayed')).toBe(1);
+});

@@ -12,6 +12,11 @@ export interface ProgressOptions extends StatusLineOptions {
 
 const BAR_WIDTH = 24;
 
+/** Formats a fraction from 0 to 1 as `[####....]`. */
+export function progressBar(fraction: number): string {
+  return `[${'#'.repeat(Math.round(fraction * BAR_WIDTH)).padEnd(BAR_WIDTH, '.')}]`;
+}
+
 /** Displays progress at a fixed rate. Updates are cheap. */
 export class Progress {
   readonly #options: ProgressOptions;
@@ -53,8 +58,7 @@ export class Progress {
     const counts = `${grouped(this.#count)} ${this.#options.unit}  ${grouped(Math.round(rate))}/s`;
     if (this.#fraction === null) return `${counts}  ${this.seconds.toFixed(0)} s`;
     const fraction = Math.min(1, Math.max(0, this.#fraction));
-    const filled = Math.round(fraction * BAR_WIDTH);
-    const bar = `[${'#'.repeat(filled)}${'.'.repeat(BAR_WIDTH - filled)}] ${(fraction * 100).toFixed(1)} %`;
+    const bar = `${progressBar(fraction)} ${(fraction * 100).toFixed(1)} %`;
     if (fraction === 0 || fraction === 1) return `${bar}  ${counts}  ${this.seconds.toFixed(0)} s`;
     return `${bar}  ${counts}  ${((this.seconds * (1 - fraction)) / fraction).toFixed(0)} s left`;
   }

@@ -37,6 +37,8 @@ describe('graveyar stream', () => {
     expect(await revisions('sensor')).toEqual([4, 5]);
     const shown = await graveyar('stream', 'show', 'sensor');
     expect(shown.stdout).toBe('stream     sensor\nevents     2, revisions 4 to 5\nmax count  4\nmax age    none\n');
+    expect((await graveyar('stream', 'set', 'sensor', '--max-count', 'none', '--max-age', 'none')).stderr).toBe('');
+    expect((await graveyar('stream', 'show', 'sensor')).stdout).toContain('max count  none\n');
   });
 
   it('deletes a stream until its next append, or for good', async () => {
@@ -49,6 +51,7 @@ describe('graveyar stream', () => {
     const refused = await graveyar('append', 'order', '--type', 't');
     expect(refused.code).not.toBe(0);
     expect(refused.stderr).toContain('is tombstoned');
+    expect((await graveyar('stream', 'delete', 'order', '--tombstone', '--yes')).code).toBe(0);
   });
 
   it('erases the content of events', async () => {

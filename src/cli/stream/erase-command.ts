@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import type { ErasureProgress, GraveyarClient, Revisions } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
+import { progressBar } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { StatusLine } from '../status-line.ts';
@@ -91,7 +92,9 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
   const status = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => line);
   try {
     const onProgress = (progress: ErasureProgress): void => {
-      line = describeProgress(progress);
+      const { members } = progress;
+      const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
+      line = `${progressBar(fraction)} ${describeProgress(progress)}`;
     };
     await client.untilErased(position, { onProgress, signal: terminal.interrupted });
   } finally {

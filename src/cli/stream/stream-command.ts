@@ -4,6 +4,7 @@
  */
 import type { Command } from 'commander';
 import type { Expected, StreamMetadata, StreamMetadataState } from '../../client/index.ts';
+import { StreamTombstonedError } from '../../client/index.ts';
 import { expectArgument } from '../append-command.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { parseObject } from '../../lib/raw-members.ts';
@@ -19,8 +20,8 @@ import { keptEvents } from './kept-events.ts';
 import type { KeptEvents } from './kept-events.ts';
 
 interface SetFlags extends ServerFlags {
-  readonly maxCount?: number | null;
-  readonly maxAge?: number | null;
+  readonly maxCount?: number | 'none';
+  readonly maxAge?: number | 'none';
   readonly custom?: string;
   readonly yes?: boolean;
 }
@@ -85,9 +86,9 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
   addEraseCommands(stream, terminal);
 }
 
-/** Parses an argument; `none` gives null. */
-function orNone<T>(parse: (text: string) => T): (text: string) => T | null {
-  return (text) => (text === 'none' ? null : parse(text));
+/** Parses an argument that may be `none`. Commander would turn null into empty text. */
+function orNone<T>(parse: (text: string) => T): (text: string) => T | 'none' {
+  return (text) => (text === 'none' ? text : parse(text));
 }
 
 async function show(name: string, flags: ServerFlags & { json?: boolean }, terminal: Terminal): Promise<void> {
@@ -116,7 +117,7 @@ async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<v
   if (maxCount === undefined && maxAge === undefined && custom === undefined) {
     throw new CommandFailure('nothing to set: give --max-count, --max-age or --custom', EXIT.usage);
   }
-  if (maxAge !== undefined && maxAge !== null && maxAge % 1000 !== 0) {
+  if (typeof maxAge === 'number' && maxAge % 1000 !== 0) {
     throw new CommandFailure('--max-age must be in whole seconds', EXIT.usage);
   }
   await withClient(flags, terminal, async (client) => {
@@ -137,8 +138,8 @@ async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<v
 
 function withChanges(metadata: StreamMetadata, { maxCount, maxAge, custom }: SetFlags): StreamMetadata {
   const { maxCount: countBefore, maxAgeSeconds: ageBefore, custom: customBefore, ...rest } = metadata;
-  const count = maxCount === undefined ? countBefore : (maxCount ?? undefined);
-  const age = maxAge === undefined ? ageBefore : maxAge === null ? undefined : maxAge / 1000;
+  const count = maxCount === undefined ? countBefore : maxCount === 'none' ? undefined : maxCount;
+  const age = maxAge === undefined ? ageBefore : maxAge === 'none' ? undefined : maxAge / 1000;
   const noted = custom === undefined ? customBefore : customMembers(custom);
   return {
     ...rest,
@@ -176,7 +177,11 @@ async function truncate(
 async function remove(name: string, flags: DeleteFlags, terminal: Terminal): Promise<void> {
   const { expect: expectedVersion, tombstone = false } = flags;
   await withClient(flags, terminal, async (client) => {
-    const events = await keptEvents(client, name, terminal);
+    const events = await keptEvents(client, name, terminal).catch((error: unknown) => {
+      // A tombstone may be repeated.
+      if (tombstone && error instanceof StreamTombstonedError) return null;
+      throw error;
+    });
     const count = events === null ? 0 : events.lastRevision - events.firstRevision + 1;
     const what = `stream "${name}" with ${grouped(count)} events`;
     await confirm(

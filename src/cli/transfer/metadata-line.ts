@@ -12,7 +12,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { ACL_LISTS, readDocument, writeDocument } from '../../domain/metadata-document.ts';
 import type { StreamAcl } from '../../domain/metadata-document.ts';
 import { decodeRetention } from '../../domain/retention.ts';
-import { METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
+import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
 import { validateEventId, validateUserStreamId } from '../../domain/validate-text.ts';
 import { parseObject } from '../../lib/raw-members.ts';
 import { EventLineError } from '../event-line.ts';
@@ -38,11 +38,11 @@ const METADATA_KEYS = new Set(['maxCount', 'maxAgeSeconds', 'acl', 'custom']);
 
 /**
  * The line for an event of a metadata stream, without a newline. Null when there is nothing to
- * import: the stream is tombstoned, or its metadata only removed events.
+ * import: the stream is a system stream or tombstoned, or its metadata only removed events.
  */
 export function formatMetadataLine(event: RecordedEvent): string | null {
   const stream = subjectOf(event.streamId);
-  if (stream === null || event.type !== METADATA_EVENT_TYPE) return null;
+  if (stream === null || isSystemStream(stream) || event.type !== METADATA_EVENT_TYPE) return null;
   if (decodeRetention(event.metadata).state === 'tombstoned') return null;
   const { maxCount, maxAgeSeconds, acl, custom } = readDocument(event.data);
   const lists = ACL_LISTS.flatMap((key) => (acl?.[key] == null ? [] : [[key, acl[key]] as const]));

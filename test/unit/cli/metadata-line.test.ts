@@ -30,6 +30,10 @@ describe('a line with the metadata of a stream', () => {
     expect(formatMetadataLine(event('{"owner":"ann"}', 'tombstoned'))).toBeNull();
   });
 
+  it.each(['$$$group-mailer', '$$$audit'])('is left out for %s, which import would refuse', (streamId) => {
+    expect(formatMetadataLine({ ...event('{"$maxCount":1}'), streamId })).toBeNull();
+  });
+
   it('gets a derived id when it has none', () => {
     const line = '{"stream":"s","streamMetadata":{}}';
     expect(parseMetadataLine(line, () => DERIVED)).toEqual({ stream: 's', id: DERIVED, metadata: {} });

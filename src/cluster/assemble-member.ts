@@ -142,6 +142,7 @@ function assembleDriver(memberParts: MemberParts) {
     bytesPerSecond: settings.reclaimBytesPerSecond,
     checkMillis: settings.reclaimCheckMillis,
     everythingMillis: settings.reclaimEverythingMillis,
+    isDiskFull: () => parts.disk.level === 'full',
     forgetLog: (stop) => compactor.forget(stop),
     trimLog: () => compactor.trim(),
   });

@@ -17,6 +17,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../pipeline/append/append-options.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
+import { markTime } from '../pipeline/system/time-marks.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
@@ -113,7 +114,8 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.push(() => pipeline.stop());
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     const groups = openGroups(context, { pipeline, node, registry, accounts });
-    started.push(() => groups.stop());
+    const stopMarking = markTime({ pipeline, store: node.store, clock, leads: () => node.admin.leader().self });
+    started.push(() => groups.stop(), stopMarking);
 
     const access = openAccess(settings, { clock, logger, pipeline, node, adminPassword, operatorToken, registry });
     started.push(access.stop);
@@ -135,6 +137,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
       stop: () => {
         readiness.stop('stopping');
         stopCollecting();
+        stopMarking();
         return stopServer(parts, settings.gracePeriod);
       },
     };

@@ -37,6 +37,8 @@ export interface ReclaimerParts {
    * is longer.
    */
   readonly everythingMillis?: number;
+  /** While it is true, that time is at most half a minute. Default: never. */
+  readonly isDiskFull?: () => boolean;
   /**
    * Removes all entries that are applied now from the files of the log. Everything applied is made
    * durable in the state before.
@@ -57,6 +59,7 @@ export const CHECK_MILLIS = 1000;
  */
 export const CHECKS_MAX = 30;
 const EVERYTHING_MILLIS = 3_600_000;
+const DISK_FULL_MILLIS = 30_000;
 const FULL_PASS_REST = 10;
 /** Space is given back after so many bytes were read, if at least a tenth of them is gone. */
 const COMPACTION_BYTES = 256 * 1024 * 1024;
@@ -78,6 +81,8 @@ export class Reclaimer {
   /** When the next pass over everything is due, and when the current one began, if there is one. */
   #fullPassAt = 0;
   #fullPassSince: number | null = null;
+  /** When it is due on a full disk. */
+  #urgentPassAt = 0;
   /** The changes of metadata at the last check, and the checks since a pass was due. */
   #changesBefore = 0;
   #checks = 0;
@@ -179,7 +184,9 @@ export class Reclaimer {
     this.#task = 'idle';
     const now = clock.monotonicMillis();
     if (pass.done && this.#fullPassSince !== null) {
-      this.#fullPassAt = now + Math.max(this.#everythingMillis, FULL_PASS_REST * (now - this.#fullPassSince));
+      const rest = FULL_PASS_REST * (now - this.#fullPassSince);
+      this.#fullPassAt = now + Math.max(this.#everythingMillis, rest);
+      this.#urgentPassAt = now + Math.max(DISK_FULL_MILLIS, rest);
       this.#fullPassSince = null;
     }
     this.#restUntil = now + (now - started);
@@ -260,6 +267,7 @@ export class Reclaimer {
     const { next, end, since } = this.#progress;
     if (next < end) return next;
     if (clock.monotonicMillis() >= this.#fullPassAt) return 0;
+    if (this.#parts.isDiskFull?.() === true && clock.monotonicMillis() >= this.#urgentPassAt) return 0;
     const { changes } = state.retentions;
     const hasChanged = changes !== this.#changesBefore;
     this.#changesBefore = changes;

@@ -111,11 +111,13 @@ export function reclaimerOf(
   state: EventState,
   clock: ManualClock,
   report: (message: string) => void = () => undefined,
+  isDiskFull: () => boolean = () => false,
 ): Reclaimer {
   return new Reclaimer({
     state: state.reclaimable,
     clock,
     report,
+    isDiskFull,
     bytesPerSecond: Number.MAX_SAFE_INTEGER,
     forgetLog: () => Promise.resolve(),
     trimLog: () => Promise.resolve(),

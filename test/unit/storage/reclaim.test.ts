@@ -191,6 +191,29 @@ describe('reclaiming', () => {
     await running;
   });
 
+  it('does not wait for the hourly pass when the disk is full', async () => {
+    const twins = await Twins.open();
+    await twins.play({ kind: 'change', name: 'a', document: '{"$maxCount":1}' });
+    let isFull = false;
+    const reclaimer = reclaimerOf(twins.reclaimed, twins.clock, undefined, () => isFull);
+    const stop = new AbortController();
+    const running = reclaimer.run(stop.signal).catch(() => undefined);
+    const freedLater = async (): Promise<number | undefined> => {
+      for (let turn = 0; turn < 300; turn += 1) {
+        twins.clock.advance(1000);
+        await yieldToEventLoop();
+      }
+      return reclaimer.gauges().get('reclaim_freed_bytes_total');
+    };
+    await freedLater();
+    for (let n = 0; n < 3; n += 1) await twins.play({ kind: 'append', parts: [['a', 1, 3000]] });
+    expect(await freedLater()).toBe(0);
+    isFull = true;
+    expect(await freedLater()).toBeGreaterThan(5000);
+    stop.abort();
+    await running;
+  });
+
   it('lets an erasure find its pages again after a crash, even if the stream was deleted since', async () => {
     const twins = await Twins.open();
     for (const name of ['a', 'b', 'a']) await twins.play({ kind: 'append', parts: [[name, 2, 3000]] });

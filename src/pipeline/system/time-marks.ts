@@ -1,0 +1,44 @@
+/**
+ * Keeps the time of the store going while full disks refuse all events.
+ *
+ * Members reclaim expired events by the time of the newest event. Without new events, a store that
+ * relies on a maximum age would stay full forever. So the leader appends an empty system event.
+ */
+import { randomUUID } from 'node:crypto';
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { Store } from '../../storage/store.ts';
+import type { EventPipeline } from '../event-pipeline.ts';
+
+/** What {@link markTime} works with. */
+export interface TimeMarkParts {
+  readonly pipeline: Pick<EventPipeline, 'append'>;
+  readonly store: Pick<Store, 'refuseAppend' | 'removals'>;
+  readonly clock: Clock;
+  readonly leads: () => boolean;
+}
+
+/** Between two marks. */
+export const MARK_MILLIS = 60_000;
+const NO_BYTES = new Uint8Array(0);
+const MARK = { type: '$time', data: NO_BYTES, contentType: '', metadata: NO_BYTES, tags: [] };
+
+/** Appends marks to the stream `$time` when they are needed. Returns a function that stops this. */
+export function markTime({ pipeline, store, clock, leads }: TimeMarkParts): () => void {
+  const stopped = new AbortController();
+  const { signal } = stopped;
+  const markLater = async (): Promise<void> => {
+    await delay(clock, MARK_MILLIS, signal);
+    if (!leads() || store.removals === 0 || store.refuseAppend(0, 'events') === null) return;
+    const events = [{ ...MARK, id: randomUUID() }];
+    const part = { streamId: '$time', events, expectedVersion: { kind: 'any' } } as const;
+    await pipeline.append({ streams: [part], condition: null }, signal);
+  };
+  void (async () => {
+    // The next mark makes up for one that was refused.
+    while (!signal.aborted) await markLater().catch(() => undefined);
+  })();
+  return () => {
+    stopped.abort();
+  };
+}

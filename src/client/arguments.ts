@@ -45,6 +45,12 @@ export function checkMillis(value: unknown, field: string): void {
   throw invalid(field, `is ${shown(value)}`, 'milliseconds from 0, or Infinity');
 }
 
+/** True or false. The encoder would take any text for true. */
+export function checkBoolean(value: unknown, field: string): boolean {
+  if (typeof value === 'boolean') return value;
+  throw invalid(field, `is ${shown(value)}`, 'true or false');
+}
+
 /** One of the given words. */
 export function checkWord<W extends string>(value: unknown, words: readonly W[], field: string): W {
   const word = words.find((candidate) => candidate === value);

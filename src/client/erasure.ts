@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../lib/clock.ts';
 import { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
-import { checkList, checkText, checkWhole, invalid } from './arguments.ts';
+import { checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterClient, ErasureProgress } from './cluster-client.ts';
 import { expectedMessage } from './new-event.ts';
@@ -57,7 +57,7 @@ export function encodeEraseEvents(
 export function encodeEraseStream(streamId: string, options: EraseStreamOptions): Uint8Array {
   return EraseStreamRequest.encode({
     ...commonFields(streamId, options),
-    tombstone: options.tombstone ?? false,
+    tombstone: checkBoolean(options.tombstone ?? false, 'tombstone'),
   }).finish();
 }
 

@@ -9,7 +9,7 @@ import {
   SetStreamMetadataRequest,
 } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { Roles, StreamMetadata as MetadataMessage } from '../wire/gen/graveyar/v1/event_store.ts';
-import { checkOptionalWhole, checkText } from './arguments.ts';
+import { checkBoolean, checkOptionalWhole, checkText } from './arguments.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { expectedMessage } from './new-event.ts';
 import type { Expected } from './new-event.ts';
@@ -34,7 +34,7 @@ export interface StreamMetadata {
   readonly maxCount?: number;
   /** Removes events older than this. */
   readonly maxAgeSeconds?: number;
-  /** Removes events below this revision. */
+  /** Removes the existing events below this revision. */
   readonly truncateBefore?: number;
   readonly acl?: StreamAcl;
   /** Further members, stored as a JSON object. */
@@ -76,12 +76,29 @@ export function encodeSetMetadata(
 
 /** Encodes a DeleteStreamRequest likewise. */
 export function encodeDeleteStream(streamId: string, expectedVersion: Expected, tombstone: boolean): Uint8Array {
-  return DeleteStreamRequest.encode({
-    streamId: checkText(streamId, 'streamId'),
+  return DeleteStreamRequest.encode(deletionMessage({ streamId, expectedVersion, tombstone })).finish();
+}
+
+/** A stream to delete. */
+export interface StreamDeletion {
+  readonly streamId: string;
+  /** Default: any. */
+  readonly expectedVersion?: Expected;
+  /** Deletes the stream permanently. Default: false. */
+  readonly tombstone?: boolean;
+}
+
+/** The message of a deletion, with a new id. `path` precedes the names of fields in errors. */
+export function deletionMessage(
+  { streamId, expectedVersion = 'any', tombstone = false }: StreamDeletion,
+  path = '',
+): DeleteStreamRequest {
+  return {
+    streamId: checkText(streamId, `${path}streamId`),
     expectedVersion: expectedMessage(expectedVersion),
-    tombstone,
+    tombstone: checkBoolean(tombstone, `${path}tombstone`),
     id: randomUUID(),
-  }).finish();
+  };
 }
 
 function toMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: StreamMetadata): MetadataMessage {

@@ -8,6 +8,8 @@ import type { CallOptions } from './client-options.ts';
 import { appendMessage } from './new-event.ts';
 import type { Expected, NewEvent } from './new-event.ts';
 import { queryMessage } from './read-requests.ts';
+import { deletionMessage } from './stream-metadata.ts';
+import type { StreamDeletion } from './stream-metadata.ts';
 
 /** One stream's part of a transaction. */
 export interface TransactionPart {
@@ -23,12 +25,14 @@ export interface TransactionOptions extends CallOptions {
    * `afterPosition`, any event counts.
    */
   readonly condition?: { readonly query: Query; readonly afterPosition?: number };
+  /** Streams to delete in the same transaction, other than those of the parts. */
+  readonly deletions?: readonly StreamDeletion[];
 }
 
 /** Throws {@link InvalidArgumentError}. */
 export function transactionMessage(
   parts: readonly TransactionPart[],
-  { condition }: TransactionOptions,
+  { condition, deletions = [] }: TransactionOptions,
 ): AppendTransactionRequest {
   return {
     appends: checkList(parts, 'parts', (part, field) => {
@@ -40,6 +44,9 @@ export function transactionMessage(
       query: queryMessage(condition.query, 'condition.query'),
       afterPosition: checkOptionalWhole(condition.afterPosition, 'condition.afterPosition'),
     },
-    deletions: [],
+    deletions: checkList(deletions, 'deletions', (deletion, field) => {
+      checkObject(deletion, field);
+      return deletionMessage(deletion as StreamDeletion, `${field}.`);
+    }),
   };
 }

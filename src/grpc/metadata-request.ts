@@ -38,8 +38,13 @@ export function readGetMetadata(message: Uint8Array): { streamId: string; consis
 
 /** The GetStreamMetadataResponse message; `found` is null for a stream without metadata. */
 export function encodeGetMetadata(found: StreamDocument | null): Uint8Array {
+  const metadata = readDocument(found?.data ?? NO_BYTES);
+  // Clients write back what they have read. A truncation beyond the end would then remove the
+  // events that were appended since.
+  const { truncateBefore: asked } = metadata;
+  const truncateBefore = asked === null ? null : Math.min(asked, found?.removedBelow ?? 0);
   return GetStreamMetadataResponse.encode({
-    metadata: toMessage(readDocument(found?.data ?? NO_BYTES)),
+    metadata: toMessage({ ...metadata, truncateBefore }),
     revision: found?.revision,
     deleted: found?.deleted ?? false,
   }).finish();

@@ -39,6 +39,8 @@ export interface StreamDocument {
   readonly revision: number;
   /** Whether the stream is deleted. */
   readonly deleted: boolean;
+  /** The events below this revision were removed when the document was set. */
+  readonly removedBelow: number;
 }
 
 /** Where decisions continue: the values for the first append of the next group. */

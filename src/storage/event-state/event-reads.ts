@@ -8,7 +8,7 @@
 import type { StreamHead } from '../../domain/append.ts';
 import { streamTombstoned } from '../../domain/errors.ts';
 import type { Query } from '../../domain/query.ts';
-import { streamExists, visibleFrom } from '../../domain/retention.ts';
+import { decodeRetention, streamExists, visibleFrom } from '../../domain/retention.ts';
 import type { VisibleFrom } from '../../domain/retention.ts';
 import { isSystemStream, metadataStreamOf, METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
@@ -146,7 +146,10 @@ export class EventReads {
     const [retention] = await this.#retentions.of([streamId]);
     const deleted = subject !== null && !streamExists(defined(retention, 'a retention'), subject.lastRevision);
     const event = newest.event(newest.count - 1);
-    return event.type === METADATA_EVENT_TYPE ? { data: event.data, revision: event.revision, deleted } : null;
+    const { removedBelow } = decodeRetention(event.metadata);
+    return event.type === METADATA_EVENT_TYPE
+      ? { data: event.data, revision: event.revision, deleted, removedBelow }
+      : null;
   }
 
   /** Leaves removed events, and the content of erased ones, out of what a read has fetched. */

@@ -60,7 +60,14 @@ export function pipelineOver(client: GraveyarClient, stopServer: () => Promise<v
     metadata: async (streamId, consistency, signal) => {
       const options = { consistency: clientConsistency(consistency), signal };
       const { metadata, revision, deleted } = await client.streamMetadata(streamId, options);
-      return revision === null ? null : { data: Buffer.from(JSON.stringify(metadata)), revision, deleted };
+      return revision === null
+        ? null
+        : {
+            data: Buffer.from(JSON.stringify(metadata)),
+            revision,
+            deleted,
+            removedBelow: metadata.truncateBefore ?? 0,
+          };
     },
     stop: stopServer,
   };

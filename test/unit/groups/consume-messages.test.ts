@@ -80,7 +80,11 @@ describe('a large request of a consumer', () => {
   };
 
   it('may refuse all events that it can hold, with the longest reasons', () => {
-    const refused = Array.from({ length: 1_000 }, (_, delivery) => ({ delivery, reason: 'x'.repeat(1024) }));
+    const refused = Array.from({ length: 1_000 }, (_, delivery) => ({
+      delivery,
+      action: undefined,
+      reason: 'x'.repeat(1024),
+    }));
     expect(read({ refused })().refused).toHaveLength(1_000);
   });
 

@@ -603,7 +603,10 @@ export interface StreamMetadata {
   maxAgeSeconds?:
     | number
     | undefined;
-  /** Removes events below this revision. */
+  /**
+   * Removes events below this revision. A revision beyond the end removes only the existing events,
+   * and is read back as that end. 2^53 - 1 or more deletes the stream.
+   */
   truncateBefore?:
     | number
     | undefined;

@@ -136,8 +136,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
       reload: () => tls.reload(),
       stop: () => {
         readiness.stop('stopping');
-        stopCollecting();
-        stopMarking();
+        for (const stopTimer of [stopCollecting, stopMarking]) stopTimer();
         return stopServer(parts, settings.gracePeriod);
       },
     };

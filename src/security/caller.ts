@@ -11,6 +11,8 @@ export interface Credentials {
   readonly certificateNames: () => readonly string[];
   /** The client's address, without its port. */
   readonly address: string;
+  /** The same object for all calls of a connection. Default: the call has one of its own. */
+  readonly connection?: object;
 }
 
 /** An authenticated caller. */

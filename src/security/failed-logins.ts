@@ -24,6 +24,8 @@ const PAUSE_MILLIS_MAX = 60_000;
 const DOUBLINGS_MAX = 6;
 /** Users and networks that are remembered, the latest ones. */
 const REMEMBERED_MAX = 10_000;
+/** Longer than the name of any user. Clients choose the names that are remembered. */
+const NAME_LENGTH_MAX = 129;
 
 export class FailedLogins {
   readonly #clock: Clock;
@@ -73,5 +75,5 @@ function keysOf(user: string, network: string): readonly (readonly [key: string,
 }
 
 function keyOf(user: string, network: string): string {
-  return JSON.stringify([network, user]);
+  return JSON.stringify([network, user.slice(0, NAME_LENGTH_MAX)]);
 }

@@ -53,7 +53,8 @@ export class PasswordHasher {
     return expected.length === actual.length && timingSafeEqual(expected, actual) && known !== null;
   }
 
-  async #derive(password: string, salt: Buffer, [N, r, p]: PasswordHash['cost']): Promise<Buffer> {
+  /** Throws OVERLOADED when too many passwords are waiting. */
+  checkRoom(): void {
     if (this.#waiting >= WAITING_MAX) {
       const details = { queue: 'passwords to verify', limit: WAITING_MAX };
       throw new StoreError(
@@ -62,6 +63,10 @@ export class PasswordHasher {
         details,
       );
     }
+  }
+
+  async #derive(password: string, salt: Buffer, [N, r, p]: PasswordHash['cost']): Promise<Buffer> {
+    this.checkRoom();
     this.#waiting += 1;
     try {
       return await this.#limit.run(() => derive(password, salt, { N, r, p, maxmem: 256 * N * r }));

@@ -28,16 +28,16 @@ interface Scene {
   readonly directory: Directory;
   readonly authenticator: Authenticator;
   /** Signs in. Returns the user, or the code and the message of the error. */
-  readonly login: (user: string, password: string, address?: string) => Promise<string>;
+  readonly login: (user: string, password: string, address?: string, connection?: object) => Promise<string>;
 }
 
 async function scene(): Promise<Scene> {
   const [clock, hasher, directory] = [new ManualClock(), new CountingHasher(), new Directory()];
   directory.fold({ kind: 'user', value: { name: 'ann', roles: [], password: await hasher.hash('right') } });
   const authenticator = new Authenticator(directory, hasher, clock);
-  const login = async (user: string, password: string, address = '10.0.0.1'): Promise<string> => {
+  const login = async (user: string, password: string, address = '10.0.0.1', connection = {}): Promise<string> => {
     const authorization = `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
-    return nameOf(() => authenticator.authenticate({ authorization, address, certificateNames: () => [] }));
+    return nameOf(() => authenticator.authenticate({ authorization, address, connection, certificateNames: () => [] }));
   };
   return { clock, hasher, directory, authenticator, login };
 }
@@ -82,6 +82,32 @@ describe('a password', () => {
     expect(await login('ann', 'another')).toMatch('too many');
     clock.advance(1);
     expect(await login('ann', 'another')).toBe(WRONG);
+  });
+
+  it('cannot be guessed during a pause although it is remembered, and its connections go on', async () => {
+    const { login } = await scene();
+    const [own, ofProxy] = [{}, {}];
+    for (const connection of [own, ofProxy]) expect(await login('ann', 'right', '10.0.0.1', connection)).toBe('ann');
+    for (let guess = 1; guess <= 5; guess++) await login('ann', `${guess}`);
+    expect(await login('ann', 'right')).toMatch('too many');
+    for (const guess of ['6', 'right']) expect(await login('ann', guess, '10.0.0.1', ofProxy)).toMatch('too many');
+    expect(await login('ann', 'right', '10.0.0.1', own)).toBe('ann');
+  });
+
+  it.each([10, 30])('cannot be guessed faster with %i guesses at once', async (length) => {
+    const { login, hasher } = await scene();
+    await login('ann', 'right');
+    const guesses = [...Array.from({ length }, (_, i) => `${i}`), 'right'];
+    expect(await Promise.all(guesses.map((guess) => login('ann', guess)))).not.toContain('ann');
+    expect(hasher.verified).toBe(1 + 5);
+  });
+
+  it('cannot be guessed while the hasher is overloaded', async () => {
+    const { login } = await scene();
+    await login('ann', 'right');
+    const others = Array.from({ length: 100 }, (_, i) => login('bob', `${i}`, `10.0.1.${i}`));
+    const [wrong, right] = await Promise.all([login('ann', 'wrong'), login('ann', 'right', '10.0.0.2'), ...others]);
+    expect(right).toBe(wrong);
   });
 
   it('cannot be guessed for many users from one address', async () => {

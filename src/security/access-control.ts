@@ -176,6 +176,12 @@ export class AccessControl {
     return this.#authenticator.authenticate(credentials);
   }
 
+  /** What the audit names as the target of a failed login. */
+  targetOfLogin(authorization: string | null): string {
+    const user = this.#authenticator.claimedUser(authorization);
+    return user === null ? '' : `user "${user}"`;
+  }
+
   /** Throws PERMISSION_DENIED unless the caller may do this to the cluster, or to users. */
   checkAction(caller: Caller, action: ClusterAction | GroupAction, call: CallInfo): void {
     if (!mayManage(this.#rights(caller), action)) throw this.#refuse(caller, call, action, 'the cluster');
@@ -206,10 +212,10 @@ export class AccessControl {
   /** The pipeline as the caller may use it. One for each call. */
   pipelineFor(caller: Caller, call: CallInfo): CallerPipeline {
     const guarded = this.#guardedFor(caller, call);
-    if (call.audited || !this.audit.coversUse) return guarded;
+    if (call.audited) return guarded;
     const { method, forwarded, client } = call;
     const { address } = caller;
-    return new AuditedPipeline(guarded, (use, target, outcome) => {
+    return new AuditedPipeline(guarded, this.audit.coversUse, (use, target, outcome) => {
       this.audit.used(use, { caller, address, method, target, outcome, forwarded, client });
     });
   }

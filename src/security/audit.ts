@@ -11,6 +11,9 @@ import type { Caller } from './caller.ts';
 /** What is audited besides refusals and administrative calls. */
 export type AuditScope = 'administration' | 'appends' | 'everything';
 
+/** How streams are used. `change`: a deletion or a change of metadata, which is administrative. */
+export type Use = 'append' | 'read' | 'change';
+
 /** A call that a client made or tried to make. */
 export interface AuditEntry {
   /** Null: the call was not authenticated. */
@@ -71,9 +74,10 @@ export class Audit {
     return this.#scope !== 'administration';
   }
 
-  /** Records an append or a read, if it is audited. */
-  used(use: 'append' | 'read', entry: AuditEntry): void {
-    if (this.#scope === 'everything' || use === 'append') this.#trail.record(fieldsOf(entry), false);
+  /** Records a use of streams, if it is audited. */
+  used(use: Use, entry: AuditEntry): void {
+    if (use === 'change') this.#write(entry);
+    else if (this.#scope === 'everything' || use === 'append') this.#trail.record(fieldsOf(entry), false);
   }
 
   #write(entry: AuditEntry): void {

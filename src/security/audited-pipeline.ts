@@ -17,17 +17,21 @@ import type {
   SubscriptionMessage,
   SubscriptionTarget,
 } from '../pipeline/event-pipeline.ts';
+import type { Use } from './audit.ts';
 
 /** Receives what was used, and "ok" or the code of the error. Must not throw. */
-export type RecordUse = (use: 'append' | 'read', target: string, outcome: string) => void;
+export type RecordUse = (use: Use, target: string, outcome: string) => void;
 
 const ALL_STREAMS = 'all streams';
 
 export class AuditedPipeline implements CallerPipeline {
   readonly #pipeline: CallerPipeline;
   readonly #record: RecordUse;
+  readonly #coversUse: boolean;
 
-  constructor(pipeline: CallerPipeline, record: RecordUse) {
+  /** `coversUse` false: records only deletions and changes of metadata among the appends. */
+  constructor(pipeline: CallerPipeline, coversUse: boolean, record: RecordUse) {
+    this.#coversUse = coversUse;
     this.#pipeline = pipeline;
     this.#record = record;
   }
@@ -38,7 +42,11 @@ export class AuditedPipeline implements CallerPipeline {
 
   /** Recorded with its outcome. */
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    return this.#watch('append', append.streams.map(subjectOfPart).join(' '), this.#pipeline.append(append, signal));
+    const result = this.#pipeline.append(append, signal);
+    for (const part of append.streams) {
+      if (part.change !== undefined) void this.#watch('change', subjectOfPart(part), result);
+    }
+    return this.#coversUse ? this.#watch('append', append.streams.map(subjectOfPart).join(' '), result) : result;
   }
 
   readStream(read: StreamRead, signal: AbortSignal): AsyncIterable<EventBatch> {
@@ -62,7 +70,7 @@ export class AuditedPipeline implements CallerPipeline {
     return this.#watch('read', streamId, this.#pipeline.metadata(streamId, consistency, signal));
   }
 
-  #watch<T>(use: 'append' | 'read', target: string, result: Promise<T>): Promise<T> {
+  #watch<T>(use: Use, target: string, result: Promise<T>): Promise<T> {
     result.then(
       () => {
         this.#record(use, target, 'ok');
@@ -74,8 +82,12 @@ export class AuditedPipeline implements CallerPipeline {
     return result;
   }
 
+  #iterate<T>(target: string, messages: AsyncIterable<T>): AsyncIterable<T> {
+    return this.#coversUse ? this.#recorded(target, messages) : messages;
+  }
+
   /** Recorded when the first message arrives, because subscriptions may have no end. */
-  async *#iterate<T>(target: string, messages: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
+  async *#recorded<T>(target: string, messages: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
     let count = 0;
     try {
       for await (const message of messages) {
@@ -90,7 +102,7 @@ export class AuditedPipeline implements CallerPipeline {
     if (count === 0) this.#record('read', target, 'ok');
   }
 
-  #failed(use: 'append' | 'read', target: string, error: unknown): void {
+  #failed(use: Use, target: string, error: unknown): void {
     const code = isStoreError(error) ? error.code : 'INTERNAL';
     if (code !== 'PERMISSION_DENIED' && code !== 'UNAUTHENTICATED') this.#record(use, target, code);
   }

@@ -55,6 +55,7 @@ function changes(
   return {
     createGroup: atLeader('createGroup', {
       read: readCreateGroup,
+      target: ({ name }) => name,
       run: async (group, signal, { admitted }) => {
         await admitted?.groups.check('group-admin', group.name, group.source);
         await groups.create(group, signal);
@@ -63,6 +64,7 @@ function changes(
     }),
     updateGroup: atLeader('updateGroup', {
       read: readUpdateGroup,
+      target: ({ name }) => name,
       run: async ({ name, change }, _, call) => {
         await check(call, 'group-admin', name);
         await groups.update(name, change);
@@ -71,6 +73,7 @@ function changes(
     }),
     deleteGroup: atLeader('deleteGroup', {
       read: (message) => readGroupName(DeleteGroupRequest, message),
+      target: String,
       run: async (name, _, call) => {
         try {
           await check(call, 'group-admin', name);
@@ -125,6 +128,7 @@ function parkedEvents(
     }),
     replayParked: atLeader('replayParked', {
       read: readSelection,
+      target: ({ group }) => group,
       run: async ({ group, isSelected }, _, call) => {
         await check(call, 'group-admin', group);
         return groups.unpark(group, isSelected, 'replayed');
@@ -133,6 +137,7 @@ function parkedEvents(
     }),
     discardParked: atLeader('discardParked', {
       read: readSelection,
+      target: ({ group }) => group,
       run: async ({ group, isSelected }, _, call) => {
         await check(call, 'group-admin', group);
         return groups.unpark(group, isSelected, 'discarded');

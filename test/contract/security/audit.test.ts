@@ -2,6 +2,9 @@
 import { expect, it } from 'vitest';
 import { PermissionDeniedError, WrongExpectedVersionError } from '../../../src/client/index.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { AppendTransactionRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { framed } from '../../support/grpc/framed.ts';
+import { connectRaw, RawStream } from '../../support/grpc/raw-stream.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import type { SecuredService } from '../../support/security/secured-service.ts';
 
@@ -71,4 +74,30 @@ it('is kept in a stream, which only administrators can read', async () => {
     { ...byBob, method: expect.stringContaining('Append') as string, target: 'stream "users-1"' },
     { ...byBob, method: 'graveyar.v1.EventStore/ReadStream', target: 'stream "$audit"' },
   ]);
+});
+
+it('has the deletions of a transaction, and the names of consumer groups', async () => {
+  const { as, audit, address } = await startSecured();
+  const admin = as();
+  await admin.append('old', [EVENT]);
+  const deletions = [{ streamId: 'old', id: '', tombstone: false, expectedVersion: undefined }];
+  const session = await connectRaw(address);
+  const authorization = `Basic ${btoa(`${ADMIN.username}:${ADMIN.password}`)}`;
+  const { stream, status } = new RawStream(session, 'AppendTransaction', { authorization });
+  stream.end(framed(AppendTransactionRequest.encode({ appends: [], deletions, condition: undefined }).finish()));
+  await status;
+  session.destroy();
+  await admin.groups.create('invoices');
+  await admin.groups.delete('invoices');
+  expect(audit).toMatchObject([
+    { method: 'graveyar.v1.EventStore/AppendTransaction', target: 'old', outcome: 'ok' },
+    { method: 'graveyar.v1.ConsumerGroups/CreateGroup', target: 'invoices' },
+    { method: 'graveyar.v1.ConsumerGroups/DeleteGroup', target: 'invoices' },
+  ]);
+});
+
+it('says whose password was guessed, but no other name, which may be a password', async () => {
+  const { as, audit } = await startSecured();
+  for (const username of ['admin', PASSWORD]) await as({ username, password: 'wrong' }).access.users().catch(String);
+  expect(audit.map(({ target }) => target)).toEqual(['user "admin"', '']);
 });

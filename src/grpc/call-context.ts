@@ -10,6 +10,7 @@ import type { CallObserver } from '../telemetry/call-observer.ts';
 import type { CallGate } from './access/call-gate.ts';
 import { CallPlaces } from './admission/call-places.ts';
 import { CallTurns } from './admission/call-turns.ts';
+import { ExpendableStreams } from './admission/expendable-streams.ts';
 import type { FailureReporter } from './failure-reporter.ts';
 import type { RequestIntake } from './request-intake.ts';
 import type { ResponseMemory } from './response-memory.ts';
@@ -58,6 +59,8 @@ export class CallContext {
   readonly turns: CallTurns;
   /** Taken by calls whose streams are open. */
   readonly places: CallPlaces;
+  /** They may take a quarter of the places. */
+  readonly expendable: ExpendableStreams;
   /** In the order of arrival. */
   readonly #live = new Set<LiveCall>();
   #cancelSweep: CancelTimer | null = null;
@@ -79,6 +82,7 @@ export class CallContext {
     this.gate = parts.gate ?? null;
     const callsMax = parts.memory?.callsMax ?? Infinity;
     this.places = new CallPlaces(callsMax);
+    this.expendable = new ExpendableStreams(Math.ceil(callsMax / 4));
     this.turns = new CallTurns(parts.clock, callsMax);
   }
 

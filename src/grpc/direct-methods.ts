@@ -27,8 +27,8 @@ export interface DirectMethod {
 export interface InterceptorOptions {
   /** Shared by all calls of the server. */
   readonly context: CallContext;
-  /** Called with each connection when its first call arrives. */
-  readonly firstCall?: (session: Http2Session) => void;
+  /** Gets the connection of each call. */
+  readonly called?: (session: Http2Session) => void;
 }
 
 /** An intercepted call. Our call gets its events instead of the library's listener. */
@@ -70,17 +70,13 @@ function tooManyCalls(limit: number): CallStatus {
 /** The interceptor for the methods. The library handles calls of all other methods. */
 export function directInterceptor(
   methods: readonly DirectMethod[],
-  { context, firstCall }: InterceptorOptions,
+  { context, called }: InterceptorOptions,
 ): ServerInterceptor {
   const byPath = new Map(methods.map((method) => [method.path, method.create]));
-  const known = new WeakSet<Http2Session>();
   return (definition, base) => {
     const { session } = streamOf(base);
     // A call has no session after its connection is closed.
-    if (firstCall !== undefined && session !== undefined && !known.has(session)) {
-      known.add(session);
-      firstCall(session);
-    }
+    if (session !== undefined) called?.(session);
     const create = byPath.get(definition.path);
     return create === undefined ? new ServerInterceptingCall(base) : new DirectCall(base, create, context);
   };

@@ -2,6 +2,7 @@
  * The gRPC server: options, start and stop. Composes the other files of this folder, and defines
  * the order of the steps of a stop.
  */
+import type { Http2Session } from 'node:http2';
 import { Server } from '@grpc/grpc-js';
 import type { ServerOptions } from '@grpc/grpc-js';
 import { limits } from '../domain/limits.ts';
@@ -147,18 +148,15 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   ];
   const health = new Health(services);
   const memory = options.memory ?? defaultMemory();
-  const context = callContext(options, memory);
+  const keep = oncePerSession(({ socket }) => {
+    gate.busy(socket);
+  });
+  const context = callContext(options, memory, keep);
   const methods = directMethods({ pipeline, groups, cluster, access, health }, context, more);
   const server = new Server({
     ...channelOptions(options.streamsPerConnectionMax ?? 10_000, memory.requestBytesMax),
-    interceptors: [
-      directInterceptor(methods, {
-        context,
-        firstCall: (session) => {
-          gate.busy(session.socket);
-        },
-      }),
-    ],
+    // If callers must authenticate, the connections of strangers stay idle, and so make room.
+    interceptors: [directInterceptor(methods, context.gate === null ? { context, called: keep } : { context })],
   });
   registerDirectMethods(server, methods);
   receiveCalls(server, context.turns);
@@ -211,8 +209,19 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   };
 }
 
+type SessionListener = (session: Http2Session) => void;
+
+function oncePerSession(listener: SessionListener): SessionListener {
+  const known = new WeakSet<Http2Session>();
+  return (session) => {
+    if (known.has(session)) return;
+    known.add(session);
+    listener(session);
+  };
+}
+
 /** What all calls of the server share. */
-function callContext(options: GrpcServerOptions, memory: ReturnType<typeof defaultMemory>): CallContext {
+function callContext(options: GrpcServerOptions, memory: ServerMemory, authenticated: SessionListener): CallContext {
   const { clock, logger, observer = noCallObserver, access } = options;
   const { requests, responses, requestBytesMax, callsMax } = memory;
   return new CallContext({
@@ -220,7 +229,7 @@ function callContext(options: GrpcServerOptions, memory: ReturnType<typeof defau
     observer,
     failures: new FailureReporter(logger, options.onFatal),
     unaryMillisMax: options.unaryMillisMax ?? 60_000,
-    gate: access?.required === true ? new CallGate(access) : null,
+    gate: access?.required === true ? new CallGate(access, authenticated) : null,
     memory: {
       requests,
       intake: new RequestIntake({ budget: requests, clock, messageBytesMax: requestBytesMax }),

@@ -77,6 +77,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
 
   /** The headers have arrived. */
   onReceiveMetadata(metadata: Metadata): void {
+    if (this.context.gate !== null && this.rule?.needs === 'nothing') this.context.expendable.add(streamOf(this.#base));
     this.receive(metadata, this.context.gate, this.method, this.#base);
   }
 
@@ -298,6 +299,8 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#closed = true;
     this.context.places.leave(this.#caller);
     this.#taken(this.#untaken);
+    const stream = streamOf(this.#base);
+    if (!stream.readableEnded && stream.state.remoteClose === 0) this.context.expendable.add(stream);
   }
 
   /** Tells a client that is still sending requests to stop. */

@@ -2,6 +2,7 @@
  * Admits calls: authenticates the caller and checks the rule of the method, before a request is
  * read. Exists only if callers must authenticate.
  */
+import type { Http2Session } from 'node:http2';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError, permissionDenied, unauthenticated } from '../../domain/errors.ts';
@@ -13,6 +14,7 @@ import type { GroupGuard } from '../../security/group-guard.ts';
 import type { ClusterAction, GroupAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
+import { callerOf, streamOf } from '../call-stream.ts';
 import { certificateNames } from './certificate-names.ts';
 import type { MethodRule } from './method-rules.ts';
 
@@ -90,8 +92,11 @@ export class AdmittedCall {
 
 export class CallGate {
   readonly #access: AccessControl;
+  readonly #authenticated: (session: Http2Session) => void;
 
-  constructor(access: AccessControl) {
+  /** `authenticated` gets the connection of each call with valid credentials. */
+  constructor(access: AccessControl, authenticated: (session: Http2Session) => void) {
+    this.#authenticated = authenticated;
     this.#access = access;
   }
 
@@ -110,11 +115,14 @@ export class CallGate {
     const address = addressOf(base.getPeer());
     const refuse = (error: unknown): never => {
       if (isStoreError(error) && error.is('UNAUTHENTICATED')) {
-        this.#access.audit.refused({ method, forwarded, client, caller: null, address, target: '' });
+        const target = this.#access.targetOfLogin(authorization);
+        this.#access.audit.refused({ method, forwarded, client, caller: null, address, target });
       }
       throw error;
     };
     const admit = (caller: Caller): AdmittedCall => {
+      const { session } = streamOf(base);
+      if (session !== undefined) this.#authenticated(session);
       const action = actionOf(rule);
       if (action !== null) this.#access.checkAction(caller, action, call);
       return new AdmittedCall(this.#access, caller, rule, call);
@@ -122,7 +130,7 @@ export class CallGate {
     try {
       // The certificate of a forwarded call is that of the member.
       const names = (): readonly string[] => (forwarded ? [] : certificateNames(base));
-      const credentials = { authorization, address, certificateNames: names };
+      const credentials = { authorization, address, connection: callerOf(base), certificateNames: names };
       const caller = this.#access.authenticate(credentials);
       return caller instanceof Promise ? caller.catch(refuse).then(admit) : admit(caller);
     } catch (error) {

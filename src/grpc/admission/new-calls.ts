@@ -5,12 +5,21 @@
  */
 import { constants } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
+import { status as Code } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
 import type { CallTurns } from './call-turns.ts';
 import { dropLongTimeout } from '../long-timeouts.ts';
 import type { Headers } from '../long-timeouts.ts';
+import { cleanHeaders, HEADER_BYTES_MAX } from './request-headers.ts';
 
 type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: Headers) => void;
+
+const HEADERS_TOO_LARGE = {
+  ':status': 200,
+  'content-type': 'application/grpc',
+  'grpc-status': Code.RESOURCE_EXHAUSTED,
+  'grpc-message': `the headers of the call exceed ${HEADER_BYTES_MAX} bytes`,
+};
 
 /**
  * Makes callers take turns when their calls begin. Resets new calls of a connection on which too
@@ -26,7 +35,10 @@ export function receiveCalls(server: Server, turns: CallTurns): void {
       handler.call(this, interceptors, stream, headers);
     };
     const caller = stream.session ?? stream;
-    if (turns.isFullFor(caller)) {
+    if (!cleanHeaders(headers)) {
+      stream.on('error', () => undefined);
+      if (!stream.destroyed && !stream.closed) stream.respond(HEADERS_TOO_LARGE, { endStream: true });
+    } else if (turns.isFullFor(caller)) {
       stream.on('error', () => undefined);
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     } else if (!turns.run(caller, begin)) {

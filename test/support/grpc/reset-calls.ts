@@ -6,37 +6,12 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { defined } from '../../../src/lib/assert.ts';
 import { parseHostPort } from '../../../src/net/host-port.ts';
+import { callHeaders, END_HEADERS, FRAME, frame, PREFACE } from './http2-frames.ts';
 
-const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-const FRAME = { headers: 1, reset: 3, settings: 4 } as const;
-const END_HEADERS = 4;
 const CANCEL = 8;
 const CALLS_PER_WRITE = 100;
 
-/** Frame of RFC 9113, section 4.1. */
-function frame(type: number, flags: number, stream: number, payload: Uint8Array): Buffer {
-  const head = Buffer.alloc(9);
-  head.writeUIntBE(payload.length, 0, 3);
-  head[3] = type;
-  head[4] = flags;
-  head.writeUInt32BE(stream, 5);
-  return Buffer.concat([head, payload]);
-}
-
-/** A header that is neither compressed nor indexed (RFC 7541, section 6.2.2). */
-function header(name: string, value: string): Buffer {
-  const text = (of: string): Buffer => Buffer.concat([Buffer.of(of.length), Buffer.from(of)]);
-  return Buffer.concat([Buffer.of(0), text(name), text(value)]);
-}
-
-const HEADERS = Buffer.concat([
-  header(':method', 'POST'),
-  header(':scheme', 'http'),
-  header(':path', '/graveyar.v1.EventStore/AppendEvent'),
-  header(':authority', 'localhost'),
-  header('content-type', 'application/grpc'),
-  header('te', 'trailers'),
-]);
+const HEADERS = callHeaders('/graveyar.v1.EventStore/AppendEvent');
 
 /**
  * Opens a connection to `host:port`, and opens and resets up to `calls` calls on it, as fast as the

@@ -1,0 +1,32 @@
+/**
+ * Bounds the HTTP/2 streams that anybody can keep open at no cost: calls that need no credentials,
+ * and calls that have ended while the client keeps its side open. The oldest one is reset to make
+ * room, so that a health check always gets its answer.
+ */
+import { constants } from 'node:http2';
+import type { ServerHttp2Stream } from 'node:http2';
+
+export class ExpendableStreams {
+  readonly #max: number;
+  /** The oldest one first. */
+  readonly #open = new Set<ServerHttp2Stream>();
+
+  /** `max`: how many may be open at once. */
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  /** Counts the stream until it closes. Idempotent. */
+  add(stream: ServerHttp2Stream): void {
+    if (stream.destroyed || this.#open.has(stream)) return;
+    this.#open.add(stream);
+    stream.once('close', () => this.#open.delete(stream));
+    for (const oldest of this.#open) {
+      if (this.#open.size <= this.#max) return;
+      this.#open.delete(oldest);
+      oldest.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      // Without this, it would wait for a client that reads nothing.
+      oldest.destroy();
+    }
+  }
+}

@@ -31,8 +31,8 @@ export interface User {
 /** Allows actions on streams. */
 export interface Grant {
   /**
-   * read, append, delete, erase, metadata, group-consume, group-admin, cluster-read, cluster-admin,
-   * users.
+   * read, append, delete, erase, metadata, backup, group-consume, group-admin, cluster-read,
+   * cluster-admin, users.
    */
   readonly actions: readonly string[];
   /** A stream id, or the beginning of ids followed by `*`. */

@@ -3,7 +3,7 @@
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
 import type { StreamAcl } from '../domain/metadata-document.ts';
-import { isSystemStream } from '../domain/stream-metadata.ts';
+import { isSystemStream, subjectOf } from '../domain/stream-metadata.ts';
 import { ADMINISTRATOR, ALL_STREAMS, matches, matchesAll } from './role.ts';
 import type { Action, ClusterAction, Grant, GroupAction, StreamAction } from './role.ts';
 
@@ -42,7 +42,7 @@ export function isAdministrator({ roles }: Rights): boolean {
 
 /**
  * Whether the user may do this to a stream with this ACL. If the ACL has a list for it, the list
- * decides instead of the user's grants.
+ * decides instead of the user's grants, except for `backup`.
  */
 export function mayTouch(
   rights: Rights,
@@ -51,6 +51,7 @@ export function mayTouch(
   acl: StreamAcl | null,
 ): boolean {
   if (isAdministrator(rights)) return true;
+  if (action === 'read' && mayBackUp(rights, streamId)) return true;
   if (isSystemStream(streamId)) return false;
   const names = acl === null || list === null ? null : namesIn(acl, list);
   if (names !== null) return names.some((name) => isNamed(rights, name));
@@ -85,6 +86,13 @@ export function mayTouchSource(rights: Rights, action: GroupAction | 'read', sou
     if (source.kind === 'stream') return matches(streams, source.streamId);
     return matchesAll(streams, source.filter?.kind === 'stream-prefix' ? source.filter.prefix : '');
   });
+}
+
+/** A backup must be complete: no ACL hides a stream from it, and it has the stream's metadata. */
+function mayBackUp({ grants }: Rights, streamId: string): boolean {
+  const subject = subjectOf(streamId) ?? streamId;
+  if (isSystemStream(subject)) return false;
+  return grants.some(({ actions, streams }) => actions.includes('backup') && matches(streams, subject));
 }
 
 function includes(actions: readonly Action[], action: Action): boolean {

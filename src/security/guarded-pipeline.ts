@@ -79,11 +79,10 @@ export class GuardedPipeline implements CallerPipeline {
     if (allowed === null && this.#lastWaiting === null) return pipeline.append(request, signal);
     const turn = Promise.all([allowed, this.#lastWaiting]);
     const result = turn.then(() => pipeline.append(request, signal));
-    const passedOn = turn
-      .catch(() => undefined)
-      .then(() => {
-        if (this.#lastWaiting === passedOn) this.#lastWaiting = null;
-      });
+    // A refusal settles `turn` early, but later appends must still wait for the earlier ones.
+    const passedOn = Promise.allSettled([turn, this.#lastWaiting]).then(() => {
+      if (this.#lastWaiting === passedOn) this.#lastWaiting = null;
+    });
     this.#lastWaiting = passedOn;
     return result;
   }
@@ -170,7 +169,9 @@ export class GuardedPipeline implements CallerPipeline {
 
   /** Allows reads of all streams, which then show only what the caller may read. */
   readonly #checkSome = (): void => {
-    if (!mayTouchSome(this.#caller.rights(), 'read')) throw this.#caller.refuse('read', 'any stream');
+    const rights = this.#caller.rights();
+    if (!mayTouchSome(rights, 'read') && !mayTouchSome(rights, 'backup'))
+      throw this.#caller.refuse('read', 'any stream');
   };
 
   /** Throws or rejects unless the caller may make the append. Null: it may. */

@@ -3,7 +3,7 @@
  */
 
 /** Actions on streams. */
-export const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata'] as const;
+export const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup'] as const;
 /**
  * Actions on consumer groups, and so on the streams whose events they deliver. `group-admin`
  * includes `group-consume`.

@@ -1,7 +1,8 @@
 // `graveyar users`, `roles` and `tokens` against a real server that requires authentication.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient } from '../../src/client/index.ts';
 import { eventually } from '../support/eventually.ts';
 import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
 import type { CommandResult, ServerProcess } from '../support/processes/server-process.ts';
@@ -86,4 +87,20 @@ describe('a server that requires authentication', () => {
     expect(log).toContain('"message":"audit"');
     expect(log).not.toMatch(/horse|secret|graveyar-token/);
   });
+});
+
+it('exports everything with the action backup, and without it only on request', { timeout: 200_000 }, async () => {
+  const admin = new GraveyarClient(server.address, { credentials: { username: 'admin', password: PASSWORD } });
+  onTestFinished(() => admin.close());
+  await admin.append('hidden', [{ type: 'secret' }]);
+  await admin.setStreamMetadata('hidden', { acl: { read: ['bob'] } });
+  await admin.access.setUser('nightly', { roles: ['reader', 'backup'] });
+  const env = { GRAVEYAR_TOKEN: (await admin.access.createToken('nightly')).secret };
+  await admin.access.setRole('backup', [{ actions: ['backup'], streams: 'other-*' }]);
+  const refused = await as(env, ['export', '-']);
+  expect([refused.code, refused.stderr]).toEqual([12, expect.stringContaining('"backup"')]);
+  const partial = await as(env, ['export', '-', '--partial']);
+  expect([partial.code, partial.stdout]).toEqual([0, expect.not.stringContaining('hidden')]);
+  await admin.access.setRole('backup', [{ actions: ['backup'], streams: '*' }]);
+  expect((await as(env, ['export', '-'])).stdout).toMatch(/"type":"secret".*"acl":\{"read":\["bob"\]/s);
 });

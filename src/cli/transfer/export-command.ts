@@ -22,12 +22,14 @@ import type { ServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
+import { checkBackupRight } from './backup-right.ts';
 import { lastCompleteLine } from './last-line.ts';
 import type { LastLine } from './last-line.ts';
 import { formatMetadataLine, parseMetadataLine } from './metadata-line.ts';
 
 interface ExportFlags extends ServerFlags, FilterFlags {
   readonly from?: number;
+  readonly partial?: boolean;
   readonly resume?: boolean;
 }
 
@@ -37,7 +39,8 @@ const LINE_START = '{"stream":';
 const HELP = `
 Writes one JSON object per line, in the format of \`graveyar import\` and in the order of positions. --resume continues an
 interrupted export after the last complete line of the file; it rejects a file that is not an export of this store. Without
-a filter, the retention, access control and custom metadata of streams are exported too.
+a filter, the retention, access control and custom metadata of streams are exported too. That needs the action backup
+on all streams. With a filter or --partial, the file has only what the user may read. Users, roles and tokens are never exported.
 
 Examples:
   graveyar export events.ndjson
@@ -52,6 +55,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     .argument('<file>', 'the file, which must not exist, or - for standard output')
     .option('--from <position>', 'first position to export', countArgument)
     .option('--resume', 'continue after the last complete line of the file')
+    .option('--partial', 'export what the user may read, without the action backup')
     .addHelpText('after', HELP);
   addServerFlags(addFilterFlags(command)).action((file: string, flags: ExportFlags) =>
     runExport(file, flags, terminal),
@@ -66,6 +70,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
       const limits = limitsOf(flags, terminal);
       // The file is not created before a server has answered.
       const last = await lastPosition(client, limits);
+      if (filter === null && flags.partial !== true) await checkBackupRight(client, limits);
       const check = (end: ExportedLine): Promise<void> => assertSameStore(client, end, filter, limits);
       const { output, from } = await openOutput(file, flags, terminal, check);
       return writeTo(file, output, terminal, () => copy(client, { output, from, last, filter, progress, limits }));

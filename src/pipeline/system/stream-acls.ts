@@ -7,7 +7,7 @@
 import { isStoreError } from '../../domain/errors.ts';
 import { readDocument } from '../../domain/metadata-document.ts';
 import type { StreamAcl } from '../../domain/metadata-document.ts';
-import { subjectOf } from '../../domain/stream-metadata.ts';
+import { metadataStreamOf, subjectOf } from '../../domain/stream-metadata.ts';
 import type { Store } from '../../storage/store.ts';
 
 /** Memory for the cache, in bytes, roughly. */
@@ -55,12 +55,25 @@ export class StreamAcls {
   async #load(streamId: string): Promise<StreamAcl | null> {
     const before = this.#version;
     const found = await this.#store.metadata(streamId).catch((error: unknown) => {
-      if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return null;
+      if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return this.#tombstoneOf(streamId);
       throw error;
     });
     const acl = found === null ? null : readDocument(found.data).acl;
     if (before === this.#version) this.#hold(streamId, acl, acl === null ? 0 : (found?.data.length ?? 0));
     return acl;
+  }
+
+  /** A tombstone keeps the ACL, which must still hide the stream and the events being read. */
+  async #tombstoneOf(streamId: string): Promise<{ readonly data: Uint8Array } | null> {
+    // The store refuses to read this metadata stream by its name.
+    const name = metadataStreamOf(streamId);
+    const [summary] = await this.#store.listStreams(name, null, 1);
+    if (summary?.streamId !== name) return null;
+    for await (const chunk of this.#store.readAll(summary.lastPosition, 'backwards')) {
+      const newest = chunk.find((append) => append.streamId === name);
+      return newest?.event(newest.count - 1) ?? null;
+    }
+    return null;
   }
 
   #hold(streamId: string, acl: StreamAcl | null, aclBytes: number): void {

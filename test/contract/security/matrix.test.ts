@@ -27,7 +27,7 @@ import { ROOT } from '../../tooling/source-tree.ts';
 const { EventStoreService } = store;
 
 /** The callers, in the order of the letters below. `owner` may do everything to `own-*`. */
-const USERS = ['nobody', 'monitor', 'operator', 'reader', 'writer', 'owner', 'admin'] as const;
+const USERS = ['nobody', 'monitor', 'operator', 'reader', 'writer', 'owner', 'backup', 'admin'] as const;
 const STREAMS = ['own-1', 'foreign-1', '$users'] as const;
 
 /**
@@ -35,63 +35,63 @@ const STREAMS = ['own-1', 'foreign-1', '$users'] as const;
  * is invalid, because clients never write system streams.
  */
 const OF_STREAMS: Record<keyof typeof EventStoreService, string> = {
-  //                   nobody monitor operator reader writer owner admin
-  appendEvent: /*      */ 'ddi ddi ddi ddi aai adi aai',
-  appendSession: /*    */ 'ddi ddi ddi ddi aai adi aai',
-  appendUnordered: /*  */ 'ddi ddi ddi ddi aai adi aai',
-  appendTransaction: /**/ 'ddi ddi ddi ddi aai adi aai',
-  readStream: /*       */ 'ddd ddd ddd aad aad add aaa',
+  //                   nobody monitor operator reader writer owner backup admin
+  appendEvent: /*      */ 'ddi ddi ddi ddi aai adi ddi aai',
+  appendSession: /*    */ 'ddi ddi ddi ddi aai adi ddi aai',
+  appendUnordered: /*  */ 'ddi ddi ddi ddi aai adi ddi aai',
+  appendTransaction: /**/ 'ddi ddi ddi ddi aai adi ddi aai',
+  readStream: /*       */ 'ddd ddd ddd aad aad add aad aaa',
   // These show only what the caller may read: see visibility.test.ts.
-  readAll: /*          */ 'ddd ddd ddd aaa aaa aaa aaa',
-  subscribe: /*        */ 'ddd ddd ddd aad aad add aaa',
-  listStreams: /*      */ 'ddd ddd ddd aaa aaa aaa aaa',
-  getStreamMetadata: /**/ 'ddi ddi ddi aai aai adi aai',
-  setStreamMetadata: /**/ 'ddi ddi ddi ddi ddi adi aai',
-  deleteStream: /*     */ 'ddi ddi ddi ddi ddi adi aai',
-  eraseEvents: /*      */ 'ddi ddi ddi ddi ddi adi aai',
-  eraseStream: /*      */ 'ddi ddi ddi ddi ddi adi aai',
+  readAll: /*          */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
+  subscribe: /*        */ 'ddd ddd ddd aad aad add aad aaa',
+  listStreams: /*      */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
+  getStreamMetadata: /**/ 'ddi ddi ddi aai aai adi aai aai',
+  setStreamMetadata: /**/ 'ddi ddi ddi ddi ddi adi ddi aai',
+  deleteStream: /*     */ 'ddi ddi ddi ddi ddi adi ddi aai',
+  eraseEvents: /*      */ 'ddi ddi ddi ddi ddi adi ddi aai',
+  eraseStream: /*      */ 'ddi ddi ddi ddi ddi adi ddi aai',
 };
 
 const CLUSTER: Record<keyof typeof ClusterService, string> = {
-  //                   nobody monitor operator reader writer owner admin
-  status: /*            */ 'd a a d d d a',
-  watch: /*             */ 'd a a d d d a',
-  listMembers: /*       */ 'a a a a a a a',
-  getErasure: /*        */ 'a a a a a a a',
-  bootstrap: /*         */ 'd d a d d d a',
-  addLearner: /*        */ 'd d a d d d a',
-  invite: /*            */ 'd d a d d d a',
-  rotateKey: /*         */ 'd d a d d d a',
-  promote: /*           */ 'd d a d d d a',
-  remove: /*            */ 'd d a d d d a',
-  replace: /*           */ 'd d a d d d a',
-  transferLeadership: /**/ 'd d a d d d a',
-  discard: /*           */ 'd d a d d d a',
+  //                   nobody monitor operator reader writer owner backup admin
+  status: /*            */ 'd a a d d d d a',
+  watch: /*             */ 'd a a d d d d a',
+  listMembers: /*       */ 'a a a a a a a a',
+  getErasure: /*        */ 'a a a a a a a a',
+  bootstrap: /*         */ 'd d a d d d d a',
+  addLearner: /*        */ 'd d a d d d d a',
+  invite: /*            */ 'd d a d d d d a',
+  rotateKey: /*         */ 'd d a d d d d a',
+  promote: /*           */ 'd d a d d d d a',
+  remove: /*            */ 'd d a d d d d a',
+  replace: /*           */ 'd d a d d d d a',
+  transferLeadership: /**/ 'd d a d d d d a',
+  discard: /*           */ 'd d a d d d d a',
 };
 
 /** Which consumer groups an owner may use: see groups.test.ts. */
 const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
-  createGroup: 'd d d d d a a',
-  updateGroup: 'd d d d d a a',
-  deleteGroup: 'd d d d d a a',
-  getGroup: 'd d d d d a a',
-  listGroups: 'd d d d d a a',
-  consume: 'd d d d d a a',
-  listParked: 'd d d d d a a',
-  replayParked: 'd d d d d a a',
-  discardParked: 'd d d d d a a',
+  createGroup: 'd d d d d a d a',
+  updateGroup: 'd d d d d a d a',
+  deleteGroup: 'd d d d d a d a',
+  getGroup: 'd d d d d a d a',
+  listGroups: 'd d d d d a d a',
+  consume: 'd d d d d a d a',
+  listParked: 'd d d d d a d a',
+  replayParked: 'd d d d d a d a',
+  discardParked: 'd d d d d a d a',
 };
 
 const ACCESS: Record<keyof typeof AccessService, string> = {
-  setUser: 'd d d d d d a',
-  removeUser: 'd d d d d d a',
-  listUsers: 'd d d d d d a',
-  setRole: 'd d d d d d a',
-  removeRole: 'd d d d d d a',
-  listRoles: 'd d d d d d a',
-  createToken: 'd d d d d d a',
-  revokeToken: 'd d d d d d a',
-  listTokens: 'd d d d d d a',
+  setUser: 'd d d d d d d a',
+  removeUser: 'd d d d d d d a',
+  listUsers: 'd d d d d d d a',
+  setRole: 'd d d d d d d a',
+  removeRole: 'd d d d d d d a',
+  listRoles: 'd d d d d d d a',
+  createToken: 'd d d d d d d a',
+  revokeToken: 'd d d d d d d a',
+  listTokens: 'd d d d d d d a',
 };
 
 const NONE = new Uint8Array(0);
@@ -225,6 +225,7 @@ async function scene(): Promise<{ client: Client }> {
   const { access } = as();
   const actions = ['read', 'append', 'delete', 'erase', 'metadata', 'group-admin'];
   await access.setRole('owner', [{ actions, streams: 'own-*' }]);
+  await access.setRole('backup', [{ actions: ['backup'], streams: '*' }]);
   for (const user of USERS) {
     await access.setUser(user, { password: `password of ${user}`, roles: user === 'nobody' ? [] : [user] });
   }

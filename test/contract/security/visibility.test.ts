@@ -1,5 +1,5 @@
 // What reads of all, subscriptions, listings and conditions show, and that they end in time.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { PermissionDeniedError } from '../../../src/client/index.ts';
 import type { GraveyarClient, RecordedEvent, SubscriptionMessage } from '../../../src/client/index.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -102,6 +102,41 @@ describe("a stream's ACL", () => {
     await admin.append('own-2', [EVENT]);
     await eventually('live events', () => streams.length === 4);
     expect(streams).toEqual(['own-1', 'own-2', 'foreign-1', 'own-2']);
+  });
+
+  it.each([false, true])('still hides it after its deletion (tombstone: %j)', async (tombstone) => {
+    const { ann, admin } = await scene();
+    await admin.setStreamMetadata('own-1', { acl: { read: ['bob'] } });
+    await admin.deleteStream('own-1', { tombstone });
+    await expect(ann.readStream('own-1').toArray()).rejects.toThrow(PermissionDeniedError);
+  });
+
+  it('hides nothing from the action backup, which shows metadata, but no other system streams', async () => {
+    const { ann, admin } = await scene();
+    for (const streamId of ['own-1', 'foreign-1']) await admin.setStreamMetadata(streamId, { acl: { read: [] } });
+    const all = (): Promise<string[]> => streamsOf(ann.readAll({ includeSystem: true }));
+    await admin.access.setRole('owner', [{ actions: ['backup'], streams: 'own-*' }]);
+    expect(await all()).toEqual(['own-1', 'own-2', '$$own-1']);
+    await admin.access.setRole('owner', [{ actions: ['backup'], streams: '*' }]);
+    expect(await all()).toEqual(['own-1', 'foreign-1', 'own-2', 'foreign-2', '$$own-1', '$$foreign-1']);
+    await expect(ann.readStream('$$$audit').toArray()).rejects.toThrow(PermissionDeniedError);
+  });
+
+  it('keeps the order of a session when an append is refused while an earlier one waits', async () => {
+    const { ann, admin, pipeline, audit } = await scene();
+    await admin.setStreamMetadata('own-2', { maxCount: 5 });
+    const slow = Promise.withResolvers<null>();
+    const lookUp = vi.spyOn(pipeline.acls, 'of');
+    lookUp.mockImplementation((streamId) => (streamId === 'own-1' ? slow.promise : Promise.resolve(null)));
+    const session = ann.session();
+    const first = session.append('own-1', [EVENT]);
+    const refused = session.append('foreign-1', [EVENT]).catch(String);
+    const last = session.append('own-2', [EVENT]);
+    await eventually('the refusal', () => audit.some(({ outcome }) => outcome === 'denied'));
+    slow.resolve(null);
+    expect((await first).firstPosition).toBeLessThan((await last).firstPosition);
+    await refused;
+    await session.close();
   });
 
   it('keeps the order of the appends of a session while it is loaded', async () => {

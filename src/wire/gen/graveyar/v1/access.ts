@@ -49,8 +49,8 @@ export interface User {
 /** What the holders of a role may do. */
 export interface Grant {
   /**
-   * Actions: read, append, delete, erase, metadata, group-consume, group-admin, cluster-read,
-   * cluster-admin, users.
+   * Actions: read, append, delete, erase, metadata, backup, group-consume, group-admin,
+   * cluster-read, cluster-admin, users.
    */
   actions: string[];
   /**

@@ -24,7 +24,6 @@ import { meterReads } from '../storage/metered-store.ts';
 import { createCallMetrics } from '../telemetry/call-metrics.ts';
 import { createClusterMetrics } from '../telemetry/cluster-metrics.ts';
 import { createGroupMetrics } from '../telemetry/group-metrics.ts';
-import { createHttpServer } from '../telemetry/http-server.ts';
 import type { HttpServer } from '../telemetry/http-server.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { MetricsRegistry } from '../telemetry/metrics-registry.ts';
@@ -44,6 +43,7 @@ import { openMemoryAccounts, reportMemory } from './memory-accounts.ts';
 import type { MemoryAccounts } from './memory-accounts.ts';
 import { availableMemory, planMemory } from './memory-plan.ts';
 import type { MemoryPlan } from './memory-plan.ts';
+import { monitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './admin-password.ts';
 import { openOperatorToken } from './operator-token-file.ts';
 import { openAccess } from './open-access.ts';
@@ -94,7 +94,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const stopCollecting = collectBuffers(memory.garbage, clock);
   const started: (() => Promise<void> | void)[] = [stopCollecting];
   try {
-    const http = monitoringServer(settings, context, { registry, readiness, descriptors });
+    const http = monitoringServer(settings, { logger, registry, readiness, descriptors, risks });
     const metrics = await listen(http, 'metrics', settings.metricsHost, settings.metricsPort);
     started.push(() => http.stop());
 
@@ -159,28 +159,6 @@ function describeServing(
 function hasOtherVoters({ admin }: ReplicatedNode): boolean {
   const { memberId, members } = admin.status();
   return members.some(({ id, role }) => id !== memberId && role !== 'learner');
-}
-
-interface MonitoringParts {
-  readonly registry: MetricsRegistry;
-  readonly readiness: Readiness;
-  readonly descriptors: DescriptorPlan;
-}
-
-function monitoringServer(
-  settings: Settings,
-  { logger }: ServerContext,
-  { registry, readiness, descriptors }: MonitoringParts,
-): HttpServer {
-  return createHttpServer({
-    host: settings.metricsHost,
-    port: settings.metricsPort,
-    metrics: { contentType: registry.contentType, print: () => registry.print() },
-    notReady: () => readiness.notReady,
-    limitation: () => readiness.limitation,
-    logger,
-    connectionsMax: descriptors.metrics,
-  });
 }
 
 interface PipelineParts {
@@ -256,7 +234,8 @@ function grpcServer(
     cluster: { admin: node.admin, forwardTls: tls.clients?.forMembers ?? null, risks },
     more: kurrentMethods,
     serving: false,
-    connectionsMax: descriptors.clients,
+    // Connections take memory too: 20 KiB each, and up to 64 KiB more for unfinished headers.
+    connectionsMax: Math.min(descriptors.clients, memory.calls),
     memory: { ...accounts, requestBytesMax: memory.requestBytesMax, callsMax: memory.calls },
     ...(tls.clients === null ? {} : { tls: tls.clients.forClients, tlsOptional: settings.tlsOptional }),
   });

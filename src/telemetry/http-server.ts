@@ -1,7 +1,7 @@
 /**
- * The HTTP server for monitoring: /metrics (Prometheus), /livez (the process is alive) and /readyz
- * (it serves). Connections, request durations and sizes are limited. Must not know what is
- * measured.
+ * The HTTP server for monitoring: /metrics (Prometheus), /livez (the process is alive), /readyz (it
+ * serves) and a page for people. Connections, request durations and sizes are limited. Must not
+ * know what is measured.
  *
  * Invariant: a new connection is always accepted, so that probes are answered however many
  * connections are open. At the limit, the longest idle connection is closed.
@@ -25,6 +25,8 @@ export interface HttpServerOptions {
   readonly notReady: () => string | null;
   /** A short remark for the answer of a store that serves, such as a full disk. Default: none. */
   readonly limitation?: () => string | null;
+  /** The HTML of `/`. Default: there is no such page. */
+  readonly page?: () => string;
   readonly logger: Logger;
   /** The maximum number of connections at once, default {@link DEFAULT_CONNECTIONS}. */
   readonly connectionsMax?: number;
@@ -49,6 +51,8 @@ const STOP_MILLIS = 1000;
 /** Creates the server, which does not listen yet. */
 export function createHttpServer(options: HttpServerOptions): HttpServer {
   const places = new ConnectionPlaces(options.connectionsMax ?? DEFAULT_CONNECTIONS);
+  const answering = new WeakSet<Socket>();
+  const metrics = { ...options.metrics, print: shared(options.metrics.print) };
   const server = createServer(
     {
       headersTimeout: TIMEOUT_MILLIS,
@@ -57,11 +61,18 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
       connectionsCheckingInterval: CHECK_MILLIS,
     },
     (request, response) => {
+      // With pipelining, one packet could ask for the metrics a thousand times.
+      if (answering.has(request.socket)) {
+        request.socket.destroy();
+        return;
+      }
+      answering.add(request.socket);
       places.busy(request.socket);
       response.once('close', () => {
+        answering.delete(request.socket);
         places.idle(request.socket);
       });
-      answer(request, response, options).catch((error: unknown) => {
+      answer(request, response, { ...options, metrics }).catch((error: unknown) => {
         options.logger.error('an HTTP request failed', { path: request.url, error });
         response.destroy();
       });
@@ -71,6 +82,15 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     places.take(socket);
   });
   return { start: () => listen(server, options.host, options.port), stop: () => close(server) };
+}
+
+/** Callers that arrive while `print` runs get its result. */
+function shared(print: () => Promise<string>): () => Promise<string> {
+  let running: Promise<string> | null = null;
+  return () =>
+    (running ??= print().finally(() => {
+      running = null;
+    }));
 }
 
 async function answer(request: IncomingMessage, response: ServerResponse, options: HttpServerOptions): Promise<void> {
@@ -90,6 +110,9 @@ async function answer(request: IncomingMessage, response: ServerResponse, option
   } else if (path === '/metrics') {
     const text = await options.metrics.print();
     respond(response, 200, text, options.metrics.contentType);
+  } else if (path === '/' && options.page !== undefined) {
+    response.setHeader('content-security-policy', "default-src 'none'; style-src 'unsafe-inline'");
+    respond(response, 200, options.page(), 'text/html; charset=utf-8');
   } else {
     respond(response, 404, 'not found: use /metrics, /livez or /readyz\n');
   }

@@ -1,5 +1,5 @@
 // The HTTP server: its responses, what it rejects, and how it stops.
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createHttpServer } from '../../../src/telemetry/http-server.ts';
@@ -47,6 +47,24 @@ describe('the HTTP server', () => {
     expect((await fetch(`${url}/`)).status).toBe(404);
     expect((await fetch(`${url}/metrics`, { method: 'POST', body: 'x' })).status).toBe(405);
     expect((await fetch(`${url}/livez`, { method: 'HEAD' })).status).toBe(200);
+  });
+
+  it('closes a connection that sends requests without waiting for answers, and prints once for all', async () => {
+    const text = Promise.withResolvers<string>();
+    let printed = 0;
+    const print = (): Promise<string> => {
+      printed += 1;
+      return text.promise;
+    };
+    const { url } = await start({ print });
+    for (let count = 0; count < 2; count++) {
+      const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => undefined);
+      socket.resume().write('GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(100));
+      await new Promise((resolve) => socket.once('close', resolve));
+    }
+    expect(printed).toBe(1);
+    text.resolve('a 1\n');
+    expect(await (await fetch(`${url}/metrics`)).text()).toBe('a 1\n');
   });
 
   it('survives a failure of the metrics', async () => {

@@ -108,14 +108,12 @@ function sizeFlag(flag: string, quantity: string): [string, string] {
   return [flag, `${quantity}B`];
 }
 
-/**
- * Nothing for a cluster without security: its pods stay the same when the operator is upgraded, and
- * servers of earlier versions do not know these flags.
- */
+/** Only the spec can allow a member to run without TLS or authentication. */
 function securityFlags(cluster: GraveyarCluster): [string, string | null][] {
-  if (!isSecured(cluster)) return [];
+  if (!isSecured(cluster)) return [['--insecure', null]];
+  const switches = cluster.spec.security.mode === 'Preferred' ? ['--tls-optional', '--insecure'] : ['--authentication'];
   return [
-    cluster.spec.security.mode === 'Preferred' ? ['--tls-optional', null] : ['--authentication', null],
+    ...switches.map((flag): [string, null] => [flag, null]),
     ['--admin-password-file', `${MOUNT.admin}/password`],
     ['--operator-token-file', `${MOUNT.operator}/token`],
   ];

@@ -40,9 +40,6 @@ export function describeRisks(risks: readonly string[]): string {
 /** Why the settings are refused, and the ways out. Null: they take no risk, or accept it. */
 export function exposureProblem(settings: Settings): string | null {
   const risks = risksOf(settings);
-  // The operator decides, and says so in the status. Operators of earlier versions do not pass the
-  // flag, and their members must start after an upgrade of the image.
-  if (settings.kubernetesPod !== null) return null;
   if (settings.insecure || risks.length === 0) return null;
   const [flag, host] = isLoopback(settings.host) ? ['--peer-host', peerHostOf(settings)] : ['--host', settings.host];
   const needsTls = risks.some((risk) => risk !== 'no-authentication');

@@ -121,7 +121,9 @@ function parseFile(file: SettingsSources['file'], problems: string[]): Map<strin
   try {
     content = JSON.parse(file.text);
   } catch (error) {
-    problems.push(`${file.path}: not valid JSON: ${(error as Error).message}`);
+    // The parser may quote the text around the error, and with it a secret.
+    const reason = (error as Error).message.replace(/^Unexpected token .*/s, 'a value lacks its quotes, or is missing');
+    problems.push(`${file.path}: not valid JSON: ${reason}`);
     return new Map();
   }
   if (typeof content !== 'object' || content === null || Array.isArray(content)) {

@@ -153,6 +153,9 @@ const HELD: Readonly<Record<string, () => Promise<void>>> = {
     expect(JSON.stringify(audit)).not.toMatch(new RegExp(`horse|wrong secret|content|${secret}`));
     const environment = { GRAVEYAR_ADMIN_PASSWORD: ADMIN.password, GRAVEYAR_AUTHENTICATION: 'true' };
     expect(printSettings(loadSettings({ flags: {}, environment, file: null }))).not.toContain('horse');
+    const file = { path: 'broken.json', text: '{"adminPassword": horse}' };
+    const problems = [expect.not.stringContaining('horse')];
+    expect(() => loadSettings({ flags: {}, environment: {}, file })).toThrow(expect.objectContaining({ problems }));
   },
 
   'listens on the network': async () => {

@@ -54,8 +54,8 @@ describe('a server', () => {
     if (risks.length > 0) expect(problems[0]).toContain(`, but it has ${describeRisks(risks)};`);
   });
 
-  it('starts in a pod of the operator whatever it lacks', () => {
-    expect(problemsOf({ host: '::', advertiseClient: 'a:4000', kubernetesPod: 'orders-1-0' })).toEqual([]);
+  it('needs --insecure in a pod too', () => {
+    expect(problemsOf({ host: '::', advertiseClient: 'a:4000', kubernetesPod: 'orders-1-0' })).toHaveLength(1);
   });
 
   it('names the address and the ways out', () => {

@@ -72,7 +72,7 @@ describe('pods', () => {
       expect(settings.logSize).toBeGreaterThanOrEqual(settings.segmentSize);
       const { mode } = spec.security;
       expect(settings.authentication).toBe(mode === 'Required');
-      expect(settings.insecure).toBe(false);
+      expect(settings.insecure).toBe(mode !== 'Required');
       if (mode === 'Required') expect(risksOf(settings)).toEqual([]);
       const { reclaimRate, diskReserve } = spec.settings;
       if (reclaimRate !== undefined) expect(settings.reclaimRate).toBe(bytesOf(reclaimRate));

@@ -64,8 +64,8 @@ interface AuditEvent {
 }
 
 /**
- * What the stream `$audit` says about the calls of a method that were forwarded for clients, sorted:
- * equal calls within a second are one entry.
+ * What the stream `$audit` says about the calls of a method that were forwarded for clients,
+ * sorted: equal calls within a second are one entry.
  */
 async function forwardedCalls(method: string): Promise<string[]> {
   const events = await cluster.client().readStream('$audit').toArray();

@@ -22,7 +22,7 @@ function relayed(
   const context = new CallContext({ clock, observer: noCallObserver, failures, unaryMillisMax: 1000 });
   const statuses: number[] = [];
   const base = {
-    stream: new PassThrough(),
+    stream: Object.assign(new PassThrough(), { state: {} }),
     getDeadline: () => Infinity,
     startRead: () => undefined,
     getPeer: () => 'peer',

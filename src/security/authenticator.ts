@@ -4,7 +4,7 @@
  * Invariants: no secret is kept or logged; an unknown user takes as long, and gets the same answer,
  * as a wrong password.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { unauthenticated } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Caller, Credentials } from './caller.ts';
@@ -107,7 +107,7 @@ export class Authenticator {
 
 /** The hash under which a token is kept. Its secret is random, so that it needs no salt. */
 export function hashOfToken(secret: string): string {
-  return createHash('sha256').update(secret).digest('base64url');
+  return hash('sha256', secret, 'base64url');
 }
 
 function partsOf(authorization: string): { readonly scheme: string; readonly value: string } {

@@ -3,7 +3,7 @@
  * member whatever the store says, so that a member can be queried and repaired that cannot read
  * its users: one that waits for a cluster, has lost its quorum, or is quarantined.
  */
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { hash, timingSafeEqual } from 'node:crypto';
 import type { Clock } from '../lib/clock.ts';
 import type { Caller, Credentials } from './caller.ts';
 import type { Rights } from './decide.ts';
@@ -59,5 +59,5 @@ export class OperatorToken {
 }
 
 function hashOf(secret: string): Buffer {
-  return createHash('sha256').update(secret).digest();
+  return hash('sha256', secret, 'buffer');
 }

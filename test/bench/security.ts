@@ -7,7 +7,7 @@
  * with TLS alone, TLS with plain text. It is the median of the ratios of the rounds. Exits with 1
  * if tokens cost more than 5 %.
  *
- * Usage: `npm run bench:security -- --rounds 7 --seconds 5 --in-flight 64`
+ * Usage: `npm run bench:security -- --rounds 48 --seconds 0.5 --in-flight 64`
  */
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -25,14 +25,15 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { testTls } from '../support/test-certificate.ts';
 
 const GOAL = 0.95;
+const WARM_UP_SECONDS = 10;
 const STREAMS = 1_000;
 const PASSWORD = 'correct horse';
 const identity = (bytes: Buffer): Buffer => bytes;
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: 'string', default: '7' },
-    seconds: { type: 'string', default: '5' },
+    rounds: { type: 'string', default: '48' },
+    seconds: { type: 'string', default: '0.5' },
     'in-flight': { type: 'string', default: '64' },
   },
 });
@@ -58,11 +59,11 @@ const directory = await temporaryDirectory();
 const targets: Target[] = [];
 try {
   await startAll();
-  for (const target of targets) await measure(target);
+  for (const target of targets) await measure(target, WARM_UP_SECONDS);
   for (let round = 0; round < rounds; round++) {
     for (let i = 0; i < targets.length; i++) {
       const target = targets[(round + i) % targets.length];
-      target?.rates.push(await measure(target));
+      target?.rates.push(await measure(target, seconds));
     }
   }
   report();
@@ -140,9 +141,9 @@ async function createToken(address: string): Promise<string> {
 }
 
 /** Appends for some time. Returns the appends per second. */
-async function measure({ client, metadata }: Target): Promise<number> {
+async function measure({ client, metadata }: Target, duration: number): Promise<number> {
   const started = performance.now();
-  const end = started + seconds * 1000;
+  const end = started + duration * 1000;
   let appends = 0;
   const work = async (): Promise<void> => {
     for (; performance.now() < end; appends++) await append(client, metadata, appends % STREAMS);

@@ -93,6 +93,8 @@ export class AdmittedCall {
 export class CallGate {
   readonly #access: AccessControl;
   readonly #authenticated: (session: Http2Session) => void;
+  /** A session's socket is a proxy, which is too slow to ask for each call. */
+  readonly #addresses = new WeakMap<Http2Session, string>();
 
   /** `authenticated` gets the connection of each call with valid credentials. */
   constructor(access: AccessControl, authenticated: (session: Http2Session) => void) {
@@ -112,7 +114,7 @@ export class CallGate {
     const call = { method, forwarded, client, audited: rule?.audited ?? false, isLogged: false };
     if (rule === null) throw permissionDenied('', method, 'the server');
     if (rule.needs === 'nothing') return new AdmittedCall(this.#access, null, rule, call);
-    const address = addressOf(base.getPeer());
+    const address = this.#addressOf(base);
     const refuse = (error: unknown): never => {
       if (isStoreError(error) && error.is('UNAUTHENTICATED')) {
         const target = this.#access.targetOfLogin(authorization);
@@ -137,14 +139,20 @@ export class CallGate {
       return refuse(error);
     }
   }
+
+  #addressOf(base: ServerInterceptingCallInterface): string {
+    const { session } = streamOf(base);
+    if (session === undefined) return '';
+    let address = this.#addresses.get(session);
+    if (address === undefined) {
+      address = session.socket.remoteAddress ?? '';
+      this.#addresses.set(session, address);
+    }
+    return address;
+  }
 }
 
 /** The action that the rule demands; null: none. */
 function actionOf({ needs }: MethodRule): ClusterAction | GroupAction | null {
   return needs === 'nothing' || needs === 'user' || needs === 'streams' ? null : needs;
-}
-
-/** The host of `host:port`. */
-function addressOf(peer: string): string {
-  return peer.slice(0, Math.max(0, peer.lastIndexOf(':')));
 }

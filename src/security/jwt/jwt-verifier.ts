@@ -5,7 +5,7 @@
  * Invariants: only public keys of the issuer and algorithms with public keys are accepted. A token
  * without an end is not. No token is kept, only its hash.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { errors, jwtVerify } from 'jose';
 import type { JWTPayload, LocalJWKSet } from 'jose';
 import { unauthenticated } from '../../domain/errors.ts';
@@ -75,7 +75,7 @@ export class JwtVerifier {
    * like {@link IssuerKeys.renewed}.
    */
   verify(token: string): JwtIdentity | Promise<JwtIdentity> {
-    const key = createHash('sha256').update(token).digest('base64');
+    const key = hash('sha256', token, 'base64');
     const known = this.#verified.get(key);
     if (known !== undefined && known.keys === this.#keys.current && this.isValid(known.identity)) return known.identity;
     return this.#verify(token, key);

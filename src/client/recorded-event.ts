@@ -108,7 +108,7 @@ export function readEvent(reader: BinaryReader, end: number): RecordedEvent {
 }
 
 /** Reads a small number as 32 bits, which is fast, and a larger one as 64 bits. */
-function readNumber(reader: BinaryReader): number {
+export function readNumber(reader: BinaryReader): number {
   const start = reader.pos;
   const low = reader.uint32();
   if (reader.pos - start < 5) return low;

@@ -6,7 +6,7 @@
  */
 import { hash } from 'node:crypto';
 import type { GroupSettings } from '../domain/consumer-group.ts';
-import type { RecordedEvent } from '../domain/event.ts';
+import type { EventFacts } from '../domain/event.ts';
 
 const HASHED = /^\$#[\w-]{16}$/u;
 /** Erased events whose key is remembered. One that is forgotten may be delivered again. */
@@ -28,7 +28,7 @@ export class EventKeys {
   }
 
   /** The key of an event. */
-  of({ streamId, tags }: RecordedEvent): string {
+  of({ streamId, tags }: EventFacts): string {
     const prefix = this.#tagPrefix;
     return prefix === null ? streamId : this.current(tags.find((tag) => tag.startsWith(prefix)) ?? streamId);
   }

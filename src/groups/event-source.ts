@@ -6,12 +6,12 @@ import { compileFilter, matchesFilter } from '../domain/compiled-filter.ts';
 import type { CompiledFilter } from '../domain/compiled-filter.ts';
 import type { GroupSettings, GroupSource } from '../domain/consumer-group.ts';
 import type { EventBatch, EventPipeline, SubscriptionStart, SubscriptionTarget } from '../pipeline/event-pipeline.ts';
+import { readSummaries } from '../storage/event-summaries.ts';
+import type { EventSummary } from '../storage/event-summaries.ts';
 import type { SourceEvent } from './dispatch/entry.ts';
 import type { Postponed } from './dispatch/postponed-keys.ts';
 import { EventKeys } from './event-keys.ts';
 import { isNotFound, LOCAL } from './state/stream-reads.ts';
-import { wireEvents } from './wire-events.ts';
-import type { WireEvent } from './wire-events.ts';
 
 /** An event that was read. */
 export type ReadEvent = SourceEvent & {
@@ -161,18 +161,18 @@ export class EventSource {
   #events({ wire }: EventBatch, filter: CompiledFilter | null = null): readonly ReadEvent[] {
     const isStream = this.#source.kind === 'stream';
     // A consumer group that got its own checkpoints would write another one for each.
-    const isWanted = ({ event }: WireEvent): boolean =>
+    const isWanted = (event: EventSummary): boolean =>
       (isStream || !event.streamId.startsWith(GROUP_STREAMS)) && (filter === null || matchesFilter(filter, event));
-    const events = [...wireEvents(wire)].filter(isWanted);
-    return events.map(({ message, event }) => ({
+    const events = readSummaries(wire).filter(isWanted);
+    return events.map((event) => ({
       place: isStream ? event.revision : event.position,
       streamId: event.streamId,
       revision: event.revision,
       key: this.keys.of(event),
-      isErased: event.erased === true,
+      isErased: event.erased,
       createdAt: event.createdAt,
       // A copy, because one small event would keep a whole group of appends in memory.
-      content: Buffer.from(message),
+      content: Buffer.from(wire.subarray(event.start, event.end)),
     }));
   }
 }

@@ -62,15 +62,20 @@ export class ConsumerCall implements Settler {
     call.write(encode({ ...nothingSettled(), group, consumer: name, credits: window }));
   }
 
+  /** The next event, if it has arrived. */
+  take(): Delivery | null {
+    return this.#waiting.shift() ?? null;
+  }
+
   /** The next event. Rejects when the call has ended. Null after {@link wake}. */
   async next(): Promise<Delivery | null> {
-    const ready = this.#waiting.shift();
-    if (ready !== undefined) return ready;
+    const ready = this.take();
+    if (ready !== null) return ready;
     if (this.#failure !== null) throw this.#failure;
     await new Promise<void>((resolve) => {
       this.#wake = resolve;
     });
-    return this.#waiting.shift() ?? null;
+    return this.take();
   }
 
   /** Ends the wait of {@link next}. */

@@ -48,6 +48,11 @@ export class Deliveries implements AsyncIterable<Delivery> {
     }
   }
 
+  /** The next delivery if it has arrived, without waiting; null otherwise. */
+  take(): Delivery | null {
+    return this.#stopped.signal.aborted ? null : (this.#call?.take() ?? null);
+  }
+
   /** The next delivery; null after {@link stop}. Call it again only when it has settled. */
   async next(): Promise<Delivery | null> {
     const retries = new Retries(this.#caller.settings, Infinity);

@@ -4,7 +4,7 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { RecordedEvent, readEvent } from '../recorded-event.ts';
+import { RecordedEvent, readEvent, readNumber } from '../recorded-event.ts';
 
 /** What happens to an event that was not handled. */
 export type Refusal =
@@ -72,11 +72,12 @@ export function decodeDeliveries(message: Uint8Array, settler: Settler): Deliver
 
 function readDelivery(reader: BinaryReader, end: number, settler: Settler): Delivery {
   let event: RecordedEvent | null = null;
-  let [id, attempt] = [0, 0];
+  let id = 0;
+  let attempt = 0;
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) event = readEvent(reader, reader.uint32() + reader.pos);
-    else if (tag === 16) id = Number(reader.uint64());
+    else if (tag === 16) id = readNumber(reader);
     else if (tag === 24) attempt = reader.uint32();
     // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
     else reader.skip(tag & 7, tag >>> 3);

@@ -100,9 +100,11 @@ export class Worker {
     try {
       checkWhole(this.#concurrency, 'concurrency', 1);
       checkWhole(this.#options.handlerMillisMax ?? 1, 'handlerMillisMax', 1);
-      for (let next = await this.#deliveries.next(); next !== null; next = await this.#deliveries.next()) {
+      for (;;) {
+        const next = this.#deliveries.take() ?? (await this.#deliveries.next());
+        if (next === null) break;
         void this.#handle(next);
-        await this.#until(this.#concurrency - 1);
+        if (this.metrics.running >= this.#concurrency) await this.#until(this.#concurrency - 1);
       }
     } finally {
       await this.#until(0);

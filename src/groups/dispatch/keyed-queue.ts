@@ -56,7 +56,7 @@ export class KeyedQueue implements EventQueue {
     const ready = this.#ready.get(consumer);
     for (let lane = ready?.shift(); lane !== undefined; lane = ready?.shift()) {
       lane.isQueued = false;
-      const [first] = lane.entries;
+      const first = lane.entries[0];
       if (first?.state === 'waiting') return first;
     }
     return null;

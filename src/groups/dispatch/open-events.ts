@@ -51,8 +51,9 @@ export class OpenEvents {
       known.isFresh = false;
       return null;
     }
-    const facts = { place, streamId, revision, key, createdAt, content };
-    const entry: Entry = { ...facts, isFresh, state: 'waiting', attempts, dueAt: 0 };
+    // One literal: after a spread, V8 keeps the added fields in a second allocation.
+    const state = 'waiting';
+    const entry: Entry = { place, streamId, revision, key, createdAt, content, isFresh, state, attempts, dueAt: 0 };
     this.#entries.set(place, entry);
     this.contentBytes += content?.length ?? 0;
     this.#text += key.length;

@@ -7,7 +7,6 @@ import { notServing } from '../../domain/errors.ts';
 import type { ConsumerGroups } from '../../groups/consumer-groups.ts';
 import type { Dispatched } from '../../groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../groups/group-consumer.ts';
-import { streamOf } from '../../groups/wire-events.ts';
 import { ConsumeResponse } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { CallContext } from '../call-context.ts';
 import { ServerCall } from '../server-call.ts';
@@ -128,7 +127,7 @@ export class ConsumeCall extends ServerCall {
     const { admitted } = this;
     if (admitted === null) return;
     try {
-      await admitted.groups.checkEvents(group, () => new Set(dispatched.map(({ content }) => streamOf(content))));
+      await admitted.groups.checkEvents(group, () => new Set(dispatched.map(({ streamId }) => streamId)));
     } catch (error) {
       // The consumer has not seen them, so this does not count as an attempt.
       consumer.leave(true);

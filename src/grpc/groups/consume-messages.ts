@@ -70,7 +70,13 @@ export function encodeDeliveries(dispatched: readonly Dispatched[], now: number)
     const deadline = Math.max(0, Math.round(one.dueAt - now));
     const { content, delivery, attempt } = one;
     const numbers = 3 + varintLength(delivery) + varintLength(attempt) + varintLength(deadline);
-    return { ...one, deadline, length: 1 + varintLength(content.length) + content.length + numbers };
+    return {
+      content,
+      delivery,
+      attempt,
+      deadline,
+      length: 1 + varintLength(content.length) + content.length + numbers,
+    };
   });
   const body = parts.reduce((sum, { length }) => sum + 1 + varintLength(length) + length, 0);
   const bytes = Buffer.allocUnsafe(1 + varintLength(body) + body);

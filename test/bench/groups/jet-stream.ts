@@ -2,6 +2,7 @@
  * Measures how fast consumers get the messages of a JetStream stream through one durable pull
  * consumer, and acknowledge each of them.
  */
+import { eventually } from '../../support/eventually.ts';
 import { NatsConnection, STREAM } from '../peers/nats.ts';
 
 const CONSUMER = 'workers';
@@ -9,6 +10,8 @@ const PAYLOAD = 'x'.repeat(256);
 const SUBJECTS = 1000;
 /** Messages that one request asks for. */
 const BATCH = 500;
+/** Unacknowledged messages of one consumer, as in our own measurement. */
+const IN_FLIGHT = 1000;
 const EXPIRES_NANOS = 30_000_000_000;
 
 /** Publishes messages, and waits until all are acknowledged. */
@@ -31,7 +34,8 @@ export async function consumeStream(address: string, count: number, consumers: n
   const [first] = connections;
   if (first === undefined) throw new Error('there must be a consumer');
   await first.request(`$JS.API.CONSUMER.DELETE.${STREAM}.${CONSUMER}`, '', 10_000);
-  const config = { durable_name: CONSUMER, ack_policy: 'explicit', deliver_policy: 'all', max_ack_pending: 100_000 };
+  const pending = consumers * IN_FLIGHT;
+  const config = { durable_name: CONSUMER, ack_policy: 'explicit', deliver_policy: 'all', max_ack_pending: pending };
   const request = JSON.stringify({ stream_name: STREAM, config });
   const created = await first.request(`$JS.API.CONSUMER.DURABLE.CREATE.${STREAM}.${CONSUMER}`, request, 10_000);
   if (created.includes('"error"')) throw new Error(`NATS refused the consumer: ${created}`);
@@ -53,6 +57,11 @@ export async function consumeStream(address: string, count: number, consumers: n
       };
       fetch();
     }
+  });
+  // Our workers end only when the server has processed their acknowledgements, too.
+  await eventually('NATS to process all acknowledgements', async () => {
+    const info = await first.request(`$JS.API.CONSUMER.INFO.${STREAM}.${CONSUMER}`, '', 30_000);
+    return info.includes('"num_ack_pending":0,');
   });
   const seconds = (performance.now() - started) / 1000;
   for (const connection of connections) connection.close();

@@ -29,5 +29,7 @@ export const events = (count: number, tags: number) =>
 /** Makes `count` calls at once, and says how many of them succeeded. */
 export async function atOnce(count: number, call: (n: number) => Promise<unknown>): Promise<string> {
   const outcomes = await Promise.allSettled(times(count, call));
-  return `${outcomes.filter(({ status }) => status === 'fulfilled').length} accepted`;
+  const errors = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? (outcome.reason as Error) : []));
+  const others = errors[0] === undefined ? '' : `; others: ${errors[0].message.slice(0, 60)}`;
+  return `${count - errors.length} accepted${others}`;
 }

@@ -34,6 +34,10 @@ export const settings = {
   dataDirectory: textSetting('directory that holds the data; created if missing', '<path>', './data'),
   host: textSetting('address to listen on for clients; :: for all interfaces', '<address>', '127.0.0.1'),
   port: integerSetting('port to listen on for clients; 0 picks a free one', PORTS, 4000),
+  kurrentPort: optionalIntegerSetting(
+    'a second port for clients, which serves the same as --port; SDKs of KurrentDB and EventStoreDB expect 2113',
+    { ...PORTS, min: 1 },
+  ),
   name: textSetting('name of this member, unique in its cluster', '<name>', 'node-1'),
   owner: optionalTextSetting(
     'who runs this member, for example a namespace; the data directory records the first owner, and a start with another owner fails, which catches copied directories',

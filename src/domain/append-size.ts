@@ -21,7 +21,7 @@ export function appendEvents(append: Append): number {
  * event.
  */
 export function appendMemory(append: Append): number {
-  let bytes = 0;
+  let bytes = append.checks?.reduce((sum, { streamId }) => sum + streamId.length, 0) ?? 0;
   for (const part of append.streams) {
     bytes += part.streamId.length;
     for (const event of part.events) {

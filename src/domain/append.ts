@@ -49,12 +49,22 @@ export interface AppendCondition {
   readonly afterPosition: number | null;
 }
 
+/** Fails the append unless a stream is in this state. The append need not write to the stream. */
+export interface StreamCheck {
+  readonly streamId: string;
+  readonly expectedVersion: ExpectedVersion;
+}
+
 /**
- * One atomic append to one stream (AppendEvent) or to several different ones (AppendTransaction).
+ * One atomic append to one stream (AppendEvent) or to several (AppendTransaction). A stream may
+ * have several parts if they only add events, all with different ids. Expected versions refer to
+ * the state before the append.
  */
 export interface Append {
   readonly streams: readonly StreamAppend[];
   readonly condition: AppendCondition | null;
+  /** Default: none. */
+  readonly checks?: readonly StreamCheck[];
 }
 
 /** The place of one stream's part of an append. Revisions and positions are inclusive. */

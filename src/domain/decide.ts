@@ -16,6 +16,7 @@ import { StoreError, streamTombstoned } from './errors.ts';
 import type { ProposedEvent } from './event.ts';
 import { checkVersion } from './expected-version.ts';
 import { defined } from '../lib/assert.ts';
+import { decideChecks } from './stream-checks.ts';
 
 /** The place of a repeated append's existing events in one stream. Inclusive. */
 export interface DuplicatePart {
@@ -53,7 +54,7 @@ export type Decision =
  * 2. If all parts are repetitions, the append succeeds with the original revisions. If only some
  *    are, EVENT_ID_CONFLICT, because an append is atomic.
  * 3. Every stream must be at its expected version, else WRONG_EXPECTED_VERSION for the first that
- *    is not.
+ *    is not. Then all checks must hold, else the same error.
  * 4. The condition's position must exist, else BEYOND_END: it belongs to another store, and no
  *    event after it would ever match.
  * 5. No event may match the condition, else APPEND_CONDITION_FAILED.
@@ -84,6 +85,8 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
     const error = checkPart(part, streams[index], view);
     if (error !== null) return { kind: 'rejected', error };
   }
+  const failed = append.checks === undefined ? null : decideChecks(append.checks, view);
+  if (failed !== null) return { kind: 'rejected', error: failed };
   const [only] = append.streams;
   if (only !== undefined && append.streams.length === 1 && isRedundantChange(only, view)) {
     const lastRevision = defined(streams[0], 'the metadata stream of a deleted stream').head.lastRevision;
@@ -191,8 +194,10 @@ function accept(
   place: DecisionPlace,
 ): DecidedAppend[] {
   let position = place.nextPosition;
+  // The ends of streams after their earlier parts. Most appends have a single part.
+  const ends = streams.length > 1 ? new Map<string, { streamNumber: number; lastRevision: number }>() : null;
   return append.streams.map((part, index) => {
-    const head = streams[index]?.head;
+    const head = ends?.get(part.streamId) ?? streams[index]?.head;
     const decided: DecidedAppend = {
       streamId: part.streamId,
       streamNumber: head?.streamNumber ?? position,
@@ -203,6 +208,8 @@ function accept(
       ...(index + 1 < append.streams.length ? { continues: true } : {}),
     };
     position += part.events.length;
+    const { streamNumber, firstRevision } = decided;
+    ends?.set(part.streamId, { streamNumber, lastRevision: firstRevision + part.events.length - 1 });
     return decided;
   });
 }

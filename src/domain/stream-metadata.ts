@@ -60,11 +60,16 @@ export function readMetadataRules(document: Uint8Array): MetadataRules {
 
 /** The document with a `$tb` that deletes the stream. Keeps all other members unchanged. */
 export function withDeletion(document: Uint8Array | null): Uint8Array {
+  return withTruncation(document, DELETED_TRUNCATION_TEXT);
+}
+
+/** The document with these digits as its `$tb`. Keeps all other members unchanged. */
+export function withTruncation(document: Uint8Array | null, digits: string): Uint8Array {
   const members = new Map<string, string>();
   if (document !== null && parseDocument(document) !== null) {
     for (const [name, value] of rawMembers(new TextDecoder().decode(document))) members.set(name, value);
   }
-  members.set('$tb', DELETED_TRUNCATION_TEXT);
+  members.set('$tb', digits);
   const text = [...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
   return new TextEncoder().encode(`{${text}}`);
 }

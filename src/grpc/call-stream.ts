@@ -3,6 +3,7 @@
  * library keeps them.
  */
 import type { ServerHttp2Stream } from 'node:http2';
+import { Metadata } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { defined } from '../lib/assert.ts';
 
@@ -25,4 +26,17 @@ export interface MessageDecoder {
 export function decodeWith(call: ServerInterceptingCallInterface, decoder: MessageDecoder): void {
   defined((call as { readonly decoder?: MessageDecoder }).decoder, "the decoder of grpc-js's call");
   Reflect.set(call, 'decoder', decoder);
+}
+
+/**
+ * Sends messages that have their gRPC prefixes already, in one write. Calls `flushed` when the
+ * transport has accepted them; never, if the stream has closed.
+ */
+export function writeFramed(call: ServerInterceptingCallInterface, messages: Uint8Array, flushed: () => void): void {
+  const stream = streamOf(call);
+  if (stream.closed || stream.destroyed || stream.writableEnded) return;
+  if (!stream.headersSent) call.sendMetadata(new Metadata());
+  stream.write(messages, (error) => {
+    if (!(error instanceof Error)) flushed();
+  });
 }

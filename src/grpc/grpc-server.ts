@@ -111,6 +111,8 @@ export interface GrpcServer {
    * the system's error, for example EADDRINUSE.
    */
   start(): Promise<BoundAddress>;
+  /** Serves the same on another port of the host. Rejects like {@link start}. */
+  addPort(port: number): Promise<BoundAddress>;
   /** Changes the health status, for a pipeline that cannot serve at the moment. */
   setServing(serving: boolean): void;
   /** The number of live calls, for metrics and tests. */
@@ -201,6 +203,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
       health.setServing(options.serving ?? true);
       return bound;
     },
+    addPort: (port) => gate.listen(options.host, port),
     setServing: (serving) => {
       health.setServing(serving);
     },

@@ -15,7 +15,7 @@ import { invalidArgument } from '../domain/validate-text.ts';
 import { deadlineFromGrpc } from '../wire/call-deadline.ts';
 import { IdentifiedCall } from './access/identified-call.ts';
 import type { CallContext, LiveCall } from './call-context.ts';
-import { callerOf, decodeWith, streamOf } from './call-stream.ts';
+import { callerOf, decodeWith, streamOf, writeFramed } from './call-stream.ts';
 import type { MessageDecoder } from './call-stream.ts';
 import { COPIES } from './request-intake.ts';
 import type { IntakeCall } from './request-intake.ts';
@@ -172,7 +172,12 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
 
   /** Releases the memory of a request of this length, which was counted with {@link hold}. */
   protected letGo(length: number): void {
-    if (length <= UNCOUNTED_BYTES || this.#ended) return;
+    if (length > UNCOUNTED_BYTES) this.letGoCollected(length);
+  }
+
+  /** Releases the memory of messages of this total length, counted with {@link collect}. */
+  protected letGoCollected(length: number): void {
+    if (this.#ended) return;
     const bytes = COPIES * length;
     this.#held -= bytes;
     this.context.memory?.requests.release(bytes);
@@ -219,26 +224,28 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
 
   /**
    * Sends a message without waiting for the transport. For calls that limit the number of their
-   * responses in another way.
+   * responses in another way. `framed`: it is several messages, each with its gRPC prefix.
    */
-  protected send(message: Uint8Array, flushed: () => void): void {
+  protected send(message: Uint8Array, flushed: () => void, framed = false): void {
     if (this.#ended) return;
     const counted = this.#sent(message.length);
-    this.#base.sendMessage(asBuffer(message), () => {
+    const taken = (): void => {
       this.#taken(counted);
       flushed();
-    });
+    };
+    if (framed) writeFramed(this.#base, message, taken);
+    else this.#base.sendMessage(asBuffer(message), taken);
   }
 
   /**
    * Sends a message. Resolves when the transport has accepted it, which gives back-pressure, or
    * when the call has ended.
    */
-  protected sendFlushed(message: Uint8Array): Promise<void> {
+  protected sendFlushed(message: Uint8Array, framed = false): Promise<void> {
     if (this.#ended) return Promise.resolve();
     return new Promise((resolve) => {
       this.#release = resolve;
-      this.send(message, resolve);
+      this.send(message, resolve, framed);
     });
   }
 

@@ -4,6 +4,7 @@
  * Invariant: the requests that a call keeps are counted, and have at most `limits.requestBytes`.
  */
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { countText, invalidArgument } from '../domain/validate-text.ts';
 import type { ServedCall } from '../grpc/access/identified-call.ts';
@@ -52,6 +53,7 @@ class CollectingCall extends ServerCall {
       if (this.#bytes > limits.requestBytes) {
         throw invalidArgument('request', 'is too large', `${countText(limits.requestBytes)} bytes in all messages`);
       }
+      checkRequestMemory(this.context);
       this.#collector.add(message);
       this.#wantsMore = true;
       this.#readOn();
@@ -97,4 +99,14 @@ class CollectingCall extends ServerCall {
   readonly #refuse = (error: unknown): void => {
     this.fail(error);
   };
+}
+
+/**
+ * Throws OVERLOADED when requests exceed their memory. To be called before a call waits for more
+ * messages to keep, because the intake does not hold small ones back.
+ */
+export function checkRequestMemory({ memory }: CallContext): void {
+  if (memory === null || memory.requests.used <= memory.requests.limit) return;
+  const details = { queue: 'memory for requests', limit: memory.requests.limit };
+  throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
 }

@@ -24,12 +24,13 @@ export function clusterInfo(admin: ClusterAdmin | null, called: string, clock: C
   const members =
     status === undefined || others.length < 2
       ? [member(status?.memberId ?? 1, called, true, clock)]
-      : others.map(({ id, clientAddress }) => member(id, clientAddress, id === status.leaderId, clock));
+      : others.map(({ id, clientAddress, active }) => ({
+...member(id, clientAddress, id === status.leaderId, clock), isAlive: active !== false }));
   return ClusterInfo.encode({ members }).finish();
 }
 
 /**
- * Clients reject most of the other states. Whether a member is alive is not known everywhere; a
+ * Clients reject most of the other states. Only the leader knows whether a member is alive; a
  * client that cannot reach one tries the next.
  */
 function member(id: number, address: string, leads: boolean, clock: Clock): MemberInfo {

@@ -7,9 +7,11 @@ import type { MoreMethods } from '../grpc/methods.ts';
 import { pipelineForCalls } from '../grpc/methods.ts';
 import { unary } from '../grpc/unary-call.ts';
 import { GossipService } from '../wire/gen/bigint/kurrent/v1/gossip.ts';
+import { OperationsService } from '../wire/gen/bigint/kurrent/v1/operations.ts';
 import { PersistentSubscriptionsService } from '../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { ServerFeaturesService } from '../wire/gen/bigint/kurrent/v1/serverfeatures.ts';
 import { StreamsService } from '../wire/gen/bigint/kurrent/v1/streams.ts';
+import { UsersService } from '../wire/gen/bigint/kurrent/v1/users.ts';
 import { StreamsServiceService as SessionService } from '../wire/gen/bigint/kurrent/v2/streams.ts';
 import { appendMethod } from './append/append-method.ts';
 import { batchAppendMethod } from './append/batch-append-call.ts';
@@ -17,18 +19,21 @@ import { deletionMethod } from './append/deletion-methods.ts';
 import { errorStatus } from './error-status.ts';
 import { clusterInfo } from './gossip.ts';
 import { groupMethods } from './groups/group-methods.ts';
+import { operationMethods } from './operations.ts';
 import type { StoreParts } from './parts.ts';
 import { readMethod } from './read/read-call.ts';
 import { RULES } from './rules.ts';
 import { supportedMethods } from './server-features.ts';
+import { appendRecordsMethod } from './session/append-records.ts';
 import { appendSessionMethod } from './session/append-session.ts';
 import { sessionErrorStatus } from './session/session-errors.ts';
+import { userMethods } from './users.ts';
 
 const identity = (message: Uint8Array): Uint8Array => message;
 const nothing = (): null => null;
 
 /** The methods, for `createGrpcServer`. */
-export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster }, context) => {
+export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster, access }, context) => {
   const { clock } = context;
   const admin = cluster?.admin ?? null;
   const parts: StoreParts = { pipeline, pipelineOf: pipelineForCalls(pipeline, context), cluster: admin, clock };
@@ -49,12 +54,13 @@ export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster }, conte
     groups === null
       ? []
       : bindMethods(PersistentSubscriptionsService, groupMethods(parts, groups), RULES.groups, context, errorStatus);
-  const { appendSession } = SessionService;
-  const session = { appendSession: appendSessionMethod(parts) };
+  const session = { appendSession: appendSessionMethod(parts), appendRecords: appendRecordsMethod(parts) };
   return [
     ...bindMethods(StreamsService, streams, RULES.streams, context, errorStatus),
     ...ofGroups,
-    ...bindMethods({ appendSession }, session, RULES.sessions, context, sessionErrorStatus),
+    ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
+    ...bindMethods(OperationsService, operationMethods(admin), RULES.operations, context, errorStatus),
+    ...bindMethods(SessionService, session, RULES.sessions, context, sessionErrorStatus),
     ...bindMethods(ServerFeaturesService, { getSupportedMethods }, RULES.serverFeatures, context, errorStatus),
     ...bindMethods(GossipService, { read: gossip }, RULES.gossip, context, errorStatus),
   ];

@@ -1,50 +1,41 @@
 /**
- * What callers need to call each method of the compatible API. A method without a rule does not
- * compile.
+ * What callers need to call each method of the compatible API: the rule of the method of our own
+ * API that does the same. `bindMethods` does not compile for a method without a rule.
  */
-import type { MethodRule } from '../grpc/access/method-rules.ts';
-import type { GossipService } from '../wire/gen/bigint/kurrent/v1/gossip.ts';
-import type { PersistentSubscriptionsService } from '../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import type { ServerFeaturesService } from '../wire/gen/bigint/kurrent/v1/serverfeatures.ts';
-import type { StreamsService } from '../wire/gen/bigint/kurrent/v1/streams.ts';
-import type { StreamsServiceService as SessionService } from '../wire/gen/bigint/kurrent/v2/streams.ts';
+import { METHOD_RULES } from '../grpc/access/method-rules.ts';
 
-const onStreams: MethodRule = { needs: 'streams', audited: false };
-const changesStreams: MethodRule = { needs: 'streams', audited: true };
-/** Clients call these while they connect, without credentials. */
-const open: MethodRule = { needs: 'nothing', audited: false };
+const { eventStore, groups, access, cluster, health } = METHOD_RULES;
 
-type Rules<Service> = Readonly<Record<keyof Service, MethodRule>>;
-
-const streams: Rules<typeof StreamsService> = {
-  read: onStreams,
-  append: onStreams,
-  batchAppend: onStreams,
-  delete: changesStreams,
-  tombstone: changesStreams,
+/** The rules of all services. */
+export const RULES = {
+  streams: {
+    read: eventStore.readStream,
+    append: eventStore.appendEvent,
+    batchAppend: eventStore.appendUnordered,
+    delete: eventStore.deleteStream,
+    tombstone: eventStore.deleteStream,
+  },
+  sessions: { appendSession: eventStore.appendTransaction, appendRecords: eventStore.appendTransaction },
+  groups: {
+    create: groups.createGroup,
+    update: groups.updateGroup,
+    delete: groups.deleteGroup,
+    read: groups.consume,
+    getInfo: groups.getGroup,
+    list: groups.listGroups,
+    replayParked: groups.replayParked,
+    restartSubsystem: groups.updateGroup,
+  },
+  users: {
+    create: access.setUser,
+    update: access.setUser,
+    delete: access.removeUser,
+    resetPassword: access.setUser,
+    changePassword: access.setUser,
+    details: access.listUsers,
+  },
+  operations: { resignNode: cluster.transferLeadership, restartPersistentSubscriptions: groups.updateGroup },
+  // Clients call these while they connect, without credentials.
+  serverFeatures: { getSupportedMethods: health.check },
+  gossip: { read: health.check },
 };
-
-/**
- * Stricter than our own API, which also lets roles use single consumer groups: only those who may
- * give themselves every right.
- */
-const readsGroups: MethodRule = { needs: 'users', audited: false };
-const changesGroups: MethodRule = { needs: 'users', audited: true };
-
-const groups: Rules<typeof PersistentSubscriptionsService> = {
-  create: changesGroups,
-  update: changesGroups,
-  delete: changesGroups,
-  read: readsGroups,
-  getInfo: readsGroups,
-  list: readsGroups,
-  replayParked: changesGroups,
-  restartSubsystem: changesGroups,
-};
-
-const sessions: Rules<Pick<typeof SessionService, 'appendSession'>> = { appendSession: onStreams };
-
-const serverFeatures: Rules<typeof ServerFeaturesService> = { getSupportedMethods: open };
-const gossip: Rules<typeof GossipService> = { read: open };
-
-export const RULES = { streams, groups, sessions, serverFeatures, gossip };

@@ -28,6 +28,7 @@ const METHODS: readonly (readonly [service: string, method: string, ...features:
   [GROUPS, 'list', ...TARGETS],
   [GROUPS, 'restartsubsystem'],
   [SESSIONS, 'appendsession'],
+  [SESSIONS, 'appendrecords'],
 ];
 
 /** The SupportedMethods message. */

@@ -1,6 +1,6 @@
 /**
- * A listening socket that accepts connections within the limits of {@link ConnectionPlaces}, and
- * closes those that stay silent. Knows no protocol.
+ * Listening sockets that accept connections within the limits of {@link ConnectionPlaces}, and
+ * close those that stay silent. Knows no protocol.
  */
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
@@ -39,7 +39,8 @@ const GREETING_MILLIS = 10_000;
 const LEAVING = 64;
 
 export class ConnectionGate {
-  readonly #server: Server;
+  readonly #servers: Server[] = [];
+  readonly #createServer: () => Server;
   readonly #places: ConnectionPlaces;
   readonly #clock: Clock;
   readonly #acceptedAt = new WeakMap<Socket, number>();
@@ -50,7 +51,7 @@ export class ConnectionGate {
   constructor({ max, clock, accepted, refused }: ConnectionGateOptions) {
     this.#clock = clock;
     this.#places = new ConnectionPlaces(max, refused);
-    this.#server = createServer({ noDelay: true }, (socket) => {
+    const take = (socket: Socket): void => {
       if (!this.#places.take(socket)) return;
       this.#acceptedAt.set(socket, clock.monotonicMillis());
       const remote = keyOf(socket);
@@ -67,9 +68,12 @@ export class ConnectionGate {
         else socket.destroy();
       });
       socket.on('error', () => undefined);
-    });
-    this.#server.maxConnections = max + LEAVING;
-    this.#server.on('drop', refused);
+    };
+    this.#createServer = () => {
+      const server = createServer({ noDelay: true }, take);
+      server.maxConnections = max + LEAVING;
+      return server.on('drop', refused);
+    };
   }
 
   /** Number of open connections. */
@@ -77,11 +81,13 @@ export class ConnectionGate {
     return this.#places.count;
   }
 
-  /** Starts listening, see {@link listen}. */
+  /** Starts listening, see {@link listen}. All ports of a gate share its limits. */
   async listen(host: string, port: number): Promise<BoundAddress> {
-    const bound = await listen(this.#server, host, port);
+    const server = this.#createServer();
+    this.#servers.push(server);
+    const bound = await listen(server, host, port);
     // Accepting may fail later (too many open files); the next connection may succeed again.
-    this.#server.on('error', () => undefined);
+    server.on('error', () => undefined);
     return bound;
   }
 
@@ -95,13 +101,9 @@ export class ConnectionGate {
   }
 
   /** Stops accepting. Resolves when the last connection is closed. */
-  close(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#server.close(() => {
-        this.#cancelSweep?.();
-        resolve();
-      });
-    });
+  async close(): Promise<void> {
+    await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))));
+    this.#cancelSweep?.();
   }
 
   /** Closes all connections at once. */

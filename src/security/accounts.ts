@@ -34,6 +34,8 @@ export interface UserChange {
   readonly name: string;
   readonly password: string | undefined;
   readonly roles: readonly string[] | undefined;
+  /** Gets the user as the change finds it, or null. Throws to refuse the change. */
+  readonly check?: (known: User | null) => void;
 }
 
 /** Grants as requested, with actions that may not exist. */
@@ -70,7 +72,7 @@ export class Accounts {
   }
 
   /** Creates or changes a user. `by`: who does it, if known. */
-  async setUser({ name, password, roles }: UserChange, by: string | null, signal: AbortSignal): Promise<void> {
+  async setUser({ name, password, roles, check }: UserChange, by: string | null, signal: AbortSignal): Promise<void> {
     checkName(name, 'name');
     validateCount(roles?.length ?? 0, 0, limits.rolesPerUser, 'roles', () => 'roles');
     for (const [i, role] of (roles ?? []).entries()) checkName(role, `roles[${i}]`);
@@ -80,6 +82,7 @@ export class Accounts {
     const hash = password === undefined ? undefined : await this.#parts.hasher.hash(password);
     await this.#change(by, signal, (directory) => {
       const known = directory.user(name);
+      check?.(known);
       if (known === null) checkRoom(directory.users.length, limits.users, 'users');
       const value: User = {
         name,

@@ -38,7 +38,8 @@ export class AuditedPipeline implements CallerPipeline {
 
   /** Recorded with its outcome. */
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    return this.#watch('append', append.streams.map(subjectOfPart).join(' '), this.#pipeline.append(append, signal));
+    const target = [...new Set(append.streams.map(subjectOfPart))].join(' ');
+    return this.#watch('append', target, this.#pipeline.append(append, signal));
   }
 
   readStream(read: StreamRead, signal: AbortSignal): AsyncIterable<EventBatch> {

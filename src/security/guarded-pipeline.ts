@@ -184,15 +184,18 @@ export class GuardedPipeline implements CallerPipeline {
     if (condition !== null && !mayTouchAll(rights, 'read')) {
       throw this.#caller.refuse('read', 'all streams, because of the condition');
     }
-    const waits: Promise<void>[] = [];
-    for (const part of streams) {
-      const need = needOf(part);
-      const streamId = subjectOfPart(part);
+    const needs = streams.map((part): [StreamNeed, string] => [needOf(part), subjectOfPart(part)]);
+    for (const { streamId } of append.checks ?? []) {
+      // A failed check reveals the last revision, which writers of the stream learn anyway.
+      if (!streams.some((part) => part.streamId === streamId)) needs.push([NEEDS.read, streamId]);
+    }
+    // No check may begin before a refusal is thrown: its rejection would be unhandled.
+    const open = needs.filter(([need, streamId]) => {
       const allowed = this.#may(need, streamId);
       if (allowed === false) throw this.#refusal(need, streamId);
-      if (allowed !== true) waits.push(this.#check(need, streamId));
-    }
-    return waits.length === 0 ? null : Promise.all(waits);
+      return allowed !== true;
+    });
+    return open.length === 0 ? null : Promise.all(open.map(([need, streamId]) => this.#check(need, streamId)));
   }
 
   #refusal({ action }: StreamNeed, streamId: string): StoreError {

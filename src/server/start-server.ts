@@ -120,7 +120,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
 
     const served = { pipeline, groups, node, tls, access, risks };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
-    const bound = await listen(grpc, 'clients', settings.host, settings.port);
+    const bound = await listenForClients(grpc, settings);
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...bound, ...describeServing(settings, metrics, node), startMillis });
@@ -325,6 +325,19 @@ async function stopServer(
   await node.close();
   await http.stop();
   tls.close();
+}
+
+/** Opens all ports for clients, or none. Resolves to the address of the first. */
+async function listenForClients(grpc: GrpcServer, { host, port, kurrentPort }: Settings): Promise<BoundAddress> {
+  const bound = await listen(grpc, 'clients', host, port);
+  if (kurrentPort === null) return bound;
+  try {
+    await grpc.addPort(kurrentPort);
+  } catch (error) {
+    await grpc.stop(0);
+    throw listenFailure(error, '--kurrent-port', host, kurrentPort);
+  }
+  return bound;
 }
 
 interface Listener<B> {

@@ -23,7 +23,7 @@ import {
  * Iterates over the fields of one message. Throws a RangeError if the bytes are not a valid
  * message.
  */
-class FieldReader {
+export class FieldReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
   #next: number;

@@ -20,6 +20,7 @@ import { eventually } from '../support/eventually.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { startService } from '../support/grpc/grpc-service.ts';
 import type { GrpcService, RawClient, RawFailure } from '../support/grpc/grpc-service.ts';
+import { mutated } from './mutated.ts';
 
 const seed = Number(process.env['GRAVEYAR_FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
@@ -89,22 +90,6 @@ const unary = ['AppendEvent', 'AppendTransaction', 'ListStreams', 'grpc.health.v
 
 /** Statuses for mistakes of the caller. */
 const expectedCodes = [0, 1, 3, 4, 5, 6, 8, 9, 11, 12];
-
-function mutated(sample: Uint8Array, random: SeededRandom): Buffer {
-  let bytes = Buffer.from(sample);
-  for (let changes = 1 + random.below(4); changes > 0; changes--) {
-    const at = random.below(bytes.length + 1);
-    const kind = random.below(5);
-    if (kind === 0) bytes[at % Math.max(1, bytes.length)] = random.below(256);
-    else if (kind === 1) bytes = bytes.subarray(0, at);
-    else if (kind === 2)
-      bytes = Buffer.concat([bytes.subarray(0, at), Buffer.of(random.below(256)), bytes.subarray(at)]);
-    else if (kind === 3) bytes = Buffer.concat([bytes, bytes.subarray(at)]);
-    else bytes = Buffer.concat([bytes.subarray(0, at), bytes.subarray(at + 1 + random.below(3))]);
-    bytes = Buffer.from(bytes);
-  }
-  return bytes;
-}
 
 describe(`a server with invalid input (seed ${seed})`, () => {
   let service: GrpcService;

@@ -17,7 +17,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   net: ['lib'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
   grpc: ['wire', 'security', 'pipeline', 'groups', 'cluster', 'domain', 'net', 'lib', 'telemetry'],
-  kurrent: ['grpc', 'wire', 'pipeline', 'groups', 'cluster', 'domain', 'net', 'lib'],
+  kurrent: ['grpc', 'wire', 'security', 'pipeline', 'groups', 'cluster', 'storage', 'domain', 'net', 'lib'],
   peer: ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry'],
   client: ['wire', 'domain', 'net', 'lib'],
   config: ['net'],

@@ -1,19 +1,20 @@
 /**
- * `graveyar import`: appends many events from a file or from standard input.
+ * `graveyar import`: appends many events from a file, from standard input or from another store.
  */
 import { createReadStream, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { AppendResult, GraveyarClient } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { Progress } from '../progress.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
-import type { ServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { ByteWindow } from './byte-window.ts';
+import type { StoreImportFlags } from './from-store/run-store-import.ts';
 import { importEvents } from './import-events.ts';
 import type { AppendBatch, ImportProgress } from './import-events.ts';
 import { importInOrder } from './import-in-order.ts';
@@ -21,7 +22,8 @@ import type { TimedAppend } from './import-in-order.ts';
 import { readLines } from './line-source.ts';
 import type { MetadataLine } from './metadata-line.ts';
 
-interface ImportFlags extends ServerFlags {
+interface ImportFlags extends StoreImportFlags {
+  readonly from?: string;
   readonly json?: boolean;
   readonly name?: string;
   readonly keepTimes?: boolean;
@@ -47,7 +49,14 @@ stream and time), none after it. Fix or delete the line and import the file agai
 without "id" gets one derived from the name of the file, the line's place in its stream, and its text. Use --name to
 give a renamed file its original name, or to name standard input.
 
+--from copies a running KurrentDB or EventStoreDB instead: streams, metadata, ids, times and order, but no system streams
+(users, persistent subscriptions, projections). It reads the events back to verify them. This store must be empty, so
+turn on --authentication afterwards. After an interruption, run the same command again. For a short downtime, import with
+--events-only while the source is in use, stop its writers, and import once more without the flag. The source must not
+scavenge in between.
+
 Examples:
+  graveyar import --from 'kurrentdb://admin:changeit@old-store:2113?tlsCaFile=ca.crt'
   graveyar import events.ndjson
   zcat events.ndjson.gz | graveyar import -
   graveyar import events.ndjson --keep-times --address new-store:4000`;
@@ -56,13 +65,35 @@ Examples:
 export function addImportCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('import')
-    .description('append many events from lines of JSON')
-    .argument('<file>', 'the file, or - for standard input')
+    .description('append many events from lines of JSON, or from another store')
+    .argument('[file]', 'the file, or - for standard input')
+    .addOption(new Option('--from <url>', 'connection string of a KurrentDB or EventStoreDB to copy').conflicts('name'))
+    .option('--events-only', 'with --from: leave metadata and deletions to a later import')
+    .option('--exclude <stream...>', 'with --from: streams to leave out')
     .option('--name <name>', "name to derive ids from, for lines without one (default: the file's name)")
     .option('--keep-times', 'keep the times of the events; the store must be empty')
     .option('--json', 'print the result as JSON')
     .addHelpText('after', HELP);
-  addServerFlags(command).action((file: string, flags: ImportFlags) => runImport(file, flags, terminal));
+  addServerFlags(command).action((file: string | undefined, flags: ImportFlags) => {
+    const { from, eventsOnly, exclude } = flags;
+    if (file === undefined && from !== undefined) return importFromStore(from, flags, terminal);
+    if (file !== undefined && (from ?? eventsOnly ?? exclude) === undefined) return runImport(file, flags, terminal);
+    throw new CommandFailure('give either a file, or --from with its flags', EXIT.usage);
+  });
+}
+
+async function importFromStore(from: string, flags: ImportFlags, terminal: Terminal): Promise<void> {
+  // Loads the code of the other protocol, which no other client command needs.
+  const { runStoreImport } = await import('./from-store/run-store-import.ts');
+  const result = await runStoreImport(from, flags, terminal);
+  if (flags.json === true) return writeJson(terminal.stdout, result);
+  const { events, duplicates, seconds, retimed, renumbered } = result;
+  const lines = [summary(events, duplicates, seconds), 'verified: they equal the events of the source\n'];
+  if (retimed > 0) lines.push(`${grouped(retimed)} events were older than the one before, and got its time\n`);
+  if (renumbered.length > 0) {
+    lines.push(`${grouped(renumbered.length)} streams lack their first events, and have lower revisions here; --json lists them\n`);
+  }
+  await write(terminal.stdout, lines.join(''));
 }
 
 async function runImport(file: string, flags: ImportFlags, terminal: Terminal): Promise<void> {

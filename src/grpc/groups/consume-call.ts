@@ -5,12 +5,11 @@
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { notServing } from '../../domain/errors.ts';
 import type { ConsumerGroups } from '../../groups/consumer-groups.ts';
-import type { Dispatched } from '../../groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../groups/group-consumer.ts';
-import { streamOf } from '../../groups/wire-events.ts';
 import { ConsumeResponse } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { CallContext } from '../call-context.ts';
 import { ServerCall } from '../server-call.ts';
+import { checkDeliveries } from './check-deliveries.ts';
 import { encodeDeliveries, readConsume } from './consume-messages.ts';
 import type { ConsumerRequest } from './consume-messages.ts';
 
@@ -114,25 +113,12 @@ export class ConsumeCall extends ServerCall {
       await this.sendFlushed(ConsumeResponse.encode({ kind: first }).finish());
       while (!this.ended) {
         const dispatched = await consumer.next();
-        await this.#checkEvents(group, consumer, dispatched);
+        await checkDeliveries(this, group, consumer, dispatched);
         await this.sendFlushed(encodeDeliveries(dispatched, this.context.clock.monotonicMillis()));
       }
     } catch (error) {
       // A consumer that has left gets nothing more.
       if (!this.ended) this.fail(error);
-    }
-  }
-
-  /** Rejects if there is an event among them that the caller may not read. Others get them then. */
-  async #checkEvents(group: string, consumer: GroupConsumer, dispatched: readonly Dispatched[]): Promise<void> {
-    const { admitted } = this;
-    if (admitted === null) return;
-    try {
-      await admitted.groups.checkEvents(group, () => new Set(dispatched.map(({ content }) => streamOf(content))));
-    } catch (error) {
-      // The consumer has not seen them, so this does not count as an attempt.
-      consumer.leave(true);
-      throw error;
     }
   }
 }

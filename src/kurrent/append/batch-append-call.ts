@@ -19,9 +19,12 @@ import { countText, invalidArgument } from '../../domain/validate-text.ts';
 import type { CallContext } from '../../grpc/call-context.ts';
 import { ServerCall } from '../../grpc/server-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
+import { afterMicrotasks } from '../../lib/clock.ts';
 import { BatchAppendReq } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
+import { checkRequestMemory } from '../collecting-call.ts';
+import { decodeMessage } from '../decode-message.ts';
 import { readExpectedVersion } from '../expected-version.ts';
+import { MessageBuffer } from '../message-buffer.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../stream-name.ts';
@@ -40,14 +43,16 @@ const BREAKING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'UNAUTHENTICATED',
 ]);
 const IN_FLIGHT_MAX = 1024;
+const ANSWERS_BYTES = 2048;
 /** Estimated memory of a message and of an event besides their bytes. */
 const OVERHEAD_BYTES = 512;
 
 /** An append of which a part has arrived. */
 interface OpenAppend extends BatchedAppend {
   readonly events: ProposedEvent[];
-  /** Lengths of its messages. */
-  readonly messages: number[];
+  /** Total length of its messages. */
+  length: number;
+  /** Its estimated memory. */
   bytes: number;
   /** Why one of its events is invalid. Undefined: none is. */
   invalid?: StoreError;
@@ -67,6 +72,9 @@ class BatchAppendCall extends ServerCall {
   /** Those of them that are not answered. */
   #unanswered = 0;
   #bytes = 0;
+  /** Answers that wait for the others of their group, and their appends. */
+  readonly #answers = new MessageBuffer(ANSWERS_BYTES);
+  #answered: OpenAppend[] = [];
   /** Whether a message was asked for and has not arrived. */
   #reading = true;
   #advancing = false;
@@ -80,7 +88,7 @@ class BatchAppendCall extends ServerCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.collect(message);
     this.#reading = false;
     if (this.ended || this.#closing !== null) return;
     try {
@@ -101,11 +109,11 @@ class BatchAppendCall extends ServerCall {
   }
 
   #take(message: Uint8Array): void {
-    const { correlationId, options, proposedMessages, isFinal } = decodeRequest(BatchAppendReq, message);
+    const { correlationId, options, proposedMessages, isFinal } = decodeMessage(BatchAppendReq, message);
     const key = readUuid(correlationId, 'correlation_id').toLowerCase();
     const append = this.#open.get(key) ?? this.#begin(key, correlationId, options);
     const bytes = message.length + OVERHEAD_BYTES * (1 + proposedMessages.length);
-    append.messages.push(message.length);
+    append.length += message.length;
     append.bytes += bytes;
     this.#bytes += bytes;
     if (this.#inFlight === 0 && this.#bytes > limits.requestBytes) {
@@ -118,7 +126,10 @@ class BatchAppendCall extends ServerCall {
       if (!isStoreError(error)) throw error;
       append.invalid ??= error;
     }
-    if (!isFinal) return;
+    if (!isFinal) {
+ checkRequestMemory(this.context);
+ return;
+}
     this.#open.delete(key);
     this.#run(append);
   }
@@ -127,7 +138,7 @@ class BatchAppendCall extends ServerCall {
     if (correlationId === undefined || options === undefined) {
       throw invalidArgument('options', 'must be set in the first message of an append');
     }
-    const append = { correlationId, options, events: [], messages: [], bytes: 0 };
+    const append = { correlationId, options, events: [], length: 0, bytes: 0 };
     this.#open.set(key, append);
     return append;
   }
@@ -156,6 +167,7 @@ class BatchAppendCall extends ServerCall {
 
   #refuse(append: OpenAppend, error: unknown): void {
     if (this.ended || (isStoreError(error) && BREAKING.has(error.code))) {
+      this.#flush();
       this.fail(error);
       return;
     }
@@ -165,19 +177,30 @@ class BatchAppendCall extends ServerCall {
 
   #answer(append: OpenAppend, answer: Uint8Array): void {
     if (this.ended) return;
-    this.send(answer, () => {
-      this.#accepted(append);
-    });
-    this.#unanswered -= 1;
-    this.#endIfAnswered();
+    this.#answers.add(answer);
+    if (this.#answered.push(append) === 1) afterMicrotasks(this.#flush);
   }
 
-  /** The transport has accepted the answer. */
-  #accepted({ messages, bytes }: OpenAppend): void {
+  readonly #flush = (): void => {
+    const appends = this.#answered;
+    if (appends.length === 0) return;
+    this.#answered = [];
+    const accepted = (): void => {
+      this.#accepted(appends);
+    };
+    this.send(this.#answers.take(), accepted, true);
+    this.#unanswered -= appends.length;
+    this.#endIfAnswered();
+  };
+
+  /** The transport has accepted the answers. */
+  #accepted(appends: readonly OpenAppend[]): void {
     if (this.ended) return;
-    this.#inFlight -= 1;
-    this.#bytes -= bytes;
-    for (const length of messages) this.letGo(length);
+    this.#inFlight -= appends.length;
+    for (const { length, bytes } of appends) {
+      this.#bytes -= bytes;
+      this.letGoCollected(length);
+    }
     this.#readOn();
   }
 

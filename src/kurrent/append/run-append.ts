@@ -6,6 +6,7 @@ import type { AppendResult, ExpectedVersion, StreamAppend } from '../../domain/a
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { checkVersion } from '../../domain/expected-version.ts';
 import { KEEP_ALL } from '../../domain/retention.ts';
+import { validateStreamId } from '../../domain/validate-text.ts';
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import { defined } from '../../lib/assert.ts';
 import type { CallerPipeline, EventBatch } from '../../pipeline/event-pipeline.ts';
@@ -35,13 +36,15 @@ export async function runAppend(
   // Reading needs a permission that appending does not. What the caller learns here, it would also
   // learn from a wrong expected version.
   const last = (): Promise<number | null> => lastRevision(parts.pipeline, streamId, signal);
-  if (events.length === 0)
+  if (events.length === 0) {
+    validateStreamId(streamId, () => 'stream_identifier');
     return appendNothing(streamId, expectedVersion, await lastRevision(pipeline, streamId, signal));
+  }
   try {
     const part = streamPart(streamId, expectedVersion, events);
     const results = await pipeline.append({ streams: [part], condition: null }, signal);
     const result = defined(results[0], 'a result for the one stream of an append');
-    if (await isRepeatedElsewhere(parts.pipeline, part, result, signal))
+    if (result.duplicate && await isRepeatedElsewhere(parts.pipeline, part, result, signal))
       return { kind: 'conflict', revision: await last() };
     return { kind: 'appended', revision: result.lastRevision, position: result.lastPosition };
   } catch (error) {
@@ -59,16 +62,15 @@ function appendNothing(streamId: string, expected: ExpectedVersion, revision: nu
 }
 
 /**
- * Whether the events exist already, but not right after the expected version. Then this is not the
+ * Whether events that exist already are not right after the expected version. Then this is not the
  * repetition of an append that succeeded.
  */
 async function isRepeatedElsewhere(
   pipeline: CallerPipeline,
   { streamId, expectedVersion }: StreamAppend,
-  { duplicate, firstRevision }: AppendResult,
+  { firstRevision }: AppendResult,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (!duplicate) return false;
   if (expectedVersion.kind === 'revision') return firstRevision !== expectedVersion.revision + 1;
   if (expectedVersion.kind !== 'no-stream' || firstRevision === 0) return false;
   // A deleted stream continues its revisions, but has no earlier events.

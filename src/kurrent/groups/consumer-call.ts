@@ -12,6 +12,7 @@ import type { ConsumerGroups } from '../../groups/consumer-groups.ts';
 import type { Refusal } from '../../groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../groups/group-consumer.ts';
 import type { CallContext } from '../../grpc/call-context.ts';
+import { checkDeliveries } from '../../grpc/groups/check-deliveries.ts';
 import { ServerCall } from '../../grpc/server-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { ReadReq, ReadReq_Nack_Action as Action } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
@@ -20,11 +21,12 @@ import type {
   ReadReq_Options as Options,
 } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
+import { decodeMessage } from '../decode-message.ts';
 import type { StoreParts } from '../parts.ts';
+import { derivedFilter } from '../read/derived-stream.ts';
+import type { EventForm } from '../read/links.ts';
 import { readUuid } from '../uuid.ts';
 import { confirmation, encodeDelivery } from './consumer-answers.ts';
-import type { DeliveryForm } from './consumer-answers.ts';
 import { findGroup } from './find-group.ts';
 import { subscriptionDropped, tooManySubscribers } from './group-failures.ts';
 import { readAnnotation } from './group-settings.ts';
@@ -48,7 +50,7 @@ export function consumerMethod(parts: StoreParts, groups: ConsumerGroups): CallF
 interface Joined {
   readonly consumer: GroupConsumer;
   readonly target: GroupTarget;
-  readonly form: DeliveryForm;
+  readonly form: EventForm;
 }
 
 class ConsumerCall extends ServerCall {
@@ -80,7 +82,7 @@ class ConsumerCall extends ServerCall {
     this.hold(message);
     if (this.ended) return;
     try {
-      const { content } = decodeRequest(ReadReq, message);
+      const { content } = decodeMessage(ReadReq, message);
       this.letGo(message.length);
       if (content?.$case === 'options' && !this.#hasOptions) {
         this.#hasOptions = true;
@@ -117,7 +119,11 @@ class ConsumerCall extends ServerCall {
     try {
       const { signal } = this;
       const target = readTarget(options.streamOption, options.groupName);
-      const { definition } = await findGroup(this.#groups, target, signal);
+      const name = await findGroup(this.#groups, target, 'group-consume', this);
+      const { definition } = await this.#groups.status(name, signal);
+      await this.admitted?.consumes(name, definition.source, (error) => {
+        this.fail(error);
+      });
       const { settings } = readAnnotation(definition.annotation, definition.settings);
       const consumer = await this.#joinGroup(definition.name, target);
       if (signal.aborted) {
@@ -129,7 +135,8 @@ class ConsumerCall extends ServerCall {
       };
       signal.addEventListener('abort', leave, { once: true });
       const structured = options.uuidOption?.content?.$case === 'structured';
-      const joined = { consumer, target, form: { structured, resolveLinks: settings.resolveLinks } };
+      const derived = definition.source.kind === 'all' && derivedFilter(target.stream) !== null ? target.stream : null;
+      const joined = { consumer, target, form: { structured, derived, resolveLinks: settings.resolveLinks } };
       this.#joined = joined;
       void this.#deliver(joined);
       if (this.#halfClosed) {
@@ -158,7 +165,9 @@ class ConsumerCall extends ServerCall {
     try {
       await this.sendFlushed(confirmation(nameOf(target)));
       while (!this.ended) {
-        for (const dispatched of await consumer.next()) {
+        const deliveries = await consumer.next();
+        await checkDeliveries(this, nameOf(target), consumer, deliveries);
+        for (const dispatched of deliveries) {
           const { id, message } = await encodeDelivery(dispatched, form, pipeline, this.signal);
           this.#held.add(id, dispatched.delivery, dispatched.dueAt);
           await this.sendFlushed(message);

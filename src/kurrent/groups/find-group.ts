@@ -3,26 +3,30 @@
  */
 import { isStoreError } from '../../domain/errors.ts';
 import type { ConsumerGroups } from '../../groups/consumer-groups.ts';
-import type { GroupStatus } from '../../groups/group-status.ts';
+import type { ServedCall } from '../../grpc/access/identified-call.ts';
+import type { GroupAction } from '../../security/role.ts';
 import { groupNotFound } from './group-failures.ts';
 import { nameOf, targetOf } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 
 /**
- * The consumer group. Another client may have created it under a name without the stream. Rejects
- * with the error that clients expect when there is none.
+ * Our name for the consumer group. Another client may have created it under a name without the
+ * stream. Rejects when there is none, or when the caller lacks `action` for it.
  */
 export async function findGroup(
   groups: ConsumerGroups,
   target: GroupTarget,
-  signal: AbortSignal,
-): Promise<GroupStatus> {
+  action: GroupAction,
+  { admitted }: ServedCall,
+): Promise<string> {
   for (const name of [nameOf(target), target.group]) {
-    const status = await groups.status(name, signal).catch((error: unknown) => {
+    const source = await groups.source(name).catch((error: unknown) => {
       if (isStoreError(error) && error.is('GROUP_NOT_FOUND')) return null;
       throw error;
     });
-    if (status !== null && targetOf(name, status.definition.source).stream === target.stream) return status;
+    if (source === null || targetOf(name, source).stream !== target.stream) continue;
+    await admitted?.groups.check(action, name, source);
+    return name;
   }
   throw groupNotFound(target);
 }

@@ -4,6 +4,7 @@
 import type { GroupStatus } from '../../groups/group-status.ts';
 import type { SubscriptionInfo } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { writePosition } from '../position.ts';
+import { derivedFilter } from '../read/derived-stream.ts';
 import { readAnnotation } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
 
@@ -68,7 +69,8 @@ export function printFirst(stream: string, first: FirstPlace): string {
 }
 
 function printPlace(stream: string, place: number): string {
-  return printNumber(stream, stream === ALL ? Number(writePosition(place)) : place);
+  const isPosition = stream === ALL || derivedFilter(stream) !== null;
+  return printNumber(stream, isPosition ? Number(writePosition(place)) : place);
 }
 
 function printNumber(stream: string, number: number): string {

@@ -3,9 +3,10 @@
  * other members name it.
  */
 import { limits } from '../../domain/limits.ts';
-import type { ConsumerGroups } from '../../groups/consumer-groups.ts';
+import type { ConsumerGroups, NewGroup } from '../../groups/consumer-groups.ts';
 import type { GroupStatus } from '../../groups/group-status.ts';
 import type { ParkedEvent } from '../../groups/state/parked-events.ts';
+import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import { unary } from '../../grpc/unary-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import {
@@ -17,7 +18,7 @@ import {
   ReplayParkedReq,
 } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { PersistentSubscriptionsService } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
+import { decodeMessage } from '../decode-message.ts';
 import { lastRevision } from '../append/run-append.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../stream-name.ts';
@@ -26,8 +27,7 @@ import { findGroup } from './find-group.ts';
 import { groupNotFound } from './group-failures.ts';
 import { subscriptionInfo } from './group-info.ts';
 import { readCreate, readUpdate } from './group-requests.ts';
-import { ALL, readTarget, targetOf } from './group-target.ts';
-import type { GroupTarget } from './group-target.ts';
+import { ALL, nameOf, readTarget, targetOf } from './group-target.ts';
 
 const NO_FIELDS = new Uint8Array(0);
 const noFields = (): Uint8Array => NO_FIELDS;
@@ -38,43 +38,48 @@ export function groupMethods(
   groups: ConsumerGroups,
 ): Record<keyof typeof PersistentSubscriptionsService, CallFactory> {
   return {
-    create: unary({ read: readCreate, run: (group, signal) => groups.create(group, signal), encode: noFields }),
+    create: unary({ read: readCreate, target: ({ name }) => name, run: async (group, signal, call) => groups.create(await permitted(group, call), signal), encode: noFields }),
     update: unary({
       read: readUpdate,
-      run: async ({ target, settings, annotation }, signal) =>
-        groups.update(await nameIn(groups, target, signal), () => settings, annotation),
+      target: ({ target }) => nameOf(target),
+run: async ({ target, settings, annotation }, _, call) =>
+        groups.update(await findGroup(groups, target, 'group-admin', call), () => settings, annotation),
       encode: noFields,
     }),
     delete: unary({
       read: (message) => {
-        const { options } = decodeRequest(DeleteReq, message);
+        const { options } = decodeMessage(DeleteReq, message);
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
-      run: async (target, signal) => groups.delete(await nameIn(groups, target, signal)),
+      target: nameOf,
+run: async (target, _, call) => groups.delete(await findGroup(groups, target, 'group-admin', call)),
       encode: noFields,
     }),
     getInfo: unary({
       read: (message) => {
-        const { options } = decodeRequest(GetInfoReq, message);
+        const { options } = decodeMessage(GetInfoReq, message);
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
-      run: async (target, signal) => infoOf(parts, await findGroup(groups, target, signal), signal),
+      run: async (target, signal, call) => {
+const name = await findGroup(groups, target, 'group-consume', call);
+return infoOf(parts, await groups.status(name, signal), signal);},
       encode: (subscription) => GetInfoResp.encode({ subscriptionInfo: subscription }).finish(),
     }),
     list: unary({
       read: readListedStream,
-      run: (stream, signal) => listed(parts, groups, stream, signal),
+      run: (stream, signal, call) => listed(parts, groups, stream, signal, call),
       encode: (subscriptions) => ListResp.encode({ subscriptions }).finish(),
     }),
     replayParked: unary({
       read: (message) => {
-        const { options } = decodeRequest(ReplayParkedReq, message);
+        const { options } = decodeMessage(ReplayParkedReq, message);
         const stop = options?.stopAtOption;
         const most = stop?.$case === 'stopAt' ? Number(stop.stopAt) : Infinity;
         return { target: readTarget(options?.streamOption, options?.groupName ?? ''), most };
       },
-      run: async ({ target, most }, signal) =>
-        groups.unpark(await nameIn(groups, target, signal), oldest(most), 'replayed'),
+      target: ({ target }) => nameOf(target),
+run: async ({ target, most }, _, call) =>
+        groups.unpark(await findGroup(groups, target, 'group-admin', call), oldest(most), 'replayed'),
       encode: noFields,
     }),
     // Consumer groups begin and end by themselves.
@@ -83,9 +88,12 @@ export function groupMethods(
   };
 }
 
-/** Our name for the consumer group. Rejects when there is none. */
-async function nameIn(groups: ConsumerGroups, target: GroupTarget, signal: AbortSignal): Promise<string> {
-  return (await findGroup(groups, target, signal)).definition.name;
+/** Callers who may not read system streams get `$all` without them, as in their reads. */
+async function permitted(group: NewGroup, { admitted }: ServedCall): Promise<NewGroup> {
+  if (admitted === null || (await admitted.groups.may('group-admin', group.source))) return group;
+  const source = group.source.kind === 'all' ? { ...group.source, includeSystem: false } : group.source;
+  await admitted.groups.check('group-admin', group.name, source);
+  return { ...group, source };
 }
 
 /** Selects the oldest parked events, at most this many. May be asked again about the same event. */
@@ -99,7 +107,7 @@ function oldest(most: number): (event: ParkedEvent) => boolean {
 
 /** The stream whose consumer groups to list; null: those of all. */
 function readListedStream(message: Uint8Array): string | null {
-  const option = decodeRequest(ListReq, message).options?.listOption;
+  const option = decodeMessage(ListReq, message).options?.listOption;
   if (option?.$case !== 'listForStream') return null;
   const stream = option.listForStream.streamOption;
   return stream?.$case === 'stream' ? readStreamName(stream.stream) : ALL;
@@ -112,11 +120,12 @@ async function listed(
   groups: ConsumerGroups,
   stream: string | null,
   signal: AbortSignal,
+  { admitted }: ServedCall,
 ): Promise<Info[]> {
   const found: Info[] = [];
   let after: string | null = null;
   for (;;) {
-    const page = await groups.list(after, limits.pageSize, signal);
+    const page = await groups.list(after, limits.pageSize, signal, async (source) => admitted === null || admitted.groups.may('group-consume', source));
     for (const status of page.groups) {
       const { name, source } = status.definition;
       if (stream === null || targetOf(name, source).stream === stream) found.push(await infoOf(parts, status, signal));

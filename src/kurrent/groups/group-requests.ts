@@ -13,8 +13,9 @@ import type {
   CreateReq_Options as CreateOptions,
   UpdateReq_Options as UpdateOptions,
 } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
+import { decodeMessage } from '../decode-message.ts';
 import { readPosition } from '../position.ts';
+import { derivedFilter } from '../read/derived-stream.ts';
 import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../stream-name.ts';
 import { printFirst } from './group-info.ts';
@@ -27,14 +28,17 @@ type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'
 
 /** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of invalid settings. */
 export function readCreate(message: Uint8Array): NewGroup {
-  const { options } = decodeRequest(CreateReq, message);
+  const { options } = decodeMessage(CreateReq, message);
   const { target, first, settings, annotation } = readOptions(options);
-  const source: GroupSource =
-    target.stream === ALL
-      ? { kind: 'all', filter: filterOf(options?.streamOption), includeSystem: true }
-      : { kind: 'stream', streamId: target.stream };
+  const source = sourceOf(target, options?.streamOption);
   validateGroupSource(source, 'options');
   return { name: nameOf(target), source, start: startAt(first), settings, annotation, id: randomUUID() };
+}
+
+function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']): GroupSource {
+  if (stream === ALL) return { kind: 'all', filter: filterOf(option), includeSystem: true };
+  const filter = derivedFilter(stream);
+  return filter === null ? { kind: 'stream', streamId: stream } : { kind: 'all', filter, includeSystem: false };
 }
 
 /** A change of the settings. */
@@ -46,7 +50,7 @@ export interface GroupUpdate {
 
 /** Reads an UpdateReq message. Throws like {@link readCreate}. */
 export function readUpdate(message: Uint8Array): GroupUpdate {
-  return readOptions(decodeRequest(UpdateReq, message).options);
+  return readOptions(decodeMessage(UpdateReq, message).options);
 }
 
 function readOptions(options: CreateOptions | UpdateOptions | undefined): GroupUpdate & { readonly first: FirstPlace } {
@@ -59,7 +63,9 @@ function readOptions(options: CreateOptions | UpdateOptions | undefined): GroupU
       : readStreamName(streamOption?.$case === 'stream' ? streamOption.stream.streamIdentifier : streamIdentifier);
   const target = checkTarget({ stream, group: groupName });
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- likewise
-  const first = streamOption === undefined ? earlierFirst(options.settings.revision) : firstOf(streamOption);
+  const given = streamOption === undefined ? earlierFirst(options.settings.revision) : firstOf(streamOption);
+  const isPosition = typeof given === 'number' && derivedFilter(stream) !== null;
+  const first = isPosition ? placeOfLink(given) : given;
   const own = readSettings(options.settings);
   const settings = toGroupSettings(own);
   validateGroupSettings(settings, 'options.settings');
@@ -76,6 +82,11 @@ function firstOf(option: NonNullable<StreamOption>): FirstPlace {
   return allOption?.$case === 'position'
     ? Math.max(0, readPosition(allOption.position))
     : (allOption?.$case ?? 'start');
+}
+
+/** Our position for a revision of a `$ce-` or `$et-` stream. */
+function placeOfLink(revision: number): FirstPlace {
+  return revision === 0 ? 'start' : revision - 1;
 }
 
 /** The largest number stands for the end. */

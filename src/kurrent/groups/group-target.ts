@@ -2,10 +2,12 @@
  * Names of consumer groups. Clients of this protocol name one by its stream and its own name; our
  * name for it is both together. So it is the same consumer group for every client.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { validateGroupName } from '../../domain/consumer-group.ts';
 import type { GroupSource } from '../../domain/consumer-group.ts';
 import { invalidArgument } from '../../domain/validate-text.ts';
 import type { StreamIdentifier } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
+import { derivedFilter } from '../read/derived-stream.ts';
 import { readStreamName } from '../stream-name.ts';
 
 /** Stands for the whole store. */
@@ -45,6 +47,9 @@ export function nameOf({ stream, group }: GroupTarget): string {
 
 /** How clients of this protocol name a consumer group, also one that another client has created. */
 export function targetOf(name: string, source: GroupSource): GroupTarget {
+  const named = splitName(name);
+  const filter = source.kind === 'all' ? source.filter : null;
+  if (filter !== null && isDeepStrictEqual(filter, derivedFilter(named.stream))) return named;
   const stream = source.kind === 'stream' ? source.streamId : ALL;
   const prefix = stream + SEPARATOR;
   return { stream, group: name.startsWith(prefix) ? name.slice(prefix.length) : name };

@@ -1,55 +1,55 @@
 /**
- * Encodes batches of events as the messages of Read. Replaces links with the events that they point
- * to, if the client asks for it.
+ * Encodes the messages of Read, with their gRPC prefixes.
  */
-import type { RecordedEvent } from '../../domain/event.ts';
-import { wireEvents } from '../../groups/wire-events.ts';
+import { limits } from '../../domain/limits.ts';
 import type { CallerPipeline, EventBatch } from '../../pipeline/event-pipeline.ts';
+import { FieldReader, readEvent } from '../../storage/read-event.ts';
 import { ReadResp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { writePosition } from '../position.ts';
-import { isLink, linkedEvent } from './links.ts';
-import type { ReadForm } from './read-request.ts';
-import { eventMessage } from './recorded-event.ts';
+import { MessageBuffer } from '../message-buffer.ts';
+import { EventCopier } from './event-copier.ts';
+import { resolvedEvent } from './links.ts';
+import type { EventForm } from './links.ts';
+
+/** Each item is some messages for one write. */
+export type Answers = AsyncGenerator<Uint8Array, void, undefined>;
+
+/** An event has about this many bytes more than in the store. */
+const GROWTH_BYTES = 112;
+/** The generated code is slow, and others get their turn while a write is awaited. */
+const CONVERTED_MAX = 256;
+
+/** A single message. */
+export function answer(content: ReadResp['content']): Uint8Array {
+  return new MessageBuffer().add(ReadResp.encode({ content }).finish()).take();
+}
 
 export class EventAnswers {
   readonly #pipeline: CallerPipeline;
-  readonly #form: ReadForm;
+  readonly #form: EventForm;
   readonly #signal: AbortSignal;
+  readonly #copier: EventCopier | null;
 
   /** `pipeline`: as the caller may use it. */
-  constructor(pipeline: CallerPipeline, form: ReadForm, signal: AbortSignal) {
+  constructor(pipeline: CallerPipeline, form: EventForm, signal: AbortSignal) {
     this.#pipeline = pipeline;
     this.#form = form;
     this.#signal = signal;
+    this.#copier = form.derived === null ? new EventCopier(form.structured) : null;
   }
 
-  /** A message for each event of the batch. */
-  async encode({ wire }: EventBatch): Promise<Uint8Array[]> {
-    const messages: Uint8Array[] = [];
-    for (const { event } of wireEvents(wire)) {
-      const resolves = this.#form.resolveLinks && isLink(event);
-      const target = resolves ? await linkedEvent(this.#pipeline, event, this.#signal) : null;
-      messages.push(resolves ? this.#resolved(event, target) : this.#plain(event));
+  /** A message for each event. In bounded parts, because small links may point to large events. */
+  async *encode({ wire, count }: EventBatch): Answers {
+    const out = new MessageBuffer(this.#copier === null ? 0 : wire.length + count * GROWTH_BYTES);
+    const events = new FieldReader(wire, 0, wire.length);
+    let converted = 0;
+    while (events.step()) {
+      if (this.#copier?.copy(wire, events.start, events.end, out) === true) continue;
+      const stored = readEvent(wire, events.start, events.end);
+      const event = await resolvedEvent(stored, this.#form, this.#pipeline, this.#signal);
+      out.add(ReadResp.encode({ content: { $case: 'event', event } }).finish());
+      converted += 1;
+      if (out.length >= limits.responseBytes || converted % CONVERTED_MAX === 0) yield out.take();
     }
-    return messages;
-  }
-
-  #plain(event: RecordedEvent): Uint8Array {
-    return this.#message(event.position, { event: eventMessage(event, this.#form.structured), link: undefined });
-  }
-
-  /** A link whose event is gone is sent alone. */
-  #resolved(link: RecordedEvent, target: RecordedEvent | null): Uint8Array {
-    const { structured } = this.#form;
-    const event = target === null ? undefined : eventMessage(target, structured);
-    return this.#message(link.position, { event, link: eventMessage(link, structured) });
-  }
-
-  #message(
-    position: number,
-    events: Pick<Extract<ReadResp['content'], { $case: 'event' }>['event'], 'event' | 'link'>,
-  ) {
-    const commitPosition = { $case: 'commitPosition', commitPosition: writePosition(position) } as const;
-    return ReadResp.encode({ content: { $case: 'event', event: { ...events, position: commitPosition } } }).finish();
+    if (out.length > 0) yield out.take();
   }
 }

@@ -18,8 +18,6 @@ export function readMethod(parts: StoreParts): CallFactory {
   return (base, context, name) => new ReadCall(base, context, name, parts);
 }
 
-const nothing = (): void => undefined;
-
 class ReadCall extends ServerCall {
   readonly #parts: StoreParts;
   #isSubscription = false;
@@ -57,20 +55,12 @@ class ReadCall extends ServerCall {
       for await (const messages of answers) {
         await flushed;
         if (this.ended) return;
-        flushed = this.#sendAll(messages);
+        flushed = this.sendFlushed(messages, true);
       }
       await flushed;
       this.succeed();
     } catch (error) {
       this.fail(error);
     }
-  }
-
-  /** Resolves when the transport has accepted the last message. */
-  #sendAll(messages: readonly Uint8Array[]): Promise<void> {
-    const last = messages.at(-1);
-    if (last === undefined) return Promise.resolve();
-    for (const message of messages.slice(0, -1)) this.send(message, nothing);
-    return this.sendFlushed(last);
   }
 }

@@ -6,17 +6,15 @@ import { invalidArgument, validateStreamId } from '../../domain/validate-text.ts
 import type { AllRead, StreamRead, SubscriptionStart, SubscriptionTarget } from '../../pipeline/event-pipeline.ts';
 import { ReadReq, ReadReq_Options_ReadDirection } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type { ReadReq_Options as Options } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
+import { decodeMessage } from '../decode-message.ts';
 import { readPosition } from '../position.ts';
 import { readStreamName } from '../stream-name.ts';
 import { readFilter } from './read-filter.ts';
+import { readDerivedFilter } from './derived-stream.ts';
+import type { EventForm } from './links.ts';
 
 /** How the client wants the events. */
-export interface ReadForm {
-  /** Ids as numbers instead of text. */
-  readonly structured: boolean;
-  /** Whether to replace links with the events that they point to. */
-  readonly resolveLinks: boolean;
+interface ReadForm extends EventForm {
   /** Whether the client understands the last revision of a stream at the end of a read. */
   readonly wantsLastRevision: boolean;
 }
@@ -29,6 +27,7 @@ interface Checkpoints {
 export type ReadRequest = ReadForm &
   (
     | { readonly kind: 'stream'; readonly read: StreamRead }
+    | { readonly kind: 'derived'; readonly read: StreamRead; readonly filter: Filter }
     /** Null: there is nothing to read. */
     | { readonly kind: 'all'; readonly read: AllRead | null }
     | ({ readonly kind: 'subscription'; readonly target: SubscriptionTarget } & Checkpoints)
@@ -41,27 +40,28 @@ const DEFAULT_WINDOW = 32;
 
 /** Reads a ReadReq message. Throws INVALID_ARGUMENT. */
 export function readReadRequest(message: Uint8Array): ReadRequest {
-  const { options } = decodeRequest(ReadReq, message);
+  const { options } = decodeMessage(ReadReq, message);
   if (options?.streamOption === undefined) throw invalidArgument('options.stream_option', 'has no field set');
+  const { countOption, streamOption } = options;
+  const stream = streamOption.$case === 'stream' ? streamOf(streamOption.stream).streamId : '';
+  const derived = readDerivedFilter(stream);
   const form: ReadForm = {
+    derived: derived === null ? null : stream,
     structured: options.uuidOption?.content?.$case === 'structured',
     resolveLinks: options.resolveLinks,
     // eslint-disable-next-line @typescript-eslint/no-deprecated -- clients still send it
     wantsLastRevision: (options.controlOption?.compatibility ?? 0) >= 1,
   };
-  const { countOption, streamOption } = options;
   if (countOption === undefined) throw invalidArgument('options.count_option', 'has no field set');
   if (countOption.$case === 'subscription') {
-    return { ...form, kind: 'subscription', target: toTarget(options), checkpointEvery: intervalOf(options) };
+    return { ...form, kind: 'subscription', target: toTarget(options, derived), checkpointEvery: intervalOf(options) };
   }
   const limit = Number(countOption.count);
   const direction = options.readDirection === ReadReq_Options_ReadDirection.Backwards ? 'backwards' : 'forwards';
   if (streamOption.$case === 'stream') {
     const { streamId, revision } = streamOf(streamOption.stream);
-    const fromRevision = typeof revision === 'number' ? revision : null;
-    // Forwards from the end, there is nothing. The stream must exist all the same.
-    const read = { streamId, direction, fromRevision, limit, consistency } as const;
-    return { ...form, kind: 'stream', read: revision === 'end' && direction === 'forwards' ? pastEnd(read) : read };
+    const read = { streamId, direction, fromRevision: fromRevision(revision, direction), limit, consistency } as const;
+    return derived === null ? { ...form, kind: 'stream', read } : { ...form, kind: 'derived', read, filter: derived };
   }
   const filter = filterOf(options);
   const read = { direction, limit, filter, includeSystem: true, consistency } as const;
@@ -69,8 +69,10 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
   return { ...form, kind: 'all', read: from === 'nothing' ? null : { ...read, from } };
 }
 
-function pastEnd(read: StreamRead): StreamRead {
-  return { ...read, fromRevision: Number.MAX_SAFE_INTEGER };
+/** Forwards from the end, there is nothing. The stream must exist all the same. */
+function fromRevision(revision: number | 'start' | 'end', direction: StreamRead['direction']): number | null {
+  if (revision === 'end') return direction === 'forwards' ? Number.MAX_SAFE_INTEGER : null;
+  return revision === 'start' ? 0 : revision;
 }
 
 type StreamOption = Extract<Options['streamOption'], { $case: 'stream' }>['stream'];
@@ -107,11 +109,12 @@ function fromPosition(
 }
 
 /** Subscriptions begin after the given revision or position. */
-function toTarget(options: Options): SubscriptionTarget {
+function toTarget(options: Options, derived: Filter | null): SubscriptionTarget {
   const { streamOption } = options;
   if (streamOption?.$case === 'stream') {
     const { streamId, revision } = streamOf(streamOption.stream);
-    return { kind: 'stream', streamId, start: startAfter(revision) };
+    if (derived === null) return { kind: 'stream', streamId, start: startAfter(revision) };
+    return { kind: 'all', filter: derived, start: startAfter(typeof revision === 'number' ? revision - 1 : revision) };
   }
   const all = streamOption?.$case === 'all' ? positionOf(streamOption.all) : 'start';
   return { kind: 'all', filter: filterOf(options), includeSystem: true, start: startAfter(all) };

@@ -14,10 +14,10 @@ import { writeStreamName } from '../stream-name.ts';
 import { ticks } from '../ticks.ts';
 import { writeUuid } from '../uuid.ts';
 
-const JSON_TYPE = 'application/json';
+export const JSON_TYPE = 'application/json';
 /** Clients know only these two content types. */
-const BINARY_TYPE = 'application/octet-stream';
-const TOMBSTONE_TYPE = '$streamDeleted';
+export const BINARY_TYPE = 'application/octet-stream';
+export const TOMBSTONE_TYPE = '$streamDeleted';
 /** The revision of a tombstone: no event can follow. */
 const LAST_REVISION = 2n ** 63n - 1n;
 const NO_BYTES = Buffer.alloc(0);

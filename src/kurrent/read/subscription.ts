@@ -4,12 +4,12 @@
  */
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import type { SubscriptionMessage } from '../../pipeline/event-pipeline.ts';
-import { ReadResp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type { ReadResp_CaughtUp as CaughtUp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { lastRevision } from '../append/run-append.ts';
 import type { StoreParts } from '../parts.ts';
-import { wirePosition } from '../position.ts';
-import { EventAnswers } from './event-answers.ts';
+import { wirePosition, writePosition } from '../position.ts';
+import { answer, EventAnswers } from './event-answers.ts';
+import type { Answers } from './event-answers.ts';
 import type { ReadRequest } from './read-request.ts';
 
 type SubscriptionRequest = Extract<ReadRequest, { kind: 'subscription' }>;
@@ -20,10 +20,10 @@ export async function* subscriptionAnswers(
   request: SubscriptionRequest,
   signal: AbortSignal,
   call: ServedCall,
-): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+): Answers {
   const pipeline = parts.pipelineOf(call);
   const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
-  for await (const message of pipeline.subscribe(request.target, signal)) yield await answers.encode(message);
+  for await (const message of pipeline.subscribe(request.target, signal)) yield* answers.encode(message);
 }
 
 /** What the client of one subscription knows. */
@@ -45,23 +45,29 @@ class SubscriptionAnswers {
     this.#signal = signal;
   }
 
-  async encode(message: SubscriptionMessage): Promise<readonly Uint8Array[]> {
+  async *encode(message: SubscriptionMessage): Answers {
     switch (message.kind) {
-      case 'confirmed': {
+      case 'confirmed':
         this.#reported = message.nextPosition - 1;
-        const { subscriptionId } = message;
-        return [encode({ $case: 'confirmation', confirmation: { subscriptionId } })];
+        yield answer({ $case: 'confirmation', confirmation: { subscriptionId: message.subscriptionId } });
+        return;
+      case 'events': {
+        const { batch } = message;
+        this.#revision = this.#request.derived === null ? batch.lastRevision : Number(writePosition(batch.lastPosition));
+        yield* this.#events.encode(batch);
+        yield* this.#checkpoint(batch.lastPosition);
+        return;
       }
-      case 'events':
-        this.#revision = message.batch.lastRevision;
-        return [...(await this.#events.encode(message.batch)), ...this.#checkpoint(message.batch.lastPosition)];
       case 'checkpoint':
-        return this.#checkpoint(message.position);
+        yield* this.#checkpoint(message.position);
+        return;
       case 'caught-up':
-        return [...this.#checkpoint(message.position), ...(await this.#caughtUp(message.position))];
+        yield* this.#checkpoint(message.position);
+        yield* await this.#caughtUp(message.position);
+        return;
       case 'fell-behind':
         // Clients are told only once that they have caught up, and need not know about this.
-        return [];
+        return;
     }
   }
 
@@ -70,29 +76,27 @@ class SubscriptionAnswers {
     const { checkpointEvery } = this.#request;
     if (checkpointEvery === null || position === null || position - this.#reported < checkpointEvery) return [];
     this.#reported = position;
-    return [encode({ $case: 'checkpoint', checkpoint: { ...wirePosition(position), timestamp: this.#now } })];
+    return [answer({ $case: 'checkpoint', checkpoint: { ...wirePosition(position), timestamp: this.#now } })];
   }
 
   async #caughtUp(position: number | null): Promise<Uint8Array[]> {
     if (this.#isLive) return [];
     this.#isLive = true;
     const caughtUp: CaughtUp = { timestamp: this.#now, streamRevision: undefined, position: undefined };
-    const { target } = this.#request;
-    if (target.kind === 'all') {
+    const { target, derived } = this.#request;
+    if (derived !== null) {
+      caughtUp.streamRevision = this.#revision === null ? undefined : BigInt(this.#revision);
+    } else if (target.kind === 'all') {
       caughtUp.position = position === null ? undefined : wirePosition(position);
     } else {
       const revision = this.#revision ?? (await lastRevision(this.#parts.pipeline, target.streamId, this.#signal));
       caughtUp.streamRevision = revision === null ? undefined : BigInt(revision);
     }
-    return [encode({ $case: 'caughtUp', caughtUp })];
+    return [answer({ $case: 'caughtUp', caughtUp })];
   }
 
   get #now(): NonNullable<CaughtUp['timestamp']> {
     const micros = this.#parts.clock.nowMicros();
     return { seconds: BigInt(Math.floor(micros / 1_000_000)), nanos: (micros % 1_000_000) * 1000 };
   }
-}
-
-function encode(content: ReadResp['content']): Uint8Array {
-  return ReadResp.encode({ content }).finish();
 }

@@ -5,10 +5,12 @@
 import { Metadata, status as Code } from '@grpc/grpc-js';
 import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
+import { ChecksFailed } from '../../domain/stream-checks.ts';
 import type { ErrorStatus } from '../../grpc/access/identified-call.ts';
 import { parseHostPort } from '../../net/host-port.ts';
 import { Status } from '../../wire/gen/google/rpc/status.ts';
 import {
+  AppendConsistencyViolationErrorDetails,
   StreamAlreadyInAppendSessionErrorDetails,
   StreamRevisionConflictErrorDetails,
   StreamTombstonedErrorDetails,
@@ -53,6 +55,7 @@ export const sessionErrorStatus: ErrorStatus = (error, failure) => {
 
 function detailedError(error: StoreError): DetailedError | null {
   const { message } = error;
+  if (error instanceof ChecksFailed) return consistencyViolation(error);
   if (error.is('STREAM_TOMBSTONED')) {
     const value = StreamTombstonedErrorDetails.encode({ stream: error.details.streamId }).finish();
     return new DetailedError(Code.FAILED_PRECONDITION, message, `${STREAM_ERRORS}StreamTombstonedErrorDetails`, value);
@@ -74,6 +77,26 @@ function detailedError(error: StoreError): DetailedError | null {
 }
 
 const ANY = -2;
+const STATES = { missing: -1n, deleted: -5n, tombstoned: -6n };
+/** Clients refuse trailers of more than 8 KiB. The details are base64, and the text needs room. */
+const VIOLATION_BYTES_MAX = 4096;
+const VIOLATION_OVERHEAD = 16;
+
+function consistencyViolation({ failed }: ChecksFailed): DetailedError {
+  let bytes = 0;
+  const violations = failed.flatMap(({ index, actual, error: { details } }) => {
+    bytes += Buffer.byteLength(details.streamId) + VIOLATION_OVERHEAD;
+    const streamState = {
+      stream: details.streamId,
+      expectedState: BigInt(versionNumber(details.expected)),
+      actualState: typeof actual === 'number' ? BigInt(actual) : STATES[actual],
+    };
+    return bytes > VIOLATION_BYTES_MAX ? [] : [{ checkIndex: index, type: { $case: 'streamState', streamState } as const }];
+  });
+  const value = AppendConsistencyViolationErrorDetails.encode({ violations }).finish();
+  const type = `${STREAM_ERRORS}AppendConsistencyViolationErrorDetails`;
+  return new DetailedError(Code.FAILED_PRECONDITION, `${failed.length} of the checks failed`, type, value);
+}
 
 function revisionConflict(message: string, stream: string, expected: number, actual: number): DetailedError {
   const revisions = { expectedRevision: BigInt(expected), actualRevision: BigInt(actual) };

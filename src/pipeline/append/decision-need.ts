@@ -25,6 +25,8 @@ export function needOf(group: readonly PendingAppend[]): DecisionNeed {
       if (!streams.has(subject)) streams.set(subject, []);
       if (part.change === 'delete' || part.change === 'tombstone') documents.push(subject);
     }
+    if (append.checks === undefined) continue;
+    for (const { streamId } of append.checks) if (!streams.has(streamId)) streams.set(streamId, []);
   }
   return documents.length === 0 ? { streams } : { streams, documents };
 }

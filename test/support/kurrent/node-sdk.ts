@@ -46,6 +46,8 @@ type Options = Readonly<Record<string, unknown>>;
 /** The part of a client that the tests use. */
 export interface SdkClient {
   appendToStream(stream: string, events: unknown, options?: Options): Promise<SdkAppended>;
+  /** Only in the newer package. */
+  appendRecords(records: readonly unknown[], checks?: readonly unknown[]): Promise<unknown>;
   readStream(stream: string, options?: Options): AsyncIterable<SdkResolved>;
   readAll(options?: Options): AsyncIterable<SdkResolved>;
   deleteStream(stream: string, options?: Options): Promise<{ readonly position?: SdkPosition }>;

@@ -114,3 +114,8 @@ export function proposed(id: string, parts: Partial<ProposedMessage> = {}): Prop
     ...parts,
   };
 }
+
+/** The headers of a user. */
+export function login({ username, password }: { readonly username: string; readonly password: string }): Metadata {
+  return headers({ authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}` });
+}

@@ -1,0 +1,51 @@
+/**
+ * `graveyar import --from`: connects to both stores, and shows the progress.
+ */
+import { readFileSync } from 'node:fs';
+import { EXIT } from '../../../exit/exit-code.ts';
+import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
+import { parseConnectionString } from '../../../kurrent/source/connection-string.ts';
+import { SourceError, SourceStore } from '../../../kurrent/source/source-store.ts';
+import { Progress } from '../../progress.ts';
+import { withClient } from '../../server-address.ts';
+import type { ServerFlags } from '../../server-address.ts';
+import type { Terminal } from '../../terminal.ts';
+import { importStore } from './import-store.ts';
+import type { StoreImportResult } from './import-store.ts';
+
+/** The flags, as commander passes them. */
+export interface StoreImportFlags extends ServerFlags {
+  readonly exclude?: readonly string[];
+  readonly eventsOnly?: boolean;
+}
+
+/** Imports the store with the connection string `from`. */
+export async function runStoreImport(from: string, flags: StoreImportFlags, terminal: Terminal): Promise<StoreImportResult & { readonly seconds: number }> {
+  const { clock, interrupted } = terminal;
+  const { exclude = [], eventsOnly = false } = flags;
+  const source = openSource(from, terminal);
+  const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
+  const options = { exclude, eventsOnly, interrupted, onProgress: progress.update.bind(progress) };
+  try {
+    const result = await withClient(flags, terminal, (client) => importStore(source, client, options));
+    progress.update(result.events, 1);
+    return { ...result, seconds: progress.seconds };
+  } catch (error) {
+    stopIfInterrupted(interrupted);
+    throw error instanceof SourceError ? new CommandFailure(`${error.message}\nimport again to continue`) : error;
+  } finally {
+    progress.finish();
+  }
+}
+
+function openSource(from: string, { clock, interrupted }: Terminal): SourceStore {
+  const read = (path: string | null): Buffer | null => (path === null ? null : readFileSync(path));
+  try {
+    const address = parseConnectionString(from, '--from');
+    const { tls } = address;
+    const files = tls === null ? null : { current: { ca: read(tls.ca), cert: read(tls.cert), key: read(tls.key) } };
+    return new SourceStore(address, files, clock, interrupted);
+  } catch (error) {
+    throw new CommandFailure((error as Error).message, EXIT.usage);
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * What an import has learned about the streams of the other store: how many events each has, and
+ * its newest metadata. That store may list events that are deleted but not yet reclaimed, so the
+ * metadata must remove them here too.
+ */
+import type { GraveyarClient } from '../../../client/index.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { readDocument } from '../../../domain/metadata-document.ts';
+import { isSystemStream, readMetadataRules, subjectOf } from '../../../domain/stream-metadata.ts';
+import { TOMBSTONE_TYPE } from '../../../kurrent/read/recorded-event.ts';
+
+/** One stream. */
+export interface LedgerEntry {
+  readonly streamId: string;
+  /** Events to import. */
+  count: number;
+  /** By how much its revisions are lower here, because the other store has dropped events. */
+  shift: number;
+  /** `count` when its newest metadata deleted it; 0 if that is no deletion. */
+  deletedBelow: number;
+  tombstoned: boolean;
+  document: Pick<RecordedEvent, 'id' | 'data'> | null;
+}
+
+export class StreamLedger {
+  readonly #streams = new Map<string, LedgerEntry>();
+  readonly #excluded: ReadonlySet<string>;
+
+  /** `excluded`: streams to leave out, besides those of the system. */
+  constructor(excluded: readonly string[]) {
+    this.#excluded = new Set(excluded);
+  }
+
+  get entries(): readonly LedgerEntry[] {
+    return [...this.#streams.values()];
+  }
+
+  /** Takes the next event. Returns its revision here, or null if it is not to be appended. */
+  add({ streamId: stored, id, type, data, revision }: RecordedEvent): number | null {
+    const streamId = subjectOf(stored) ?? stored;
+    if (isSystemStream(streamId) || this.#excluded.has(streamId)) return null;
+    const entry = this.#streams.get(streamId) ?? { streamId, count: 0, shift: 0, deletedBelow: 0, tombstoned: false, document: null };
+    this.#streams.set(streamId, entry);
+    if (streamId !== stored) {
+      entry.document = { id, data: Uint8Array.from(data) };
+      // Only the newest document counts: that store shows events again when `$tb` is lowered.
+      entry.deletedBelow = readMetadataRules(data).deletes ? entry.count : 0;
+    } else if (type === TOMBSTONE_TYPE && revision >= TOMBSTONE_REVISION) {
+      entry.tombstoned = true;
+    } else {
+      entry.shift = revision - entry.count;
+      return entry.count++;
+    }
+    return null;
+  }
+}
+
+/** A tombstone has the largest revision of 64 bits, or of 32 bits in old stores. */
+const TOMBSTONE_REVISION = 2 ** 31 - 1;
+
+/** Gives the stream its metadata, or deletes it. Idempotent. */
+export async function applyEntry(client: GraveyarClient, entry: LedgerEntry): Promise<void> {
+  const { streamId, count, shift, deletedBelow, tombstoned, document } = entry;
+  if (tombstoned) await client.deleteStream(streamId, { tombstone: true });
+  if (tombstoned || document === null) return;
+  const { maxCount, maxAgeSeconds, truncateBefore, acl, custom } = readDocument(document.data);
+  const first = Math.min(count, Math.max(deletedBelow, (truncateBefore ?? 0) - shift));
+  const lists = Object.entries(acl ?? {}).filter(([, names]) => names !== null);
+  const metadata = {
+    ...(maxCount === null ? {} : { maxCount }),
+    ...(maxAgeSeconds === null ? {} : { maxAgeSeconds }),
+    ...(first === 0 ? {} : { truncateBefore: first }),
+    ...(acl === null ? {} : { acl: Object.fromEntries(lists) }),
+    ...(custom === '' ? {} : { custom: JSON.parse(custom) as Record<string, unknown> }),
+  };
+  await client.setStreamMetadata(streamId, metadata, { id: document.id });
+  if (count > 0 && deletedBelow === count) await client.deleteStream(streamId);
+}

@@ -1,0 +1,69 @@
+/**
+ * AppendRecords: one atomic append to several streams, in the order of its records, with checks of
+ * any streams.
+ */
+import type { Append, AppendResult, StreamAppend, StreamCheck } from '../../domain/append.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
+import { validateExpectedVersion, validateTransaction } from '../../domain/validate-append.ts';
+import { invalidArgument, validateCount, validateUserStreamId } from '../../domain/validate-text.ts';
+import { unary } from '../../grpc/unary-call.ts';
+import type { CallFactory } from '../../grpc/unary-call.ts';
+import { defined } from '../../lib/assert.ts';
+import { AppendRecordsRequest, AppendRecordsResponse } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
+import type { AppendRecord, ConsistencyCheck } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
+import { decodeMessage } from '../decode-message.ts';
+import type { StoreParts } from '../parts.ts';
+import { writePosition } from '../position.ts';
+import { toEvent, toExpectedVersion } from './record.ts';
+
+const ANY = { kind: 'any' } as const;
+
+/** Creates the calls of AppendRecords. */
+export function appendRecordsMethod({ pipelineOf }: StoreParts): CallFactory {
+  return unary({
+    read: readAppend,
+    run: async (append, signal, call) => responseOf(append, await pipelineOf(call).append(append, signal)),
+    encode: (response) => AppendRecordsResponse.encode(response).finish(),
+  });
+}
+
+function readAppend(message: Uint8Array): Append {
+  const { records, checks } = decodeMessage(AppendRecordsRequest, message);
+  validateCount(records.length, 1, limits.eventsPerAppend, 'events', () => 'records');
+  validateCount(checks.length, 0, limits.streamsPerTransaction, 'checks', () => 'checks');
+  const byStream = [...Map.groupBy(records, ({ stream }) => stream)];
+  const parts = byStream.map(([streamId, own]) => ({ streamId, events: own.map(toEvent), expectedVersion: ANY }));
+  const { streams } = validateTransaction({ streams: parts, condition: null });
+  return { streams: inOrderOf(records, streams), condition: null, checks: checks.map(toCheck) };
+}
+
+/** Splits the events of each stream into a part for each run of its records. */
+function inOrderOf(records: readonly AppendRecord[], streams: readonly StreamAppend[]): StreamAppend[] {
+  const remaining = new Map(streams.map(({ streamId, events }) => [streamId, events.values()]));
+  const parts: (StreamAppend & { readonly events: ProposedEvent[] })[] = [];
+  for (const { stream } of records) {
+    const event = defined(remaining.get(stream)?.next().value, 'an event for each record');
+    const last = parts.at(-1);
+    if (last?.streamId === stream) last.events.push(event);
+    else parts.push({ streamId: stream, events: [event], expectedVersion: ANY });
+  }
+  return parts;
+}
+
+function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
+  if (type === undefined) throw invalidArgument(`checks[${index}]`, 'has no field set', 'stream_state');
+  const { stream, expectedState } = type.streamState;
+  const expectedVersion = toExpectedVersion(expectedState);
+  validateUserStreamId(stream, () => `checks[${index}].stream`);
+  validateExpectedVersion(expectedVersion, () => `checks[${index}].expected_state`);
+  return { streamId: stream, expectedVersion };
+}
+
+function responseOf({ streams }: Append, results: readonly AppendResult[]): AppendRecordsResponse {
+  const last = new Map(results.map(({ lastRevision }, at) => [streams[at]?.streamId ?? '', BigInt(lastRevision)]));
+  return {
+    revisions: [...last].map(([stream, revision]) => ({ stream, revision })),
+    position: writePosition(defined(results.at(-1), 'a result for each part').lastPosition),
+  };
+}

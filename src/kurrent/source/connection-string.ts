@@ -1,0 +1,40 @@
+/**
+ * Parses the connection strings of this protocol's SDKs. Pure. Errors never repeat the string,
+ * because it may contain a password.
+ */
+import { unescape } from 'node:querystring';
+import { invalidArgument } from '../../domain/validate-text.ts';
+import { parseHostPort } from '../../net/host-port.ts';
+import type { HostPort } from '../../net/host-port.ts';
+
+/** How to reach a store. */
+export interface SourceAddress {
+  /** At least one. */
+  readonly hosts: readonly HostPort[];
+  /** The header `authorization`; null: there are no credentials. */
+  readonly authorization: string | null;
+  /** Paths of PEM files. Null: no TLS. */
+  readonly tls: Readonly<Record<'ca' | 'cert' | 'key', string | null>> | null;
+}
+
+const FORM = /^(?:kurrentdb|kurrent|kdb|esdb)(?:\+discover)?:\/\/(?:([^/?]*)@)?([^/?@]+)\/?(?:\?(.*))?$/iu;
+const DEFAULT_PORT = 2113;
+
+/** Ignores options that only concern SDKs. Throws INVALID_ARGUMENT for `field`. */
+export function parseConnectionString(text: string, field: string): SourceAddress {
+  const refuse = (): never => {
+    throw invalidArgument(field, 'is not a connection string', 'kurrentdb://user:password@host:2113?tls=true');
+  };
+  const [, login, hosts = '', query] = FORM.exec(text) ?? refuse();
+  const options = new Map([...new URLSearchParams(query)].map(([name, value]) => [name.toLowerCase(), value]));
+  const isOff = (name: string): boolean => options.get(name)?.toLowerCase() === 'false';
+  if (isOff('tlsverifycert') && !isOff('tls')) {
+    throw invalidArgument(field, 'has tlsVerifyCert=false', 'tlsCaFile with the authority of the server');
+  }
+  const file = (name: string): string | null => options.get(name) ?? null;
+  return {
+    hosts: hosts.split(',').map((host) => parseHostPort(host, DEFAULT_PORT) ?? refuse()),
+    authorization: login === undefined ? null : `Basic ${Buffer.from(unescape(login)).toString('base64')}`,
+    tls: isOff('tls') ? null : { ca: file('tlscafile'), cert: file('usercertfile'), key: file('userkeyfile') },
+  };
+}

@@ -1,0 +1,105 @@
+/**
+ * The Users service, over our accounts. What clients call the groups of a user are its roles.
+ */
+import { status as Code } from '@grpc/grpc-js';
+import { invalidArgument } from '../domain/validate-text.ts';
+import type { ServedCall } from '../grpc/access/identified-call.ts';
+import { StreamingCall } from '../grpc/streaming-call.ts';
+import { unary } from '../grpc/unary-call.ts';
+import type { CallFactory } from '../grpc/unary-call.ts';
+import type { AccessControl } from '../security/access-control.ts';
+import type { User } from '../security/access-events.ts';
+import type { Accounts, UserChange } from '../security/accounts.ts';
+import { ADMINISTRATOR } from '../security/role.ts';
+import { clip } from '../wire/error-details.ts';
+import { AccountRequest, AccountResponse, PasswordChangeRequest } from '../wire/gen/bigint/kurrent/v1/users.ts';
+import type { AccountRequest_Account as Account, UsersService } from '../wire/gen/bigint/kurrent/v1/users.ts';
+import { CompatibleError } from './compatible-error.ts';
+import { decodeMessage } from './decode-message.ts';
+
+/** The built-in groups, with the roles that mean the same. */
+const ROLES = new Map([
+  ['$admins', ADMINISTRATOR],
+  ['$ops', 'operator'],
+]);
+const GROUPS = new Map([...ROLES].map(([group, role]) => [role, group]));
+
+const encode = (): Uint8Array => new Uint8Array(0);
+const target = ({ name }: { readonly name: string }): string => clip(name);
+const rolesOf = (groups: readonly string[]): string[] => groups.map((group) => ROLES.get(group) ?? group);
+const userOf = ({ admitted }: ServedCall): string | null => admitted?.caller?.user ?? null;
+
+/** Creates the calls of each method. */
+export function userMethods(access: AccessControl): Record<keyof typeof UsersService, CallFactory> {
+  const { accounts } = access;
+  const setting = (change: (account: Account) => UserChange): CallFactory =>
+    unary({ read, target, encode, run: (account, signal, call) => accounts.setUser(change(account), userOf(call), signal) });
+  return {
+    create: setting(({ name, password, groups }) => ({ name, password, roles: rolesOf(groups), check: refuseKnown })),
+    update: setting(({ name, groups }) => ({ ...unchanged(name), roles: rolesOf(groups) })),
+    resetPassword: setting(({ name, password }) => ({ ...unchanged(name), password })),
+    changePassword: unary({
+      read: (message) => {
+        const { change } = decodeMessage(PasswordChangeRequest, message);
+        if (change === undefined) throw invalidArgument('options', 'must be set');
+        return change;
+      },
+      target,
+      run: async ({ name, current, next }, signal, call) => {
+        // As a login, so that guessing is slowed down in the same way.
+        const authorization = `Basic ${Buffer.from(`${name}:${current}`).toString('base64')}`;
+        const address = call.admitted?.caller?.address ?? '';
+        await access.authenticate({ authorization, address, certificateNames: () => [] });
+        await accounts.setUser({ ...unchanged(name), password: next }, userOf(call), signal);
+      },
+      encode,
+    }),
+    delete: unary({
+      read,
+      target,
+      run: async ({ name }, signal, call) => {
+        existing(name, (await accounts.current(signal)).user(name));
+        await accounts.removeUser(name, userOf(call), signal);
+      },
+      encode,
+    }),
+    details: (base, context, method) =>
+      new StreamingCall(base, context, method, {
+        read,
+        run: ({ name }, signal) => usersNamed(accounts, name, signal),
+        encode: encodeUser,
+        endless: false,
+      }),
+  };
+}
+
+function read(message: Uint8Array): Account {
+  return decodeMessage(AccountRequest, message).account ?? { name: '', password: '', groups: [] };
+}
+
+/** The empty name stands for all users. */
+async function* usersNamed(accounts: Accounts, name: string, signal: AbortSignal): AsyncGenerator<User> {
+  const directory = await accounts.current(signal);
+  yield* name === '' ? directory.users : [existing(name, directory.user(name))];
+}
+
+function encodeUser({ name, roles }: User): Uint8Array {
+  const groups = roles.map((role) => GROUPS.get(role) ?? role);
+  return AccountResponse.encode({ account: { name, fullName: name, groups } }).finish();
+}
+
+/** A change that only requires the user to exist. */
+function unchanged(name: string): UserChange {
+  return { name, password: undefined, roles: undefined, check: (known) => void existing(name, known) };
+}
+
+function existing(name: string, known: User | null): User {
+  if (known !== null) return known;
+  throw new CompatibleError(Code.NOT_FOUND, `there is no user "${name}"`, 'user-not-found', { 'login-name': name });
+}
+
+function refuseKnown(known: User | null): void {
+  if (known === null) return;
+  const { name } = known;
+  throw new CompatibleError(Code.ALREADY_EXISTS, `user "${name}" exists`, 'user-conflict', { 'login-name': name });
+}

@@ -1,0 +1,54 @@
+// AppendRecords through a published SDK.
+import { expect, it } from 'vitest';
+import { compatibleService } from '../../support/kurrent/compatible-service.ts';
+import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { runGraveyar, startServerProcess } from '../../support/processes/server-process.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const sdk = await loadSdk('@kurrent/kurrentdb-client');
+const connect = (address: string) => sdkClient(sdk, address);
+const records = (streams: readonly string[]): unknown[] => streams.map((streamName) => ({ streamName, record: sdk.jsonEvent({ type: 't', data: {} }) }));
+const check = (streamName: string, expectedState: unknown): unknown => ({ type: 'streamState', streamName, expectedState });
+
+it('keeps the order of records across streams, and can be repeated', async () => {
+  const service = await compatibleService();
+  const client = connect(service.address);
+  const sent = records(['a', 'b', 'a', 'a', 'b']);
+  const result = await client.appendRecords(sent, [check('a', 'no_stream')]);
+  expect(result).toMatchObject({ position: 5n, responses: [{ revision: 2n }, { revision: 1n }] });
+  expect(await client.appendRecords(sent, [check('a', 'no_stream')])).toEqual(result);
+  const stored = await Array.fromAsync(service.client().readAll(), ({ streamId, revision }) => `${streamId}${revision}`);
+  expect(stored).toEqual(['a0', 'b0', 'a1', 'a2', 'b1']);
+});
+
+it('reports all failed checks, and lets one of two appends pass that check each other', async () => {
+  const client = connect((await compatibleService()).address);
+  await client.appendRecords(records(['live', 'deleted']));
+  await client.deleteStream('deleted');
+  await client.tombstoneStream('gone');
+  const streams = ['live', 'missing', 'deleted', 'gone'];
+  for (const [state, failing] of [[0n, [1, 2, 3]], ['stream_exists', [1, 2, 3]], ['no_stream', [0]]] as const) {
+    const append = client.appendRecords(records(['x']), streams.map((stream) => check(stream, state)));
+    await expect(append).rejects.toMatchObject({ violations: failing.map((checkIndex) => ({ checkIndex })) });
+  }
+  const raced = await Promise.allSettled([
+    client.appendRecords(records(['x']), [check('y', 'no_stream')]),
+    client.appendRecords(records(['y']), [check('x', 'no_stream')]),
+  ]);
+  expect(raced.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+});
+
+it('stores the largest interleaved append soundly, through --kurrent-port', async ({ onTestFinished }) => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const port = String((await freePorts(1))[0]);
+  const server = await startServerProcess({ dataDirectory: path, flags: ['--kurrent-port', port] });
+  onTestFinished(() => server.kill('SIGKILL'));
+  const client = connect(`127.0.0.1:${port}`);
+  const many = records(Array.from({ length: 10_001 }, (_, at) => `s${at % 3}`));
+  await expect(client.appendRecords(many)).rejects.toThrow('10,000');
+  expect(await client.appendRecords(many.slice(1))).toMatchObject({ position: 10_000n });
+  expect(await server.stop()).toMatchObject({ code: 0 });
+  expect(await runGraveyar(['check', '--data-directory', path])).toMatchObject({ code: 0 });
+});

@@ -1,0 +1,121 @@
+// One contract for both protocols: the table of expected versions, and random operations by both
+// against one model.
+import { randomUUID } from 'node:crypto';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { Expected } from '../../../src/client/index.ts';
+import { compatibleProtocol, outcomeOf, ownProtocol } from '../../support/kurrent/both-protocols.ts';
+import type { PlainEvent, Protocol } from '../../support/kurrent/both-protocols.ts';
+import { compatibleService } from '../../support/kurrent/compatible-service.ts';
+import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { runs } from '../../support/runs.ts';
+
+const WAYS = ['own', 'Append', 'BatchAppend'] as const;
+
+async function protocols(): Promise<Record<(typeof WAYS)[number], Protocol>> {
+  // The newer SDK cuts times to seconds.
+  const sdk = await loadSdk('@eventstore/db-client');
+  const service = await compatibleService();
+  const client = sdkClient(sdk, service.address);
+  return { own: ownProtocol(service.client()), Append: compatibleProtocol(sdk, client, false), BatchAppend: compatibleProtocol(sdk, client, true) };
+}
+
+const event = (isJson = true): PlainEvent => ({ id: randomUUID(), isJson, text: `é${randomUUID()}` });
+
+/** For a stream that is missing, at revision 1, deleted after revision 1, and tombstoned. */
+const TABLE: readonly (readonly [Expected, ...(number | string)[]])[] = [
+  ['no-stream', 0, 'conflict', 2, 'tombstoned'],
+  ['any', 0, 2, 2, 'tombstoned'],
+  ['stream-exists', 'conflict', 2, 'conflict', 'tombstoned'],
+  [1, 'conflict', 2, 2, 'tombstoned'],
+  [0, 'conflict', 'conflict', 'conflict', 'tombstoned'],
+];
+
+it.each(WAYS)('%s: expected versions and repetitions follow the table', async (way) => {
+  const protocol = (await protocols())[way];
+  for (const [expected, ...outcomes] of TABLE) {
+    for (const [state, outcome] of outcomes.entries()) {
+      const stream = `${expected} ${state}`;
+      if (state > 0) await protocol.append(stream, [event(), event()], 'any');
+      if (state > 1) await protocol.remove(stream, state === 3);
+      const events = [event()];
+      for (const attempt of ['first', 'again']) expect(await outcomeOf(protocol.append(stream, events, expected)), `${stream} ${attempt}`).toBe(outcome);
+    }
+  }
+  const [a, b, c] = [event(), event(), event()];
+  await protocol.append('s', [a, b, c], 'no-stream');
+  expect(await protocol.append('s', [b], 0)).toBe(1);
+  expect(await outcomeOf(protocol.append('s', [c, event()], 1))).toBe('conflict');
+});
+
+/** The model of a stream. */
+class Stream {
+  readonly name = randomUUID();
+  readonly events: PlainEvent[] = [];
+  state: 'missing' | 'exists' | 'tombstoned' = 'missing';
+  first = 0;
+  maxCount = Infinity;
+  last: { readonly events: PlainEvent[]; readonly expected: Expected } | null = null;
+
+  append(events: PlainEvent[], expected: Expected): number | string {
+    if (this.state === 'tombstoned') return this.state;
+    const holding = ['any', this.events.length - 1, this.state === 'exists' ? 'stream-exists' : 'no-stream'];
+    if (!holding.includes(expected)) return 'conflict';
+    this.state = 'exists';
+    this.last = { events, expected };
+    return this.events.push(...events) - 1;
+  }
+
+  /** Removed events stay removed. */
+  read(): unknown[] | string {
+    this.first = Math.max(this.first, this.events.length - this.maxCount);
+    if (this.state !== 'exists') return this.state;
+    return this.events.map((one, revision) => ({ ...one, revision, metadata: { text: one.text } })).slice(this.first);
+  }
+}
+
+const steps = fc.record({
+  kind: fc.constantFrom('append', 'append', 'append', 'append', 'repeat', 'delete', 'retain'),
+  writer: fc.constantFrom(...WAYS),
+  reader: fc.constantFrom(...WAYS),
+  expected: fc.oneof(fc.constantFrom<Expected>('any', 'any', 'no-stream', 'stream-exists'), fc.nat(4)),
+  formats: fc.array(fc.boolean(), { minLength: 1, maxLength: 3 }),
+  number: fc.integer({ min: 1, max: 6 }),
+  isFirst: fc.boolean(),
+});
+type Step = typeof steps extends fc.Arbitrary<infer T> ? T : never;
+
+async function apply({ kind, expected, formats, number }: Step, protocol: Protocol, stream: Stream): Promise<void> {
+  const { name, last, state, events: { length } } = stream;
+  if (kind === 'append') {
+    const events = formats.map(event);
+    expect(await outcomeOf(protocol.append(name, events, expected))).toBe(stream.append(events, expected));
+  } else if (kind === 'repeat' && state === 'exists' && last !== null) {
+    expect(await protocol.append(name, last.events, last.expected)).toBe(length - 1);
+  } else if (kind === 'delete' && state === 'exists') {
+    await protocol.remove(name, number === 1);
+    stream.state = number === 1 ? 'tombstoned' : 'missing';
+    stream.first = length;
+  } else if (kind === 'retain' && state !== 'tombstoned') {
+    const counts = formats[0] === true;
+    await protocol.retain(name, counts ? { maxCount: number } : { truncateBefore: number });
+    stream.maxCount = counts ? number : Infinity;
+    if (!counts) stream.first = Math.max(stream.first, Math.min(number, length));
+  }
+}
+
+it('random operations by both protocols agree with one model', async () => {
+  const ways = await protocols();
+  const property = fc.asyncProperty(fc.array(steps, { minLength: 10, maxLength: 30 }), async (all) => {
+    const [first, second] = [new Stream(), new Stream()];
+    for (const step of all) {
+      const stream = step.isFirst ? first : second;
+      await apply(step, ways[step.writer], stream);
+      const backwards = step.number % 2 === 0;
+      const read = ways[step.reader].read(stream.name, backwards ? 'backwards' : 'forwards');
+      expect([await outcomeOf(read.then((events) => (backwards ? events.reverse() : events)))]).toMatchObject([stream.read()]);
+    }
+  });
+  await fc.assert(property, { numRuns: runs(60) });
+  expect(await ways.Append.read(null, 'forwards')).toEqual(await ways.own.read(null, 'forwards'));
+});

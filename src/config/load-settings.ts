@@ -147,7 +147,9 @@ function checkRelations(settings: Settings, problems: string[]): void {
     problems.push('--tls-client-authority: needs --tls-certificate and --tls-key');
   }
   if (settings.port === settings.kurrentPort) {
-    problems.push(`--port and --kurrent-port: both are ${settings.port}; leave --kurrent-port out, --port serves all SDKs`);
+    problems.push(
+      `--port and --kurrent-port: both are ${settings.port}; leave --kurrent-port out, --port serves all SDKs`,
+    );
   }
   if (settings.port !== 0 && settings.port === settings.metricsPort && settings.host === settings.metricsHost) {
     problems.push(`--port and --metrics-port: both are ${settings.port} on ${settings.host}; they must differ`);

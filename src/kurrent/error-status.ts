@@ -82,5 +82,7 @@ function statusOf({ code, message, trailers }: KnownError): CallStatus {
 
 /** Trailers are ASCII. Other characters are percent-encoded. */
 function printable(text: string): string {
-  return clip(text).toWellFormed().replace(/[^ -~]/gu, encodeURIComponent);
+  return clip(text)
+    .toWellFormed()
+    .replace(/[^ -~]/gu, encodeURIComponent);
 }

@@ -25,7 +25,9 @@ export function clusterInfo(admin: ClusterAdmin | null, called: string, clock: C
     status === undefined || others.length < 2
       ? [member(status?.memberId ?? 1, called, true, clock)]
       : others.map(({ id, clientAddress, active }) => ({
-...member(id, clientAddress, id === status.leaderId, clock), isAlive: active !== false }));
+          ...member(id, clientAddress, id === status.leaderId, clock),
+          isAlive: active !== false,
+        }));
   return ClusterInfo.encode({ members }).finish();
 }
 

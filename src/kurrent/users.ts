@@ -33,7 +33,12 @@ const userOf = ({ admitted }: ServedCall): string | null => admitted?.caller?.us
 export function userMethods(access: AccessControl): Record<keyof typeof UsersService, CallFactory> {
   const { accounts } = access;
   const setting = (change: (account: Account) => UserChange): CallFactory =>
-    unary({ read, target, encode, run: (account, signal, call) => accounts.setUser(change(account), userOf(call), signal) });
+    unary({
+      read,
+      target,
+      encode,
+      run: (account, signal, call) => accounts.setUser(change(account), userOf(call), signal),
+    });
   return {
     create: setting(({ name, password, groups }) => ({ name, password, roles: rolesOf(groups), check: refuseKnown })),
     update: setting(({ name, groups }) => ({ ...unchanged(name), roles: rolesOf(groups) })),

@@ -5,15 +5,17 @@
 import { invalidArgument } from '../domain/validate-text.ts';
 import type { UUID } from '../wire/gen/bigint/kurrent/v1/shared.ts';
 
+const DIGITS = 32;
+
 /** The UUID as text, not validated. Throws INVALID_ARGUMENT when it is missing. */
 export function readUuid(uuid: UUID | undefined, field: string): string {
   switch (uuid?.value?.$case) {
     case 'string':
-      return uuid.value.string;
+      // Some libraries leave the hyphens out.
+      return uuid.value.string.length === DIGITS ? hyphenated(uuid.value.string) : uuid.value.string;
     case 'structured': {
       const { mostSignificantBits, leastSignificantBits } = uuid.value.structured;
-      const hex = digits(mostSignificantBits) + digits(leastSignificantBits);
-      return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');
+      return hyphenated(digits(mostSignificantBits) + digits(leastSignificantBits));
     }
     case undefined:
       throw invalidArgument(field, 'must be set');
@@ -32,4 +34,8 @@ export function writeUuid(id: string, structured: boolean): UUID {
 
 function digits(bits: bigint): string {
   return BigInt.asUintN(64, bits).toString(16).padStart(16, '0');
+}
+
+function hyphenated(hex: string): string {
+  return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');
 }

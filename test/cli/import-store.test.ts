@@ -26,7 +26,14 @@ async function contentOf(client: GraveyarClient): Promise<unknown[]> {
 
 function listed(...events: readonly Partial<RecordedEvent>[]): Pick<SourceStore, 'end' | 'events'> {
   const empty = { streamId: 's', type: 't', contentType: '', data: Buffer.of(), metadata: Buffer.of(), tags: [] };
-  const all = events.map((event, at) => ({ ...empty, id: eventId(at), revision: 0, position: at, createdAt: 1000 + at, ...event }));
+  const all = events.map((event, at) => ({
+    ...empty,
+    id: eventId(at),
+    revision: 0,
+    position: at,
+    createdAt: 1000 + at,
+    ...event,
+  }));
   return { end: () => Promise.resolve(all.length), events: () => ReadableStream.from(all) };
 }
 
@@ -34,7 +41,8 @@ describe('an import from a store', () => {
   it('brings events, metadata and tombstones over, with a password, and can be repeated', async () => {
     const [source, target] = [await startSecured({ more: kurrentMethods }), await serviceOfTest()];
     const [old, fresh] = [source.as(), target.client()];
-    for (const stream of ['a', 'ü', 'a', 'cut', 'cut', 'gone']) await old.append(stream, [{ type: 't', data: { stream }, metadata: { by: 'ann' } }]);
+    for (const stream of ['a', 'ü', 'a', 'cut', 'cut', 'gone'])
+      await old.append(stream, [{ type: 't', data: { stream }, metadata: { by: 'ann' } }]);
     const metadata = { maxCount: 5, maxAgeSeconds: 9999, acl: { read: ['ann'] }, custom: { owner: 'Zoë' } };
     await old.setStreamMetadata('a', metadata);
     await old.setStreamMetadata('cut', { truncateBefore: 1 });
@@ -48,7 +56,10 @@ describe('an import from a store', () => {
     expect(refused.stderr).toContain('UNAUTHENTICATED');
     expect(refused.stderr).not.toContain('not-the-password');
     expect((await run(ADMIN.password)).stdout).toMatch(/^imported 4 events.*\nverified/);
-    expect(JSON.parse((await run(ADMIN.password, '--json')).stdout)).toMatchObject({ duplicates: 4, renumbered: ['cut'] });
+    expect(JSON.parse((await run(ADMIN.password, '--json')).stdout)).toMatchObject({
+      duplicates: 4,
+      renumbered: ['cut'],
+    });
     expect(await contentOf(fresh)).toEqual(await contentOf(old));
     expect((await fresh.streamMetadata('a')).metadata).toEqual(metadata);
     await expect(fresh.append('gone', [{ type: 't' }])).rejects.toMatchObject({ code: 'STREAM_TOMBSTONED' });
@@ -58,7 +69,10 @@ describe('an import from a store', () => {
     const source = await compatibleService();
     const other = await compatibleService({ pipeline: source.pipeline });
     const target = await serviceOfTest();
-    await source.client().append('s', Array.from({ length: 900 }, () => ({ type: 't', data: ['x'.repeat(9000)] })));
+    await source.client().append(
+      's',
+      Array.from({ length: 900 }, () => ({ type: 't', data: ['x'.repeat(9000)] })),
+    );
     const address = parseConnectionString(`esdb://${other.address},${source.address}?tls=false`, 'from');
     const store = new SourceStore(address, null, systemClock, signal);
     const stop = new AbortController();
@@ -84,7 +98,12 @@ describe('an import from a store', () => {
     ];
     await importStore(listed(...events.slice(0, 5)), client, { ...OPTIONS, eventsOnly: true });
     for (const duplicates of [3, 5]) {
-      expect(await importStore(listed(...events), client, OPTIONS)).toEqual({ events: 5, duplicates, retimed: 1, renumbered: ['s'] });
+      expect(await importStore(listed(...events), client, OPTIONS)).toEqual({
+        events: 5,
+        duplicates,
+        retimed: 1,
+        renumbered: ['s'],
+      });
       expect(await Array.fromAsync(client.readAll(), ({ id }) => id)).toEqual([eventId(1), eventId(5)]);
     }
     expect((await client.streamMetadata('gone')).deleted).toBe(true);

@@ -24,7 +24,11 @@ const TEXTS = ['', '$', '$$', '$$$', '$all', '$ce-', '$et-', '$>', 'a::b', '\0',
 const NUMBERS = [0, 1, 2, 7, 2 ** 31, 2 ** 32 - 1, 2 ** 53, 2 ** 63];
 const ALL = { 2: { 1: { 1: 1, 2: 1 } }, 7: { 2: { 1: '^(?!(a$))', 2: ['t', 'u'] }, 3: 1, 5: 1 } };
 /** Reads of the whole store, and subscriptions. */
-const READS: Fields[] = [{ 1: { ...ALL, 3: 1, 5: 9 } }, { 1: { ...ALL, 6: {} } }, { 1: { 1: { 1: { 3: '$et-t' }, 2: 1 }, 6: {} } }];
+const READS: Fields[] = [
+  { 1: { ...ALL, 3: 1, 5: 9 } },
+  { 1: { ...ALL, 6: {} } },
+  { 1: { 1: { 1: { 3: '$et-t' }, 2: 1 }, 6: {} } },
+];
 
 /** A valid message, in which some values are extreme and some fields are missing. */
 function extreme(value: unknown, random: SeededRandom): unknown {
@@ -48,7 +52,8 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
     const memory = memoryOf(2 ** 30);
     const service = await startSecured({ more: kurrentMethods, memory });
     const { client } = service.raw();
-    const noise = (low: number, range: number): Buffer => Buffer.from(Array.from({ length: random.below(60) }, () => low + random.below(range)));
+    const noise = (low: number, range: number): Buffer =>
+      Buffer.from(Array.from({ length: random.below(60) }, () => low + random.below(range)));
     const damaged = (fields: Fields): Buffer => {
       const kind = random.below(10);
       if (kind < 6) return encodeFields(kind === 0 ? fields : (extreme(fields, random) as Fields));
@@ -59,10 +64,18 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
       const header = HEADERS[random.below(12)];
       if (header !== undefined) sent.set(header, noise(0x21, 94).toString());
       const requests = sample.map(damaged);
-      const { code, details, metadata } = await callMethod(client, method, requests, sent, method === 'Streams/Read' ? 1 : Infinity);
+      const { code, details, metadata } = await callMethod(
+        client,
+        method,
+        requests,
+        sent,
+        method === 'Streams/Read' ? 1 : Infinity,
+      );
       // Clients expect INTERNAL for invalid settings.
       if (metadata.get('exception')[0] === 'persistent-subscription-failed') return;
-      expect(EXPECTED, `${method}: ${details}: ${requests.map((one) => one.toString('hex')).join(' ')}`).toContain(code);
+      expect(EXPECTED, `${method}: ${details}: ${requests.map((one) => one.toString('hex')).join(' ')}`).toContain(
+        code,
+      );
     };
     for (let round = 0; round < rounds; round++) {
       const reads = READS.map((read): [string, Fields[]] => ['Streams/Read', [read]]);
@@ -71,20 +84,29 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
       }
     }
     expect([service.errors, service.fatal]).toEqual([[], []]);
-    await eventually('all calls to end', () => service.server.liveCalls + memory.requests.used + memory.responses.used === 0);
+    await eventually(
+      'all calls to end',
+      () => service.server.liveCalls + memory.requests.used + memory.responses.used === 0,
+    );
   });
 
   it('stops decoding a message with too many fields', async () => {
     const { client } = (await compatibleService()).raw();
     const failure = async (fields: number): Promise<string> =>
-      (await callMethod(client, 'StreamsService/AppendRecords', [Buffer.alloc(2 * fields, '1200', 'hex')], headers({}))).details;
+      (await callMethod(client, 'StreamsService/AppendRecords', [Buffer.alloc(2 * fields, '1200', 'hex')], headers({})))
+        .details;
     expect(await failure(FIELDS_MAX)).not.toContain('too many fields');
     expect(await failure(FIELDS_MAX + 1)).toContain('too many fields');
   });
 
-  it.each([['Streams/Append', 1], ['Streams/BatchAppend', 0]])('refuses small messages of %s beyond the memory for requests', async (method, at) => {
+  it.each([
+    ['Streams/Append', 1],
+    ['Streams/BatchAppend', 0],
+  ])('refuses small messages of %s beyond the memory for requests', async (method, at) => {
     const { client } = (await compatibleService({ memory: memoryOf(20_000) })).raw();
     const message = encodeFields(sampleCalls('s')[method]?.[at] ?? {});
-    expect(await callMethod(client, method, new Array<Buffer>(200).fill(message), headers({}))).toMatchObject({ code: 8 });
+    expect(await callMethod(client, method, new Array<Buffer>(200).fill(message), headers({}))).toMatchObject({
+      code: 8,
+    });
   });
 });

@@ -19,4 +19,3 @@ export function mutated(sample: Uint8Array, random: SeededRandom): Buffer {
   }
   return bytes;
 }
-

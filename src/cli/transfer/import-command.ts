@@ -91,7 +91,9 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   const lines = [summary(events, duplicates, seconds), 'verified: they equal the events of the source\n'];
   if (retimed > 0) lines.push(`${grouped(retimed)} events were older than the one before, and got its time\n`);
   if (renumbered.length > 0) {
-    lines.push(`${grouped(renumbered.length)} streams lack their first events, and have lower revisions here; --json lists them\n`);
+    lines.push(
+      `${grouped(renumbered.length)} streams lack their first events, and have lower revisions here; --json lists them\n`,
+    );
   }
   await write(terminal.stdout, lines.join(''));
 }

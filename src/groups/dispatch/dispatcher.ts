@@ -33,6 +33,8 @@ export class Dispatcher {
   readonly #open = new OpenEvents();
   readonly #delayed = new Set<Entry>();
   #missing: number[] = [];
+  /** Events that wait for {@link load}. */
+  #loading = 0;
   /** The last place that was examined. -1: none. */
   #examined: number;
   /** No place above it was ever delivered or settled. */
@@ -246,6 +248,7 @@ export class Dispatcher {
   load(place: number, event: Pick<SourceEvent, 'streamId' | 'content'> | null): void {
     const entry = this.#open.get(place);
     if (entry?.state !== 'loading') return;
+    this.#loading -= 1;
     if (event === null) {
       this.#settle(entry);
       return;
@@ -290,6 +293,11 @@ export class Dispatcher {
       } else if (entry.content === null) {
         entry.state = 'loading';
         this.#missing.push(entry.place);
+        this.#loading += 1;
+      } else if (this.#loading > 0 && this.#settings.strategy === 'single') {
+        // It must not overtake a retry whose content is being read again.
+        this.#queue.putBack(entry);
+        return null;
       } else {
         return entry;
       }

@@ -7,13 +7,18 @@ import { streamOf } from '../../groups/wire-events.ts';
 import type { ServedCall } from '../access/identified-call.ts';
 
 /** Rejects if there is an event among them that the caller may not read. Others get them then. */
-export async function checkDeliveries({ admitted }: ServedCall, group: string, consumer: GroupConsumer, dispatched: readonly Dispatched[]): Promise<void> {
-    if (admitted === null) return;
-    try {
-      await admitted.groups.checkEvents(group, () => new Set(dispatched.map(({ content }) => streamOf(content))));
-    } catch (error) {
-      // The consumer has not seen them, so this does not count as an attempt.
-      consumer.leave(true);
-      throw error;
-    }
+export async function checkDeliveries(
+  { admitted }: ServedCall,
+  group: string,
+  consumer: GroupConsumer,
+  dispatched: readonly Dispatched[],
+): Promise<void> {
+  if (admitted === null) return;
+  try {
+    await admitted.groups.checkEvents(group, () => new Set(dispatched.map(({ content }) => streamOf(content))));
+  } catch (error) {
+    // The consumer has not seen them, so this does not count as an attempt.
+    consumer.leave(true);
+    throw error;
   }
+}

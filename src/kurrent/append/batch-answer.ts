@@ -5,6 +5,7 @@
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { varintLength } from '../../lib/varint.ts';
 import type { CallStatus } from '../../wire/status.ts';
 import {
   AccessDenied,
@@ -15,50 +16,51 @@ import {
   Unknown,
   WrongExpectedVersion,
 } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
-import type { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
-import { BatchAppendResp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import type { BatchAppendReq_Options as Options } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { wirePosition } from '../position.ts';
+import { Status } from '../../wire/gen/google/rpc/status.ts';
+import { fieldBytes, numeric, sized } from '../message-buffer.ts';
+import type { MessageBuffer } from '../message-buffer.ts';
+import { writePosition } from '../position.ts';
+import type { BatchOptions as Options } from './batch-request.ts';
 import type { AppendOutcome } from './run-append.ts';
 
 /** Which append an answer is for. Clients want both back as they sent them. */
 export interface BatchedAppend {
-  readonly correlationId: UUID;
+  readonly correlationId: Uint8Array;
   readonly options: Options;
 }
 
 const TYPES = 'type.googleapis.com/event_store.client.';
 
-/** The answer to an append that was decided. */
-export function outcomeAnswer(append: BatchedAppend, outcome: AppendOutcome): Uint8Array {
+/** The tags of the cases of `expected_stream_position`. */
+const EXPECTED_TAGS = { streamPosition: numeric(5), noStream: sized(6), any: sized(7), streamExists: sized(8) };
+
+/** Adds the answer to an append that was decided. */
+export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome: AppendOutcome): void {
   const { kind, revision } = outcome;
   if (kind === 'conflict') {
     const detail = WrongExpectedVersion.encode(conflict(revision, append.options)).finish();
-    return answer(
+    writeError(
+      out,
       append,
-      errorResult(Code.FAILED_PRECONDITION, 'WrongExpectedVersion', 'WrongExpectedVersion', detail),
+      { code: Code.FAILED_PRECONDITION, details: 'WrongExpectedVersion' },
+      'WrongExpectedVersion',
+      detail,
     );
+    return;
   }
-  const { position } = outcome;
-  return answer(append, {
-    $case: 'success',
-    success: {
-      currentRevisionOption:
-        revision === null
-          ? { $case: 'noStream', noStream: {} }
-          : { $case: 'currentRevision', currentRevision: BigInt(revision) },
-      positionOption:
-        position === null
-          ? { $case: 'noPosition', noPosition: {} }
-          : { $case: 'position', position: wirePosition(position) },
-    },
-  });
+  // By hand, because the generated code allocates a writer and a buffer for each answer.
+  const position = outcome.position === null ? 0 : Number(writePosition(outcome.position));
+  const positionBytes = position === 0 ? 0 : 2 * (1 + varintLength(position));
+  const successBytes = 1 + varintLength(revision ?? 0) + fieldBytes(positionBytes);
+  beginAnswer(out, append, successBytes).field(sized(3), successBytes);
+  out.field(revision === null ? sized(2) : numeric(1), revision ?? 0);
+  if (position === 0) out.field(sized(4), 0);
+  else out.field(sized(3), positionBytes).field(numeric(1), position).field(numeric(2), position);
 }
 
-/** The answer to an append that failed. `status`: what a call would end with. */
-export function failureAnswer(append: BatchedAppend, error: unknown, status: CallStatus): Uint8Array {
-  const [type, detail] = detailOf(error, append.options, status.details);
-  return answer(append, errorResult(status.code, status.details, type, detail));
+/** Adds the answer to an append that failed. `status`: what a call would end with. */
+export function writeFailure(out: MessageBuffer, append: BatchedAppend, error: unknown, status: CallStatus): void {
+  writeError(out, append, status, ...detailOf(error, append.options, status.details));
 }
 
 function detailOf(
@@ -79,16 +81,32 @@ function detailOf(
   return ['Unknown', Unknown.encode({}).finish()];
 }
 
-type Result = NonNullable<BatchAppendResp['result']>;
-
-function errorResult(code: Code, message: string, type: string, detail: Uint8Array): Result {
+function writeError(
+  out: MessageBuffer,
+  append: BatchedAppend,
+  { code, details: message }: Pick<CallStatus, 'code' | 'details'>,
+  type: string,
+  detail: Uint8Array,
+): void {
   const details = [{ typeUrl: TYPES + type, value: Buffer.from(detail) }];
-  return { $case: 'error', error: { code, message, details } };
+  const error = Status.encode({ code, message, details }).finish();
+  beginAnswer(out, append, error.length).field(sized(2), error.length).copy(error);
 }
 
-function answer({ correlationId, options }: BatchedAppend, result: Result): Uint8Array {
-  const { streamIdentifier, expectedStreamPosition } = options;
-  return BatchAppendResp.encode({ correlationId, result, streamIdentifier, expectedStreamPosition }).finish();
+/** Writes a BatchAppendResp up to its result, whose content has `resultBytes`. */
+function beginAnswer(
+  out: MessageBuffer,
+  { correlationId, options }: BatchedAppend,
+  resultBytes: number,
+): MessageBuffer {
+  const { streamIdentifier, expectedStreamPosition: expected } = options;
+  const name = streamIdentifier?.streamName ?? Buffer.alloc(0);
+  const revision = expected?.$case === 'streamPosition' ? Number(expected.streamPosition) : 0;
+  const repeated = fieldBytes(correlationId.length) + fieldBytes(fieldBytes(name.length)) + 1 + varintLength(revision);
+  out.begin(repeated + fieldBytes(resultBytes));
+  out.field(sized(1), correlationId.length).copy(correlationId);
+  out.field(sized(4), fieldBytes(name.length)).field(sized(3), name.length).copy(name);
+  return out.field(EXPECTED_TAGS[expected?.$case ?? 'any'], revision);
 }
 
 function conflict(revision: number | null, { expectedStreamPosition: expected }: Options): WrongExpectedVersion {

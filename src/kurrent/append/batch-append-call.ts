@@ -20,7 +20,7 @@ import type { CallContext } from '../../grpc/call-context.ts';
 import { ServerCall } from '../../grpc/server-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
-import { BatchAppendReq } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { checkRequestMemory } from '../collecting-call.ts';
 import { decodeMessage } from '../decode-message.ts';
 import { readExpectedVersion } from '../expected-version.ts';
@@ -29,9 +29,10 @@ import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../stream-name.ts';
 import { readUuid } from '../uuid.ts';
-import { failureAnswer, outcomeAnswer } from './batch-answer.ts';
+import { writeFailure, writeOutcome } from './batch-answer.ts';
 import type { BatchedAppend } from './batch-answer.ts';
-import { readProposedEvent } from './proposed-event.ts';
+import { readBatchRequest } from './batch-request.ts';
+import type { BatchOptions } from './batch-request.ts';
 import { runAppend } from './run-append.ts';
 import type { AppendOutcome } from './run-append.ts';
 
@@ -55,7 +56,7 @@ interface OpenAppend extends BatchedAppend {
   /** Its estimated memory. */
   bytes: number;
   /** Why one of its events is invalid. Undefined: none is. */
-  invalid?: StoreError;
+  invalid: StoreError | undefined;
 }
 
 /** Creates the calls of BatchAppend. */
@@ -109,10 +110,12 @@ class BatchAppendCall extends ServerCall {
   }
 
   #take(message: Uint8Array): void {
-    const { correlationId, options, proposedMessages, isFinal } = decodeMessage(BatchAppendReq, message);
-    const key = readUuid(correlationId, 'correlation_id').toLowerCase();
-    const append = this.#open.get(key) ?? this.#begin(key, correlationId, options);
-    const bytes = message.length + OVERHEAD_BYTES * (1 + proposedMessages.length);
+    const { correlationId, options, events, invalid, isFinal } = readBatchRequest(message);
+    // Most appends have one message, and need no key.
+    const isAlone = isFinal && this.#open.size === 0;
+    const key = isAlone ? '' : readUuid(decodeMessage(UUID, correlationId), 'correlation_id').toLowerCase();
+    const append = this.#open.get(key) ?? begin(correlationId, options);
+    const bytes = message.length + OVERHEAD_BYTES * (1 + events.length);
     append.length += message.length;
     append.bytes += bytes;
     this.#bytes += bytes;
@@ -120,27 +123,15 @@ class BatchAppendCall extends ServerCall {
       const rule = `${countText(limits.requestBytes)} bytes in appends without a final message`;
       throw invalidArgument('proposed_messages', 'are too large in total', rule);
     }
-    try {
-      for (const proposed of proposedMessages) append.events.push(readProposedEvent(proposed));
-    } catch (error) {
-      if (!isStoreError(error)) throw error;
-      append.invalid ??= error;
+    for (const event of events) append.events.push(event);
+    append.invalid ??= invalid;
+    if (isFinal) {
+      this.#open.delete(key);
+      this.#run(append);
+    } else {
+      checkRequestMemory(this.context);
+      this.#open.set(key, append);
     }
-    if (!isFinal) {
- checkRequestMemory(this.context);
- return;
-}
-    this.#open.delete(key);
-    this.#run(append);
-  }
-
-  #begin(key: string, correlationId: BatchAppendReq['correlationId'], options: BatchAppendReq['options']): OpenAppend {
-    if (correlationId === undefined || options === undefined) {
-      throw invalidArgument('options', 'must be set in the first message of an append');
-    }
-    const append = { correlationId, options, events: [], length: 0, bytes: 0 };
-    this.#open.set(key, append);
-    return append;
   }
 
   #run(append: OpenAppend): void {
@@ -148,7 +139,8 @@ class BatchAppendCall extends ServerCall {
     this.#unanswered += 1;
     this.#decide(append).then(
       (outcome) => {
-        this.#answer(append, outcomeAnswer(append, outcome));
+        writeOutcome(this.#answers, append, outcome);
+        this.#sendSoon(append);
       },
       (error: unknown) => {
         this.#refuse(append, error);
@@ -172,12 +164,11 @@ class BatchAppendCall extends ServerCall {
       return;
     }
     const status = this.errorStatus(error, this.context.failures.report(error, this.method, this.peer));
-    this.#answer(append, failureAnswer(append, error, status));
+    writeFailure(this.#answers, append, error, status);
+    this.#sendSoon(append);
   }
 
-  #answer(append: OpenAppend, answer: Uint8Array): void {
-    if (this.ended) return;
-    this.#answers.add(answer);
+  #sendSoon(append: OpenAppend): void {
     if (this.#answered.push(append) === 1) afterMicrotasks(this.#flush);
   }
 
@@ -231,4 +222,9 @@ class BatchAppendCall extends ServerCall {
     if (this.#closing.error === null) this.succeed();
     else this.fail(this.#closing.error);
   }
+}
+
+function begin(correlationId: Uint8Array, options: BatchOptions | undefined): OpenAppend {
+  if (options === undefined) throw invalidArgument('options', 'must be set in the first message of an append');
+  return { correlationId, options, events: [], length: 0, bytes: 0, invalid: undefined };
 }

@@ -5,6 +5,9 @@
 import type { Append } from '../../domain/append.ts';
 import { isStoreError, StoreError, streamTombstoned } from '../../domain/errors.ts';
 import { describeVersion } from '../../domain/expected-version.ts';
+import { decodeRetention } from '../../domain/retention.ts';
+import { metadataStreamOf } from '../../domain/stream-metadata.ts';
+import { lastEvent } from '../../groups/state/stream-reads.ts';
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import { deletionOf } from '../../grpc/metadata-request.ts';
 import type { Deletion } from '../../grpc/metadata-request.ts';
@@ -58,8 +61,25 @@ async function runDeletion(
     if (tombstone && result.duplicate) throw streamTombstoned(streamId);
     return result.lastPosition;
   } catch (error) {
-    throw isStoreError(error) ? asExpected(error, deletion) : error;
+    if (!isStoreError(error)) throw error;
+    if (deletion.expectedVersion.kind === 'revision' && error.is('WRONG_EXPECTED_VERSION')) {
+      throw await withLastRevision(parts, error, signal);
+    }
+    throw asExpected(error, deletion);
   }
+}
+
+/** Clients tell a deleted stream from one that never existed by its last revision. */
+async function withLastRevision(
+  { pipeline }: StoreParts,
+  error: StoreError<'WRONG_EXPECTED_VERSION'>,
+  signal: AbortSignal,
+): Promise<StoreError> {
+  const { code, message, details } = error;
+  const change =
+    details.actualRevision === null ? await lastEvent(pipeline, metadataStreamOf(details.streamId), signal) : null;
+  const deleted = change === null ? 0 : decodeRetention(change.metadata).forgottenBelow;
+  return deleted === 0 ? error : new StoreError(code, message, { ...details, actualRevision: deleted - 1 });
 }
 
 function asExpected(error: StoreError, { streamId, expectedVersion, tombstone }: Deletion): StoreError {

@@ -44,7 +44,7 @@ export async function runAppend(
     const part = streamPart(streamId, expectedVersion, events);
     const results = await pipeline.append({ streams: [part], condition: null }, signal);
     const result = defined(results[0], 'a result for the one stream of an append');
-    if (result.duplicate && await isRepeatedElsewhere(parts.pipeline, part, result, signal))
+    if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };
     return { kind: 'appended', revision: result.lastRevision, position: result.lastPosition };
   } catch (error) {

@@ -167,6 +167,8 @@ class ConsumerCall extends ServerCall {
       while (!this.ended) {
         const deliveries = await consumer.next();
         await checkDeliveries(this, nameOf(target), consumer, deliveries);
+        // Otherwise the acknowledgement of a retry would settle the overdue delivery instead.
+        this.#expire(consumer);
         for (const dispatched of deliveries) {
           const { id, message } = await encodeDelivery(dispatched, form, pipeline, this.signal);
           this.#held.add(id, dispatched.delivery, dispatched.dueAt);
@@ -218,10 +220,17 @@ class ConsumerCall extends ServerCall {
     this.context.clock.setTimer(SWEEP_MILLIS, () => {
       this.#sweeping = false;
       if (this.ended) return;
-      const expired = this.#held.expire(this.context.clock.monotonicMillis());
-      if (expired > 0) consumer.request(expired);
+      this.#expire(consumer);
       this.#sweepLater(consumer);
     });
+  }
+
+  /** Gives overdue events back before it asks for more, so that they come first. */
+  #expire(consumer: GroupConsumer): void {
+    const expired = this.#held.expire(this.context.clock.monotonicMillis());
+    for (const delivery of expired)
+      consumer.refuse(delivery, refusalOf(Action.Retry), 'the consumer did not settle it in time');
+    if (expired.length > 0) consumer.request(expired.length);
   }
 
   /** A loop, because the library delivers a buffered message while it is asked for it. */

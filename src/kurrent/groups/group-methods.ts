@@ -38,11 +38,16 @@ export function groupMethods(
   groups: ConsumerGroups,
 ): Record<keyof typeof PersistentSubscriptionsService, CallFactory> {
   return {
-    create: unary({ read: readCreate, target: ({ name }) => name, run: async (group, signal, call) => groups.create(await permitted(group, call), signal), encode: noFields }),
+    create: unary({
+      read: readCreate,
+      target: ({ name }) => name,
+      run: async (group, signal, call) => groups.create(await permitted(group, call), signal),
+      encode: noFields,
+    }),
     update: unary({
       read: readUpdate,
       target: ({ target }) => nameOf(target),
-run: async ({ target, settings, annotation }, _, call) =>
+      run: async ({ target, settings, annotation }, _, call) =>
         groups.update(await findGroup(groups, target, 'group-admin', call), () => settings, annotation),
       encode: noFields,
     }),
@@ -52,7 +57,7 @@ run: async ({ target, settings, annotation }, _, call) =>
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
       target: nameOf,
-run: async (target, _, call) => groups.delete(await findGroup(groups, target, 'group-admin', call)),
+      run: async (target, _, call) => groups.delete(await findGroup(groups, target, 'group-admin', call)),
       encode: noFields,
     }),
     getInfo: unary({
@@ -61,8 +66,9 @@ run: async (target, _, call) => groups.delete(await findGroup(groups, target, 'g
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
       run: async (target, signal, call) => {
-const name = await findGroup(groups, target, 'group-consume', call);
-return infoOf(parts, await groups.status(name, signal), signal);},
+        const name = await findGroup(groups, target, 'group-consume', call);
+        return infoOf(parts, await groups.status(name, signal), signal);
+      },
       encode: (subscription) => GetInfoResp.encode({ subscriptionInfo: subscription }).finish(),
     }),
     list: unary({
@@ -78,7 +84,7 @@ return infoOf(parts, await groups.status(name, signal), signal);},
         return { target: readTarget(options?.streamOption, options?.groupName ?? ''), most };
       },
       target: ({ target }) => nameOf(target),
-run: async ({ target, most }, _, call) =>
+      run: async ({ target, most }, _, call) =>
         groups.unpark(await findGroup(groups, target, 'group-admin', call), oldest(most), 'replayed'),
       encode: noFields,
     }),
@@ -125,7 +131,12 @@ async function listed(
   const found: Info[] = [];
   let after: string | null = null;
   for (;;) {
-    const page = await groups.list(after, limits.pageSize, signal, async (source) => admitted === null || admitted.groups.may('group-consume', source));
+    const page = await groups.list(
+      after,
+      limits.pageSize,
+      signal,
+      async (source) => admitted === null || admitted.groups.may('group-consume', source),
+    );
     for (const status of page.groups) {
       const { name, source } = status.definition;
       if (stream === null || targetOf(name, source).stream === stream) found.push(await infoOf(parts, status, signal));

@@ -35,14 +35,15 @@ export class HeldEvents {
     return delivery;
   }
 
-  /** Drops the deliveries that are due. Returns their number. */
-  expire(now: number): number {
-    const before = this.#held.size;
+  /** Drops the deliveries that are due. Returns them. */
+  expire(now: number): readonly number[] {
+    const expired: number[] = [];
     for (const [delivery, { id, dueAt }] of this.#held) {
       if (dueAt > now) break;
+      expired.push(delivery);
       this.#remove(delivery, id);
     }
-    return before - this.#held.size;
+    return expired;
   }
 
   #remove(delivery: number, id: string): void {

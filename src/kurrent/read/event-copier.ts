@@ -6,14 +6,10 @@
 import { varintLength } from '../../lib/varint.ts';
 import * as stored from '../../storage/event-fields.ts';
 import { FieldReader } from '../../storage/read-event.ts';
-import { fieldBytes } from '../message-buffer.ts';
+import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import { ticks } from '../ticks.ts';
 import { BINARY_TYPE, JSON_TYPE } from './recorded-event.ts';
-
-/** The tag of a field with a length, and of one with a number. */
-const sized = (field: number): number => (field << 3) | 2;
-const numeric = (field: number): number => field << 3;
 
 /** An entry of the map `metadata`, for short ASCII texts. */
 function entry(key: string, value: string): Buffer {

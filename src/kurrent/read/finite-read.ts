@@ -98,7 +98,8 @@ async function* derivedAnswers(
   const newest = { direction: 'backwards', from: null, limit: 1, filter, consistency } as const;
   for await (const { lastPosition } of pipeline.readAll(newest, signal)) {
     exists = true;
-    if (wantsLastRevision) yield answer({ $case: 'lastStreamPosition', lastStreamPosition: writePosition(lastPosition) });
+    if (wantsLastRevision)
+      yield answer({ $case: 'lastStreamPosition', lastStreamPosition: writePosition(lastPosition) });
   }
   if (!exists) yield notFound(read.streamId);
 }

@@ -15,7 +15,13 @@ import { eventMessage } from './recorded-event.ts';
 const LINK_TYPE = '$>';
 
 /** After other errors, the event may exist, and a consumer must not skip it. */
-const UNREACHABLE = new Set(['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED', 'BEYOND_END', 'PERMISSION_DENIED', 'INVALID_ARGUMENT']);
+const UNREACHABLE = new Set([
+  'STREAM_NOT_FOUND',
+  'STREAM_TOMBSTONED',
+  'BEYOND_END',
+  'PERMISSION_DENIED',
+  'INVALID_ARGUMENT',
+]);
 const NO_BYTES = new Uint8Array(0);
 
 /** How a client wants events. */

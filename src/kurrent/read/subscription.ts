@@ -53,7 +53,8 @@ class SubscriptionAnswers {
         return;
       case 'events': {
         const { batch } = message;
-        this.#revision = this.#request.derived === null ? batch.lastRevision : Number(writePosition(batch.lastPosition));
+        this.#revision =
+          this.#request.derived === null ? batch.lastRevision : Number(writePosition(batch.lastPosition));
         yield* this.#events.encode(batch);
         yield* this.#checkpoint(batch.lastPosition);
         return;

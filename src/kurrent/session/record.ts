@@ -47,4 +47,3 @@ export function toEvent({ recordId, properties, schema, data }: AppendRecord): P
     tags: [],
   };
 }
-

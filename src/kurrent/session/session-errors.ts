@@ -91,7 +91,9 @@ function consistencyViolation({ failed }: ChecksFailed): DetailedError {
       expectedState: BigInt(versionNumber(details.expected)),
       actualState: typeof actual === 'number' ? BigInt(actual) : STATES[actual],
     };
-    return bytes > VIOLATION_BYTES_MAX ? [] : [{ checkIndex: index, type: { $case: 'streamState', streamState } as const }];
+    return bytes > VIOLATION_BYTES_MAX
+      ? []
+      : [{ checkIndex: index, type: { $case: 'streamState', streamState } as const }];
   });
   const value = AppendConsistencyViolationErrorDetails.encode({ violations }).finish();
   const type = `${STREAM_ERRORS}AppendConsistencyViolationErrorDetails`;

@@ -14,7 +14,11 @@ import type { HostPort } from '../../net/host-port.ts';
 import { secureChannel } from '../../wire/channel-tls.ts';
 import type { ChannelTls } from '../../wire/channel-tls.ts';
 import { ReadReq_Options_ReadDirection as Direction, StreamsClient } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import type { ReadReq, ReadResp, ReadResp_ReadEvent_RecordedEvent as EventMessage } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
+import type {
+  ReadReq,
+  ReadResp,
+  ReadResp_ReadEvent_RecordedEvent as EventMessage,
+} from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type { WirePosition } from '../position.ts';
 import { readStreamName } from '../stream-name.ts';
 import { readUuid } from '../uuid.ts';
@@ -31,7 +35,14 @@ const PAUSE_MILLIS = 200;
 /** A longer read continues with another call. */
 const CALL_MILLIS = 60_000;
 const ALL_EVENTS = 2n ** 63n - 1n;
-const TEMPORARY = new Set([Code.UNAVAILABLE, Code.DEADLINE_EXCEEDED, Code.CANCELLED, Code.ABORTED, Code.INTERNAL, Code.RESOURCE_EXHAUSTED]);
+const TEMPORARY = new Set([
+  Code.UNAVAILABLE,
+  Code.DEADLINE_EXCEEDED,
+  Code.CANCELLED,
+  Code.ABORTED,
+  Code.INTERNAL,
+  Code.RESOURCE_EXHAUSTED,
+]);
 
 export class SourceStore {
   readonly #address: SourceAddress;
@@ -119,7 +130,8 @@ export class SourceStore {
 }
 
 function request(onlyNewest: boolean, position: WirePosition | null): ReadReq {
-  const from = position === null ? ({ $case: 'start', start: {} } as const) : ({ $case: 'position', position } as const);
+  const from =
+    position === null ? ({ $case: 'start', start: {} } as const) : ({ $case: 'position', position } as const);
   return {
     options: {
       streamOption: { $case: 'all', all: { allOption: onlyNewest ? { $case: 'end', end: {} } : from } },

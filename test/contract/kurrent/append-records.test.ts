@@ -8,8 +8,13 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const sdk = await loadSdk('@kurrent/kurrentdb-client');
 const connect = (address: string) => sdkClient(sdk, address);
-const records = (streams: readonly string[]): unknown[] => streams.map((streamName) => ({ streamName, record: sdk.jsonEvent({ type: 't', data: {} }) }));
-const check = (streamName: string, expectedState: unknown): unknown => ({ type: 'streamState', streamName, expectedState });
+const records = (streams: readonly string[]): unknown[] =>
+  streams.map((streamName) => ({ streamName, record: sdk.jsonEvent({ type: 't', data: {} }) }));
+const check = (streamName: string, expectedState: unknown): unknown => ({
+  type: 'streamState',
+  streamName,
+  expectedState,
+});
 
 it('keeps the order of records across streams, and can be repeated', async () => {
   const service = await compatibleService();
@@ -18,7 +23,10 @@ it('keeps the order of records across streams, and can be repeated', async () =>
   const result = await client.appendRecords(sent, [check('a', 'no_stream')]);
   expect(result).toMatchObject({ position: 5n, responses: [{ revision: 2n }, { revision: 1n }] });
   expect(await client.appendRecords(sent, [check('a', 'no_stream')])).toEqual(result);
-  const stored = await Array.fromAsync(service.client().readAll(), ({ streamId, revision }) => `${streamId}${revision}`);
+  const stored = await Array.fromAsync(
+    service.client().readAll(),
+    ({ streamId, revision }) => `${streamId}${revision}`,
+  );
   expect(stored).toEqual(['a0', 'b0', 'a1', 'a2', 'b1']);
 });
 
@@ -28,8 +36,15 @@ it('reports all failed checks, and lets one of two appends pass that check each 
   await client.deleteStream('deleted');
   await client.tombstoneStream('gone');
   const streams = ['live', 'missing', 'deleted', 'gone'];
-  for (const [state, failing] of [[0n, [1, 2, 3]], ['stream_exists', [1, 2, 3]], ['no_stream', [0]]] as const) {
-    const append = client.appendRecords(records(['x']), streams.map((stream) => check(stream, state)));
+  for (const [state, failing] of [
+    [0n, [1, 2, 3]],
+    ['stream_exists', [1, 2, 3]],
+    ['no_stream', [0]],
+  ] as const) {
+    const append = client.appendRecords(
+      records(['x']),
+      streams.map((stream) => check(stream, state)),
+    );
     await expect(append).rejects.toMatchObject({ violations: failing.map((checkIndex) => ({ checkIndex })) });
   }
   const raced = await Promise.allSettled([
@@ -50,5 +65,5 @@ it('stores the largest interleaved append soundly, through --kurrent-port', asyn
   await expect(client.appendRecords(many)).rejects.toThrow('10,000');
   expect(await client.appendRecords(many.slice(1))).toMatchObject({ position: 10_000n });
   expect(await server.stop()).toMatchObject({ code: 0 });
-  expect(await runGraveyar(['check', '--data-directory', path])).toMatchObject({ code: 0 });
+  expect(await runGraveyar(['check', path])).toMatchObject({ code: 0 });
 });

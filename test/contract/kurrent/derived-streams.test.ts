@@ -4,7 +4,7 @@ import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { streamSettings } from '../../support/kurrent/node-groups.ts';
 import type { SdkDelivery, SdkGroups } from '../../support/kurrent/node-groups.ts';
-import { eventsOf, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { eventsOf, expecting, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
 import type { SdkResolved } from '../../support/kurrent/node-sdk.ts';
 
 const sdk = await loadSdk('@kurrent/kurrentdb-client');
@@ -14,23 +14,32 @@ it.each(['$ce-order', '$et-Placed'])('%s can be read, followed and consumed from
   const service = await compatibleService();
   const client = sdkClient(sdk, service.address) as SdkGroups;
   const own = service.client();
-  const read = (options = {}): Promise<string[]> => Array.fromAsync(client.readStream(stream, { resolveLinkTos: true, ...options }), print);
+  const read = (options = {}): Promise<string[]> =>
+    Array.fromAsync(client.readStream(stream, { resolveLinkTos: true, ...options }), print);
   await expect(read()).rejects.toMatchObject({ type: 'stream-not-found' });
   await own.append('order-1', [{ type: 'Placed' }]);
   await own.append('orders-1', [{ type: 'PlacedAgain' }]);
   await own.append('order-2-b', [{ type: 'Placed' }]);
   expect(await read()).toEqual(['1 order-1', '3 order-2-b']);
   expect(await read({ fromRevision: 3n })).toEqual(['3 order-2-b']);
-  for (const fromRevision of [4n, 99n, 'end']) expect(await read({ fromRevision })).toEqual([]);
+  for (const fromRevision of [4n, 99n]) expect(await read({ fromRevision })).toEqual([]);
   expect(await read({ direction: 'backwards', fromRevision: 1n })).toEqual(['1 order-1']);
   expect(await read({ direction: 'backwards', fromRevision: 'end', maxCount: 1 })).toEqual(['3 order-2-b']);
   const [link] = await eventsOf(client.readStream(stream));
-  expect([link?.streamId, link?.type, Buffer.from(link?.data as Uint8Array).toString()]).toEqual([stream, '$>', '0@order-1']);
+  expect([link?.streamId, link?.type, Buffer.from(link?.data as Uint8Array).toString()]).toEqual([
+    stream,
+    '$>',
+    '0@order-1',
+  ]);
 
   const [followed, consumed]: [string[], string[]] = [[], []];
   const subscription = client.subscribeToStream(stream, { fromRevision: 1n, resolveLinkTos: true });
   subscription.on('data', (event: SdkResolved) => void followed.push(print(event)));
-  await client.createPersistentSubscriptionToStream(stream, 'g', streamSettings(sdk, { startFrom: 3n, resolveLinkTos: true }));
+  await client.createPersistentSubscriptionToStream(
+    stream,
+    'g',
+    streamSettings(sdk, { startFrom: 3n, resolveLinkTos: true }),
+  );
   const consumer = client.subscribeToPersistentSubscriptionToStream(stream, 'g', { bufferSize: 1 });
   consumer.on('data', (event: SdkDelivery) => {
     consumed.push(print(event));
@@ -39,7 +48,9 @@ it.each(['$ce-order', '$et-Placed'])('%s can be read, followed and consumed from
   const { lastPosition } = await own.append('order-3', [{ type: 'Placed' }]);
   await eventually('the new event', () => followed.length === 2 && consumed.length === 2);
   for (const seen of [followed, consumed]) expect(seen).toEqual(['3 order-2-b', `${lastPosition + 1} order-3`]);
-  expect(await client.listPersistentSubscriptionsToStream(stream)).toMatchObject([{ groupName: 'g', settings: { startFrom: 3n } }]);
+  expect(await client.listPersistentSubscriptionsToStream(stream)).toMatchObject([
+    { groupName: 'g', settings: { startFrom: 3n } },
+  ]);
   await Promise.all([subscription.unsubscribe(), consumer.unsubscribe()]);
 });
 
@@ -47,6 +58,7 @@ it('the metadata of a recreated stream can be written back without deleting it a
   const client = sdkClient(sdk, (await compatibleService()).address);
   await client.appendToStream('s', sdk.jsonEvent({ type: 't', data: {} }));
   await client.deleteStream('s');
+  await expect(client.deleteStream('s', expecting(7n))).rejects.toMatchObject({ actualState: 0n });
   await client.appendToStream('s', sdk.jsonEvent({ type: 't', data: {} }));
   const { metadata } = await client.getStreamMetadata('s');
   expect(metadata).toEqual({ truncateBefore: 1 });

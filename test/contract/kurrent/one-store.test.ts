@@ -17,7 +17,11 @@ async function protocols(): Promise<Record<(typeof WAYS)[number], Protocol>> {
   const sdk = await loadSdk('@eventstore/db-client');
   const service = await compatibleService();
   const client = sdkClient(sdk, service.address);
-  return { own: ownProtocol(service.client()), Append: compatibleProtocol(sdk, client, false), BatchAppend: compatibleProtocol(sdk, client, true) };
+  return {
+    own: ownProtocol(service.client()),
+    Append: compatibleProtocol(sdk, client, false),
+    BatchAppend: compatibleProtocol(sdk, client, true),
+  };
 }
 
 const event = (isJson = true): PlainEvent => ({ id: randomUUID(), isJson, text: `é${randomUUID()}` });
@@ -39,7 +43,8 @@ it.each(WAYS)('%s: expected versions and repetitions follow the table', async (w
       if (state > 0) await protocol.append(stream, [event(), event()], 'any');
       if (state > 1) await protocol.remove(stream, state === 3);
       const events = [event()];
-      for (const attempt of ['first', 'again']) expect(await outcomeOf(protocol.append(stream, events, expected)), `${stream} ${attempt}`).toBe(outcome);
+      for (const attempt of ['first', 'again'])
+        expect(await outcomeOf(protocol.append(stream, events, expected)), `${stream} ${attempt}`).toBe(outcome);
     }
   }
   const [a, b, c] = [event(), event(), event()];
@@ -86,7 +91,12 @@ const steps = fc.record({
 type Step = typeof steps extends fc.Arbitrary<infer T> ? T : never;
 
 async function apply({ kind, expected, formats, number }: Step, protocol: Protocol, stream: Stream): Promise<void> {
-  const { name, last, state, events: { length } } = stream;
+  const {
+    name,
+    last,
+    state,
+    events: { length },
+  } = stream;
   if (kind === 'append') {
     const events = formats.map(event);
     expect(await outcomeOf(protocol.append(name, events, expected))).toBe(stream.append(events, expected));
@@ -113,7 +123,9 @@ it('random operations by both protocols agree with one model', async () => {
       await apply(step, ways[step.writer], stream);
       const backwards = step.number % 2 === 0;
       const read = ways[step.reader].read(stream.name, backwards ? 'backwards' : 'forwards');
-      expect([await outcomeOf(read.then((events) => (backwards ? events.reverse() : events)))]).toMatchObject([stream.read()]);
+      expect([await outcomeOf(read.then((events) => (backwards ? events.reverse() : events)))]).toMatchObject([
+        stream.read(),
+      ]);
     }
   });
   await fc.assert(property, { numRuns: runs(60) });

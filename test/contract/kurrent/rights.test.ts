@@ -20,9 +20,14 @@ async function scene() {
   const admin = service.as();
   await admin.access.setRole('owner', [{ actions: ['read', 'append', 'delete', 'group-admin'], streams: 'own-*' }]);
   await admin.access.setRole('consumer', [{ actions: ['read', 'group-consume'], streams: 'own-*' }]);
-  for (const { username, password } of [OWNER, CONSUMER]) await admin.access.setUser(username, { password, roles: [username] });
+  for (const { username, password } of [OWNER, CONSUMER])
+    await admin.access.setUser(username, { password, roles: [username] });
   const { client } = service.raw();
-  const call = (user: typeof OWNER | null, method: string, requests = sampleCalls('own-1')[method] ?? [{}]): Promise<Called> =>
+  const call = (
+    user: typeof OWNER | null,
+    method: string,
+    requests = sampleCalls('own-1')[method] ?? [{}],
+  ): Promise<Called> =>
     callMethod(client, method, requests.map(encodeFields), user === null ? headers({}) : login(user));
   return { service, admin, client, call };
 }
@@ -30,8 +35,11 @@ async function scene() {
 it('the samples and the README have every method, and all others are unimplemented', async () => {
   const methods = Object.keys(sampleCalls('s'));
   expect(methods).toHaveLength(Object.values(RULES).flatMap((rules) => Object.keys(rules)).length);
-  const rows = [...readFileSync(`${ROOT}/src/kurrent/README.md`, 'utf8').matchAll(/^\| `([A-Z]\w+)` +\|(.*)\|(.*)\|$/gm)];
-  const column = (at: number): string[] => rows.flatMap((row) => (row[at]?.match(/\w+/g) ?? []).map((name) => `${row[1] ?? ''}/${name}`));
+  const rows = [
+    ...readFileSync(`${ROOT}/src/kurrent/README.md`, 'utf8').matchAll(/^\| `([A-Z]\w+)` +\|(.*)\|(.*)\|$/gm),
+  ];
+  const column = (at: number): string[] =>
+    rows.flatMap((row) => (row[at]?.match(/\w+/g) ?? []).map((name) => `${row[1] ?? ''}/${name}`));
   expect(column(2).sort()).toEqual(methods.sort());
   const { call } = await scene();
   for (const method of column(3)) expect((await call(ADMIN, method)).code, method).toBe(Code.UNIMPLEMENTED);
@@ -57,7 +65,10 @@ it.each([
 it('a check needs the right to read its stream, whether or not its ACL is loaded', async () => {
   const { call } = await scene();
   for (const streams of [['foreign-1'], ['foreign-2', 'foreign-1']]) {
-    const request: Fields = { 1: { 3: { 1: 1, 2: 't' }, 5: 'own-1' }, 2: streams.map((stream) => ({ 1: { 1: stream, 2: 1 } })) };
+    const request: Fields = {
+      1: { 3: { 1: 1, 2: 't' }, 5: 'own-1' },
+      2: streams.map((stream) => ({ 1: { 1: stream, 2: 1 } })),
+    };
     expect((await call(OWNER, 'StreamsService/AppendRecords', [request])).code).toBe(Code.PERMISSION_DENIED);
   }
 });
@@ -69,20 +80,47 @@ it('an ACL hides events from readers and consumers of a category', async () => {
   const calls = sampleCalls('$ce-own');
   const read = Buffer.concat((await call(CONSUMER, 'Streams/Read', calls['Streams/Read'])).answers);
   expect([read.includes('own-1'), read.includes('own-secret')]).toEqual([true, false]);
-  expect((await call(OWNER, 'PersistentSubscriptions/Create', calls['PersistentSubscriptions/Create'])).code).toBe(Code.OK);
-  const consumer = client.makeBidiStreamRequest(PersistentSubscriptionsService.read.path, encodeFields, String, login(CONSUMER));
+  expect((await call(OWNER, 'PersistentSubscriptions/Create', calls['PersistentSubscriptions/Create'])).code).toBe(
+    Code.OK,
+  );
+  const consumer = client.makeBidiStreamRequest(
+    PersistentSubscriptionsService.read.path,
+    encodeFields,
+    String,
+    login(CONSUMER),
+  );
   consumer.write(calls['PersistentSubscriptions/Read']?.[0] ?? {});
-  await expect(consumer.find((text: string) => text.includes('own-secret'))).rejects.toMatchObject({ code: Code.PERMISSION_DENIED });
+  await expect(consumer.find((text: string) => text.includes('own-secret'))).rejects.toMatchObject({
+    code: Code.PERMISSION_DENIED,
+  });
 });
 
 it('users are those of our own API', async () => {
   const { call, service } = await scene();
   const codes: Code[] = [];
-  for (const method of ['Update', 'ResetPassword', 'Details', 'Delete', 'Create', 'Create', 'ChangePassword', 'ResetPassword', 'ChangePassword', 'Update']) {
+  for (const method of [
+    'Update',
+    'ResetPassword',
+    'Details',
+    'Delete',
+    'Create',
+    'Create',
+    'ChangePassword',
+    'ResetPassword',
+    'ChangePassword',
+    'Update',
+  ]) {
     codes.push((await call(ADMIN, `Users/${method}`)).code);
   }
-  expect(codes.map((code) => Code[code]).join(' ')).toBe('NOT_FOUND NOT_FOUND NOT_FOUND NOT_FOUND OK ALREADY_EXISTS UNAUTHENTICATED OK OK OK');
-  expect((await service.access.accounts.current(new AbortController().signal)).user('ann')?.roles).toEqual(['reader', 'operator']);
-  expect((await call(ADMIN, 'Users/Details')).answers).toEqual([encodeFields({ 1: { 1: 'ann', 2: 'ann', 3: ['reader', '$ops'] } })]);
+  expect(codes.map((code) => Code[code]).join(' ')).toBe(
+    'NOT_FOUND NOT_FOUND NOT_FOUND NOT_FOUND OK ALREADY_EXISTS UNAUTHENTICATED OK OK OK',
+  );
+  expect((await service.access.accounts.current(new AbortController().signal)).user('ann')?.roles).toEqual([
+    'reader',
+    'operator',
+  ]);
+  expect((await call(ADMIN, 'Users/Details')).answers).toEqual([
+    encodeFields({ 1: { 1: 'ann', 2: 'ann', 3: ['reader', '$ops'] } }),
+  ]);
   expect(await Array.fromAsync(service.as({ username: 'ann', password: 'password 3' }).readAll())).toEqual([]);
 });

@@ -49,17 +49,21 @@ function contentOf({ id, isJson, text }: PlainEvent) {
 
 export function ownProtocol(client: GraveyarClient): Protocol {
   return {
-    append: async (stream, events, expectedVersion) => (await client.append(stream, events.map(contentOf), { expectedVersion })).lastRevision,
+    append: async (stream, events, expectedVersion) =>
+      (await client.append(stream, events.map(contentOf), { expectedVersion })).lastRevision,
     remove: (stream, tombstone) => client.deleteStream(stream, { tombstone }),
     retain: (stream, metadata) => client.setStreamMetadata(stream, metadata),
     read: (stream, direction) =>
-      Array.fromAsync(stream === null ? client.readAll({ direction }) : client.readStream(stream, { direction }), (event) => {
-        const { id, streamId, revision, position } = event;
-        const isJson = event.contentType === 'application/json';
-        const text = isJson ? String(event.json()) : event.text();
-        const metadata: unknown = JSON.parse(Buffer.from(event.metadata).toString());
-        return { id, isJson, text, metadata, stream: streamId, revision, position, millis: event.created.getTime() };
-      }),
+      Array.fromAsync(
+        stream === null ? client.readAll({ direction }) : client.readStream(stream, { direction }),
+        (event) => {
+          const { id, streamId, revision, position } = event;
+          const isJson = event.contentType === 'application/json';
+          const text = isJson ? String(event.json()) : event.text();
+          const metadata: unknown = JSON.parse(Buffer.from(event.metadata).toString());
+          return { id, isJson, text, metadata, stream: streamId, revision, position, millis: event.created.getTime() };
+        },
+      ),
   };
 }
 
@@ -69,7 +73,9 @@ export function compatibleProtocol(sdk: Sdk, client: SdkClient, batches: boolean
   return {
     append: async (stream, events, expected) => {
       const state = expecting(typeof expected === 'number' ? BigInt(expected) : expected.replace('-', '_'));
-      const made = events.map((event) => (event.isJson ? sdk.jsonEvent(contentOf(event)) : sdk.binaryEvent(contentOf(event))));
+      const made = events.map((event) =>
+        event.isJson ? sdk.jsonEvent(contentOf(event)) : sdk.binaryEvent(contentOf(event)),
+      );
       return Number((await client.appendToStream(stream, made, { ...state, ...options })).nextExpectedRevision);
     },
     remove: (stream, tombstone) => (tombstone ? client.tombstoneStream(stream) : client.deleteStream(stream)),
@@ -78,10 +84,17 @@ export function compatibleProtocol(sdk: Sdk, client: SdkClient, batches: boolean
       const from = direction === 'forwards' ? 'start' : 'end';
       const read = { direction, fromRevision: from, fromPosition: from };
       const events = await eventsOf(stream === null ? client.readAll(read) : client.readStream(stream, read));
-      return events.filter(({ type }) => !type.startsWith('$')).map(({ id, isJson, data, metadata, streamId, revision, position, created }) => ({
-        ...{ id, isJson, metadata, text: isJson ? String(data) : Buffer.from(data as Uint8Array).toString() },
-        ...{ stream: streamId, revision: Number(revision), position: Number(position.commit) - 1, millis: created.getTime() },
-      }));
+      return events
+        .filter(({ type }) => !type.startsWith('$'))
+        .map(({ id, isJson, data, metadata, streamId, revision, position, created }) => ({
+          ...{ id, isJson, metadata, text: isJson ? String(data) : Buffer.from(data as Uint8Array).toString() },
+          ...{
+            stream: streamId,
+            revision: Number(revision),
+            position: Number(position.commit) - 1,
+            millis: created.getTime(),
+          },
+        }));
     },
   };
 }

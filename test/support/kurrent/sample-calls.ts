@@ -17,7 +17,10 @@ export function encodeFields(fields: Fields): Buffer {
   for (const [field, values] of Object.entries(fields) as [string, Value | Value[]][]) {
     for (const value of Array.isArray(values) ? values : [values]) {
       if (typeof value === 'number') writer.tag(Number(field), WireType.Varint).uint64(value);
-      else writer.tag(Number(field), WireType.LengthDelimited).bytes(typeof value === 'string' ? Buffer.from(value) : encodeFields(value));
+      else
+        writer
+          .tag(Number(field), WireType.LengthDelimited)
+          .bytes(typeof value === 'string' ? Buffer.from(value) : encodeFields(value));
     }
   }
   return Buffer.from(writer.finish());
@@ -38,18 +41,33 @@ const PACKAGES: Readonly<Record<string, string>> = {
 export function sampleCalls(stream: string): Record<string, Fields[]> {
   const name = { 3: stream };
   const id = { 2: eventId(1) };
-  const event = { 1: id, 2: [{ 1: 'type', 2: 't' }, { 1: 'content-type', 2: 'application/json' }], 3: '{}', 4: '{}' };
+  const event = {
+    1: id,
+    2: [
+      { 1: 'type', 2: 't' },
+      { 1: 'content-type', 2: 'application/json' },
+    ],
+    3: '{}',
+    4: '{}',
+  };
   const record = { 2: { 1: 'by', 2: { 3: 'ann' } }, 3: { 1: 1, 2: 't' }, 4: '{}', 5: stream };
   const group = { 1: { 4: { 1: name, 3: {} }, 2: 'g', 3: { 5: 3, 11: 20, 12: 500, 13: 1, 14: 30_000 } } };
   return {
     'Streams/Append': [{ 1: { 1: name, 4: {} } }, { 2: event }],
-    'Streams/BatchAppend': [{ 1: id, 2: { 1: name, 4: {}, 7: { 1: 9 } }, 3: event }, { 1: id, 4: 1 }],
+    'Streams/BatchAppend': [
+      { 1: id, 2: { 1: name, 4: {}, 7: { 1: 9 } }, 3: event },
+      { 1: id, 4: 1 },
+    ],
     'Streams/Read': [{ 1: { 1: { 1: name, 2: 0 }, 4: 1, 5: 9, 9: { 1: {} }, 10: { 1: 1 } } }],
     'StreamsService/AppendSession': [{ 1: stream, 2: record, 3: 3 }],
     'StreamsService/AppendRecords': [{ 1: [record, record], 2: { 1: { 1: stream, 2: 3 } } }],
     'PersistentSubscriptions/Create': [group],
     'PersistentSubscriptions/Update': [group],
-    'PersistentSubscriptions/Read': [{ 1: { 1: name, 2: 'g', 3: 5 } }, { 2: { 2: id } }, { 3: { 2: id, 3: 1, 4: 'why' } }],
+    'PersistentSubscriptions/Read': [
+      { 1: { 1: name, 2: 'g', 3: 5 } },
+      { 2: { 2: id } },
+      { 3: { 2: id, 3: 1, 4: 'why' } },
+    ],
     'PersistentSubscriptions/GetInfo': [{ 1: { 1: name, 3: 'g' } }],
     'PersistentSubscriptions/List': [{ 1: { 2: { 1: name } } }],
     'PersistentSubscriptions/ReplayParked': [{ 1: { 1: 'g', 2: name, 4: 2 } }],
@@ -74,7 +92,13 @@ export function sampleCalls(stream: string): Record<string, Fields[]> {
 export type Called = StatusObject & { readonly answers: readonly Buffer[] };
 
 /** Calls `Service/Method`, of any kind. Cancels the call once it has `answersMax` messages. */
-export function callMethod(client: Client, method: string, requests: readonly Buffer[], headers: Metadata, answersMax = Infinity): Promise<Called> {
+export function callMethod(
+  client: Client,
+  method: string,
+  requests: readonly Buffer[],
+  headers: Metadata,
+  answersMax = Infinity,
+): Promise<Called> {
   const identity = (bytes: Buffer): Buffer => bytes;
   const path = `/${PACKAGES[method.split('/')[0] ?? ''] ?? ''}.${method}`;
   return new Promise((resolve) => {

@@ -7,12 +7,25 @@ import { eventMessage } from '../../../src/kurrent/read/recorded-event.ts';
 import { eventLength, writeEvent } from '../../../src/storage/write-event.ts';
 import { ReadResp } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 
-const name = fc.string({ minLength: 1, maxLength: 60, size: 'max', unit: 'binary' }).filter((text) => !text.startsWith('$'));
+const name = fc
+  .string({ minLength: 1, maxLength: 60, size: 'max', unit: 'binary' })
+  .filter((text) => !text.startsWith('$'));
 const bytes = fc.uint8Array({ maxLength: 200, size: 'max' });
 const number = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: 2 ** 52 }));
 const events = fc.record({
-  ...{ streamId: name, type: name, data: bytes, metadata: bytes, revision: number, position: number, createdAt: number },
-  id: fc.oneof(fc.uuid(), fc.constantFrom('00000000-0000-0000-0000-000000000080', 'ffffffff-ffff-ffff-0000-000080000000')),
+  ...{
+    streamId: name,
+    type: name,
+    data: bytes,
+    metadata: bytes,
+    revision: number,
+    position: number,
+    createdAt: number,
+  },
+  id: fc.oneof(
+    fc.uuid(),
+    fc.constantFrom('00000000-0000-0000-0000-000000000080', 'ffffffff-ffff-ffff-0000-000080000000'),
+  ),
   contentType: fc.constantFrom('', 'application/json', 'application/jsom'),
   tags: fc.array(name, { maxLength: 2 }),
 });
@@ -29,7 +42,10 @@ it.each([true, false])('a copied event equals a converted one (ids as numbers: %
       const framed = Buffer.from(out.take());
       expect(framed.readUInt32BE(1)).toBe(length - 5);
       const position = { $case: 'commitPosition', commitPosition: BigInt(event.position + 1) };
-      expect(ReadResp.decode(framed.subarray(5)).content).toEqual({ $case: 'event', event: { event: eventMessage(event, structured), position } });
+      expect(ReadResp.decode(framed.subarray(5)).content).toEqual({
+        $case: 'event',
+        event: { event: eventMessage(event, structured), position },
+      });
     }),
   );
 });

@@ -10,6 +10,11 @@ import { readUuid, writeUuid } from '../../../src/kurrent/uuid.ts';
 import { anyText } from '../../support/texts.ts';
 
 describe('values of the compatible protocol', () => {
+  it('accept ids without hyphens', () => {
+    const id = '01234567-89ab-cdef-0123-456789abcdef';
+    expect(readUuid(writeUuid(id.replaceAll('-', ''), false), 'id')).toBe(id);
+  });
+
   it('keep ids in both forms', () => {
     fc.assert(
       fc.property(fc.uuid(), fc.boolean(), (id, structured) => {

@@ -40,10 +40,13 @@ export class EventCopy {
     // The import writes the metadata events of one stream right after all other events.
     const isMetadata = subjectOf(stored.streamId) !== null;
     if (isMetadata && event.position >= stored.position - stored.revision) {
-      throw new CommandFailure(`the source has new events, but an earlier import was completed with its metadata; ${ANEW}`);
+      throw new CommandFailure(
+        `the source has new events, but an earlier import was completed with its metadata; ${ANEW}`,
+      );
     }
     if (stored.position === event.position) this.#next = undefined;
-    const matches = stored.position === event.position ? fingerprint(stored).equals(fingerprint(event)) : await this.#mayHaveGaps();
+    const matches =
+      stored.position === event.position ? fingerprint(stored).equals(fingerprint(event)) : await this.#mayHaveGaps();
     if (!matches) throw foreign(stored);
     this.existing += 1;
   }
@@ -62,7 +65,9 @@ export class EventCopy {
       onProgress(event.position);
     }
     if (found.digest().equals(this.#sent.digest())) return;
-    throw new CommandFailure(`verification failed: another client has written, or events are ahead of the server's clock; ${ANEW}`);
+    throw new CommandFailure(
+      `verification failed: another client has written, or events are ahead of the server's clock; ${ANEW}`,
+    );
   }
 
   async #peek(): Promise<RecordedEvent | null> {
@@ -80,7 +85,9 @@ export class EventCopy {
   async #append(event: RecordedEvent): Promise<void> {
     const { streamId, revision, createdAt, position } = event;
     const refuse = (reason: string): never => {
-      throw new CommandFailure(`event ${event.id} of stream "${streamId}": ${reason}; to go on without the stream, import into a new store with --exclude`);
+      throw new CommandFailure(
+        `event ${event.id} of stream "${streamId}": ${reason}; to go on without the stream, import into a new store with --exclude`,
+      );
     };
     try {
       validateStreamAppend({ streamId, events: [event], expectedVersion: { kind: 'any' } });
@@ -107,11 +114,23 @@ export class EventCopy {
 }
 
 /** Everything that an import keeps of an event. */
-function fingerprint({ streamId, revision, position, createdAt, id, type, contentType, data, metadata }: RecordedEvent): Buffer {
+function fingerprint({
+  streamId,
+  revision,
+  position,
+  createdAt,
+  id,
+  type,
+  contentType,
+  data,
+  metadata,
+}: RecordedEvent): Buffer {
   const head = [streamId, revision, position, createdAt, id, type, contentType, data.length, metadata.length];
   return Buffer.concat([Buffer.from(JSON.stringify(head)), data, metadata]);
 }
 
 function foreign({ streamId, position }: RecordedEvent): CommandFailure {
-  return new CommandFailure(`this store differs from the source at position ${position} (stream "${streamId}"); ${ANEW}`);
+  return new CommandFailure(
+    `this store differs from the source at position ${position} (stream "${streamId}"); ${ANEW}`,
+  );
 }

@@ -63,6 +63,8 @@ export async function importStore(
     stopIfInterrupted(interrupted);
     await Promise.all(changed.splice(-size).map((entry) => applyEntry(client, entry)));
   }
-  const renumbered = entries.filter(({ shift, tombstoned }) => shift !== 0 && !tombstoned).map(({ streamId }) => streamId);
+  const renumbered = entries
+    .filter(({ shift, tombstoned }) => shift !== 0 && !tombstoned)
+    .map(({ streamId }) => streamId);
   return { events, duplicates: copy.existing, retimed, renumbered };
 }

@@ -20,7 +20,11 @@ export interface StoreImportFlags extends ServerFlags {
 }
 
 /** Imports the store with the connection string `from`. */
-export async function runStoreImport(from: string, flags: StoreImportFlags, terminal: Terminal): Promise<StoreImportResult & { readonly seconds: number }> {
+export async function runStoreImport(
+  from: string,
+  flags: StoreImportFlags,
+  terminal: Terminal,
+): Promise<StoreImportResult & { readonly seconds: number }> {
   const { clock, interrupted } = terminal;
   const { exclude = [], eventsOnly = false } = flags;
   const source = openSource(from, terminal);

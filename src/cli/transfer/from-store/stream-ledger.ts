@@ -39,7 +39,14 @@ export class StreamLedger {
   add({ streamId: stored, id, type, data, revision }: RecordedEvent): number | null {
     const streamId = subjectOf(stored) ?? stored;
     if (isSystemStream(streamId) || this.#excluded.has(streamId)) return null;
-    const entry = this.#streams.get(streamId) ?? { streamId, count: 0, shift: 0, deletedBelow: 0, tombstoned: false, document: null };
+    const entry = this.#streams.get(streamId) ?? {
+      streamId,
+      count: 0,
+      shift: 0,
+      deletedBelow: 0,
+      tombstoned: false,
+      document: null,
+    };
     this.#streams.set(streamId, entry);
     if (streamId !== stored) {
       entry.document = { id, data: Uint8Array.from(data) };

@@ -1,8 +1,10 @@
 // How the tests run. Deadlines are generous because machines are shared and busy.
 import { defineConfig } from 'vitest/config';
 
-/** Tests that start a Cassandra only run on demand: `npm run test:cql`. */
-const ON_DEMAND = process.env['CQL'] === '1' ? [] : ['test/cql/**'];
+/** Tests that need a Cassandra or other languages run on demand: `test:cql`, `test:kurrent`. */
+const ON_DEMAND = ['cql', 'kurrent']
+  .filter((name) => process.env[name.toUpperCase()] !== '1')
+  .map((name) => `test/${name}/**`);
 const SHARED_WORKERS = ['test/unit/**/*.test.ts', 'test/tidy/**/*.test.ts'];
 
 export default defineConfig({

@@ -1,0 +1,62 @@
+/**
+ * The server's processor time for an append and for a read event: through our SDK, and through the
+ * Node SDK of the compatible API, in turns on one server.
+ *
+ * Usage: npm run bench:kurrent -- [appends in a round] [rounds]
+ */
+import { GraveyarClient } from '../../src/client/index.ts';
+import { defined } from '../../src/lib/assert.ts';
+import type { Sdk } from '../support/kurrent/node-sdk.ts';
+import { startServerProcess } from '../support/processes/server-process.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { loadNodePackage } from '../tooling/kurrent/node-packages.ts';
+import { childUsage, totalCpuMillis } from './child-usage.ts';
+
+const [appends = 50_000, rounds = 5] = process.argv.slice(2).map(Number);
+const IN_FLIGHT = 1024;
+const READ_EVENTS = 2 * appends;
+const EVENT = { type: 'Counted', data: { text: 'x'.repeat(200) } };
+
+const sdk = (await loadNodePackage('@kurrent/kurrentdb-client')) as Sdk;
+const directory = await temporaryDirectory();
+const server = await startServerProcess({ dataDirectory: directory.path });
+const own = new GraveyarClient(server.address);
+const other = defined(sdk.KurrentDBClient, 'a client').connectionString(
+  `kurrentdb://${server.address}?tls=false&defaultDeadline=60000`,
+);
+
+async function appendAll(append: (stream: string) => Promise<unknown>): Promise<number> {
+  let left = appends;
+  const writer = async (_: unknown, at: number): Promise<void> => {
+    while (left-- > 0) await append(`stream-${at}`);
+  };
+  await Promise.all(Array.from({ length: IN_FLIGHT }, writer));
+  return appends;
+}
+
+const count = async (events: AsyncIterable<unknown>): Promise<number> =>
+  (await Array.fromAsync(events, () => 0)).length;
+
+const loads = Object.entries({
+  'append, our SDK': () => appendAll((stream) => own.append(stream, [EVENT])),
+  'append, BatchAppend': () => appendAll((stream) => other.appendToStream(stream, sdk.jsonEvent(EVENT))),
+  'read, our SDK': () => count(own.readAll({ limit: READ_EVENTS })),
+  'read, compatible': () => count(other.readAll({ maxCount: READ_EVENTS })),
+}).map(([name, load]) => ({ name, load, micros: [] as number[] }));
+
+// Round 0 warms up.
+for (let round = 0; round <= rounds; round++) {
+  for (const { load, micros } of loads) {
+    const before = totalCpuMillis(childUsage());
+    const done = await load();
+    if (round > 0) micros.push((1000 * (totalCpuMillis(childUsage()) - before)) / done);
+  }
+}
+for (const { name, micros } of loads) {
+  const median = micros.toSorted((a, b) => a - b)[rounds >> 1] ?? 0;
+  console.log(`${name}: ${median.toFixed(1)} µs (rounds: ${micros.map((one) => one.toFixed(1)).join(', ')})`);
+}
+own.close();
+await other.dispose();
+await server.stop();
+await directory.remove();

@@ -1,0 +1,13 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>test</groupId>
+  <artifactId>programs</artifactId>
+  <version>0</version>
+  <dependencies>
+    <dependency>
+      <groupId>io.kurrent</groupId>
+      <artifactId>kurrentdb-client</artifactId>
+      <version>1.1.0</version>
+    </dependency>
+  </dependencies>
+</project>

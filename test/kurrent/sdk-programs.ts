@@ -1,0 +1,100 @@
+/**
+ * Installs the SDKs of other languages at the versions in `programs`, and builds our programs with
+ * them. Everything that is built lies in the cache.
+ */
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { cacheDirectory } from '../tooling/kubernetes/go-programs.ts';
+
+export const PROGRAMS = join(import.meta.dirname, 'programs');
+export const BUILD_MILLIS = 30 * 60_000;
+const CACHE = join(cacheDirectory(), 'kurrent');
+
+/** The command line of a program. */
+export type CommandOf = (program: 'getting-started' | 'scenarios') => string[];
+
+export interface SdkPrograms {
+  /** As in the README of `src/kurrent`. */
+  readonly name: string;
+  /** The file in `programs` that pins its version. */
+  readonly manifest: string;
+  readonly build: () => Promise<CommandOf>;
+}
+
+/** Runs a command to its end, and returns its output. */
+export async function run(cwd: string, [command = '', ...args]: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(command, args, { cwd, timeout: BUILD_MILLIS })).stdout;
+}
+
+/** A copy of the manifest's folder, in which `install` has run once. */
+async function installed(manifest: string, install: string): Promise<string> {
+  const hash = createHash('sha256')
+    .update(readFileSync(join(PROGRAMS, manifest)))
+    .digest('hex');
+  const directory = join(CACHE, hash.slice(0, 12));
+  cpSync(join(PROGRAMS, manifest, '..'), directory, { recursive: true });
+  if (!existsSync(join(directory, 'installed'))) await run(directory, install.split(' '));
+  writeFileSync(join(directory, 'installed'), '');
+  return directory;
+}
+
+function nodeSdk(name: string, node: (directory: string) => string): SdkPrograms {
+  const manifest = 'node/package.json';
+  const build = async (): Promise<CommandOf> => {
+    const directory = await installed(manifest, 'npm install --no-audit --no-fund');
+    return (program) => [node(directory), join(directory, `${program}.mjs`)];
+  };
+  return { name, manifest, build };
+}
+
+export const SDKS: readonly SdkPrograms[] = [
+  nodeSdk('Node 20', (directory) => join(directory, 'node_modules/node/bin/node')),
+  nodeSdk('Node 24', () => process.execPath),
+  {
+    name: 'Python',
+    manifest: 'python/requirements.txt',
+    async build() {
+      const directory = await installed(
+        this.manifest,
+        'python3 -m pip install --no-compile --target . -r requirements.txt',
+      );
+      return (program) => ['python3', join(directory, `${program}.py`)];
+    },
+  },
+  {
+    name: 'Go',
+    manifest: 'go/go.mod',
+    async build() {
+      await run(join(PROGRAMS, 'go'), ['go', 'build', '-buildvcs=false', '-o', `${CACHE}/go/`, './...']);
+      return (program) => [join(CACHE, 'go', program)];
+    },
+  },
+  {
+    name: 'Rust',
+    manifest: 'rust/Cargo.toml',
+    async build() {
+      await run(join(PROGRAMS, 'rust'), ['cargo', 'build', '-j1', '--target-dir', join(CACHE, 'rust')]);
+      return (program) => [join(CACHE, 'rust/debug', program)];
+    },
+  },
+  {
+    name: 'Java',
+    manifest: 'java/pom.xml',
+    async build() {
+      const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
+      const directory = await installed(this.manifest, `mvn -q -B ${goal} -DoutputDirectory=lib`);
+      const path = ['-cp', `${directory}:${directory}/lib/*`];
+      await run(directory, ['javac', '-J-XX:TieredStopAtLevel=1', ...path, 'GettingStarted.java', 'Scenarios.java']);
+      return (program) => [
+        'java',
+        '-ea',
+        '-XX:TieredStopAtLevel=1',
+        ...path,
+        program === 'scenarios' ? 'Scenarios' : 'GettingStarted',
+      ];
+    },
+  },
+];

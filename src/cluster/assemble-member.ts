@@ -104,7 +104,6 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     },
   });
   const healing = new Healing({ ...parts, admin, signal });
-  attester.inviteThrough(healing);
   const keyRotation = new KeyRotation({ ...parts, admin, signal });
   const joins = new JoinRequests({ ...parts, discovery, admin, signal });
   const selfDescription = new SelfDescription({ ...parts, joins, signal });
@@ -142,6 +141,7 @@ function assembleDriver(memberParts: MemberParts) {
     bytesPerSecond: settings.reclaimBytesPerSecond,
     checkMillis: settings.reclaimCheckMillis,
     everythingMillis: settings.reclaimEverythingMillis,
+    isDiskFull: () => parts.disk.level === 'full',
     forgetLog: (stop) => compactor.forget(stop),
     trimLog: () => compactor.trim(),
   });

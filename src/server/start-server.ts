@@ -17,6 +17,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../pipeline/append/append-options.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
+import { markTime } from '../pipeline/system/time-marks.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
@@ -24,7 +25,6 @@ import { meterReads } from '../storage/metered-store.ts';
 import { createCallMetrics } from '../telemetry/call-metrics.ts';
 import { createClusterMetrics } from '../telemetry/cluster-metrics.ts';
 import { createGroupMetrics } from '../telemetry/group-metrics.ts';
-import { createHttpServer } from '../telemetry/http-server.ts';
 import type { HttpServer } from '../telemetry/http-server.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { MetricsRegistry } from '../telemetry/metrics-registry.ts';
@@ -44,6 +44,7 @@ import { openMemoryAccounts, reportMemory } from './memory-accounts.ts';
 import type { MemoryAccounts } from './memory-accounts.ts';
 import { availableMemory, planMemory } from './memory-plan.ts';
 import type { MemoryPlan } from './memory-plan.ts';
+import { monitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './admin-password.ts';
 import { openOperatorToken } from './operator-token-file.ts';
 import { openAccess } from './open-access.ts';
@@ -94,7 +95,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const stopCollecting = collectBuffers(memory.garbage, clock);
   const started: (() => Promise<void> | void)[] = [stopCollecting];
   try {
-    const http = monitoringServer(settings, context, { registry, readiness, descriptors });
+    const http = monitoringServer(settings, { logger, registry, readiness, descriptors, risks });
     const metrics = await listen(http, 'metrics', settings.metricsHost, settings.metricsPort);
     started.push(() => http.stop());
 
@@ -113,7 +114,8 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.push(() => pipeline.stop());
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     const groups = openGroups(context, { pipeline, node, registry, accounts });
-    started.push(() => groups.stop());
+    const stopMarking = markTime({ pipeline, store: node.store, clock, leads: () => node.admin.leader().self });
+    started.push(() => groups.stop(), stopMarking);
 
     const access = openAccess(settings, { clock, logger, pipeline, node, adminPassword, operatorToken, registry });
     started.push(access.stop);
@@ -134,7 +136,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
       reload: () => tls.reload(),
       stop: () => {
         readiness.stop('stopping');
-        stopCollecting();
+        for (const stopTimer of [stopCollecting, stopMarking]) stopTimer();
         return stopServer(parts, settings.gracePeriod);
       },
     };
@@ -161,28 +163,6 @@ function hasOtherVoters({ admin }: ReplicatedNode): boolean {
   return members.some(({ id, role }) => id !== memberId && role !== 'learner');
 }
 
-interface MonitoringParts {
-  readonly registry: MetricsRegistry;
-  readonly readiness: Readiness;
-  readonly descriptors: DescriptorPlan;
-}
-
-function monitoringServer(
-  settings: Settings,
-  { logger }: ServerContext,
-  { registry, readiness, descriptors }: MonitoringParts,
-): HttpServer {
-  return createHttpServer({
-    host: settings.metricsHost,
-    port: settings.metricsPort,
-    metrics: { contentType: registry.contentType, print: () => registry.print() },
-    notReady: () => readiness.notReady,
-    limitation: () => readiness.limitation,
-    logger,
-    connectionsMax: descriptors.metrics,
-  });
-}
-
 interface PipelineParts {
   readonly node: ReplicatedNode;
   readonly contact: LeaderContact;
@@ -204,7 +184,7 @@ function openPipeline(settings: Settings, { clock, logger }: ServerContext, part
       admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends },
       unappliedBytesMax: memory.replication,
     },
-    subscribe: { observer: createSubscriptionMetrics(registry), settings: { windowBytes: memory.subscriptions } },
+    subscribe: { observer: createSubscriptionMetrics(registry), settings: { windowBytesMax: memory.subscriptions } },
   });
 }
 
@@ -256,7 +236,8 @@ function grpcServer(
     cluster: { admin: node.admin, forwardTls: tls.clients?.forMembers ?? null, risks },
     more: kurrentMethods,
     serving: false,
-    connectionsMax: descriptors.clients,
+    // Connections take memory too: 20 KiB each, and up to 64 KiB more for unfinished headers.
+    connectionsMax: Math.min(descriptors.clients, memory.calls),
     memory: { ...accounts, requestBytesMax: memory.requestBytesMax, callsMax: memory.calls },
     ...(tls.clients === null ? {} : { tls: tls.clients.forClients, tlsOptional: settings.tlsOptional }),
   });

@@ -1,6 +1,6 @@
 /**
  * The store port: what the pipeline needs from storage, independent of the engine. Implementations:
- * memory (`memory-store.ts`), and a replicated log with the state in RocksDB (`src/cluster`).
+ * a Raft log with the state in RocksDB (`src/cluster`), and a CQL database (`src/cluster/cql`).
  * Neither this file nor the layers above it may assume RocksDB or Raft.
  *
  * The pipeline always works in the same way. It loads the facts for a decision, decides (a pure
@@ -10,13 +10,14 @@
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import type { StoreError } from '../domain/errors.ts';
 import type { Query } from '../domain/query.ts';
+import type { VisibleFrom } from '../domain/retention.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import type { EncodedGroup } from './group.ts';
 import type { StoredAppend } from './stored-append.ts';
 
 /**
- * `lost-race`: nothing of the group became durable, because another writer was faster. The decision
- * must be repeated.
+ * `lost-race`: nothing of the group became durable, because this leader was deposed or another
+ * writer was faster. The decision must be repeated.
  */
 export type CommitOutcome = 'committed' | 'lost-race';
 
@@ -38,6 +39,8 @@ export interface StreamDocument {
   readonly revision: number;
   /** Whether the stream is deleted. */
   readonly deleted: boolean;
+  /** The events below this revision were removed when the document was set. */
+  readonly removedBelow: number;
 }
 
 /** Where decisions continue: the values for the first append of the next group. */
@@ -185,6 +188,12 @@ export interface Store {
    * 0 if no stream ever had metadata, so that nothing was ever removed.
    */
   readonly removals: number;
+
+  /**
+   * What is visible now of those of the streams that have a maximum age or count. Such events
+   * expire without a change of {@link removals}.
+   */
+  expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>>;
 
   /**
    * The stream's metadata document and the revision of its event. Null if the stream never had

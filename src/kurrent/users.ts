@@ -15,7 +15,7 @@ import { clip } from '../wire/error-details.ts';
 import { AccountRequest, AccountResponse, PasswordChangeRequest } from '../wire/gen/bigint/kurrent/v1/users.ts';
 import type { AccountRequest_Account as Account, UsersService } from '../wire/gen/bigint/kurrent/v1/users.ts';
 import { CompatibleError } from './compatible-error.ts';
-import { decodeMessage } from './decode-message.ts';
+import { decodeRequest } from '../wire/request-reader.ts';
 
 /** The built-in groups, with the roles that mean the same. */
 const ROLES = new Map([
@@ -45,7 +45,7 @@ export function userMethods(access: AccessControl): Record<keyof typeof UsersSer
     resetPassword: setting(({ name, password }) => ({ ...unchanged(name), password })),
     changePassword: unary({
       read: (message) => {
-        const { change } = decodeMessage(PasswordChangeRequest, message);
+        const { change } = decodeRequest(PasswordChangeRequest, message);
         if (change === undefined) throw invalidArgument('options', 'must be set');
         return change;
       },
@@ -79,7 +79,7 @@ export function userMethods(access: AccessControl): Record<keyof typeof UsersSer
 }
 
 function read(message: Uint8Array): Account {
-  return decodeMessage(AccountRequest, message).account ?? { name: '', password: '', groups: [] };
+  return decodeRequest(AccountRequest, message).account ?? { name: '', password: '', groups: [] };
 }
 
 /** The empty name stands for all users. */

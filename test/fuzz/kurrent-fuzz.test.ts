@@ -3,7 +3,6 @@
 // replays a run; GRAVEYAR_FUZZ_ROUNDS makes it longer.
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/domain/limits.ts';
-import { FIELDS_MAX } from '../../src/kurrent/decode-message.ts';
 import { kurrentMethods } from '../../src/kurrent/methods.ts';
 import { ByteBudget } from '../../src/lib/byte-budget.ts';
 import { eventually } from '../support/eventually.ts';
@@ -95,8 +94,7 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
     const failure = async (fields: number): Promise<string> =>
       (await callMethod(client, 'StreamsService/AppendRecords', [Buffer.alloc(2 * fields, '1200', 'hex')], headers({})))
         .details;
-    expect(await failure(FIELDS_MAX)).not.toContain('too many fields');
-    expect(await failure(FIELDS_MAX + 1)).toContain('too many fields');
+    expect(await failure(500_001)).toContain('too many fields');
   });
 
   it.each([

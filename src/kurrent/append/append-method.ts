@@ -11,7 +11,7 @@ import type {
   AppendReq_Options as Options,
   AppendResp_WrongExpectedVersion as WrongExpectedVersion,
 } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
 import { readExpectedVersion } from '../expected-version.ts';
@@ -38,7 +38,7 @@ class AppendCollector implements Collector {
   }
 
   add(message: Uint8Array): void {
-    const { content } = decodeMessage(AppendReq, message);
+    const { content } = decodeRequest(AppendReq, message);
     if (content?.$case === 'options') {
       this.#options = content.options;
     } else if (content?.$case === 'proposedMessage') {

@@ -22,7 +22,7 @@ import type { CallFactory } from '../../grpc/unary-call.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
 import { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { checkRequestMemory } from '../collecting-call.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import { readExpectedVersion } from '../expected-version.ts';
 import { MessageBuffer } from '../message-buffer.ts';
 import { checkLeader } from '../parts.ts';
@@ -113,7 +113,7 @@ class BatchAppendCall extends ServerCall {
     const { correlationId, options, events, invalid, isFinal } = readBatchRequest(message);
     // Most appends have one message, and need no key.
     const isAlone = isFinal && this.#open.size === 0;
-    const key = isAlone ? '' : readUuid(decodeMessage(UUID, correlationId), 'correlation_id').toLowerCase();
+    const key = isAlone ? '' : readUuid(decodeRequest(UUID, correlationId), 'correlation_id').toLowerCase();
     const append = this.#open.get(key) ?? begin(correlationId, options);
     const bytes = message.length + OVERHEAD_BYTES * (1 + events.length);
     append.length += message.length;

@@ -10,9 +10,8 @@ import { invalidArgument } from '../../domain/validate-text.ts';
 import { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
 import type { StreamIdentifier } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
 import type { BatchAppendReq_Options } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { asBuffer, skip } from '../../wire/request-reader.ts';
+import { asBuffer, decodeRequest, skip } from '../../wire/request-reader.ts';
 import type { RequestReader } from '../../wire/request-reader.ts';
-import { decodeMessage } from '../decode-message.ts';
 import { readProposedEvent } from './proposed-event.ts';
 
 /** The options of an append. Its client enforces the deadline. */
@@ -38,7 +37,7 @@ const decoder = { decode };
 
 /** Throws INVALID_ARGUMENT when the message cannot be answered. */
 export function readBatchRequest(message: Uint8Array): BatchRequest {
-  return decodeMessage(decoder, message);
+  return decodeRequest(decoder, message);
 }
 
 function decode(reader: RequestReader): BatchRequest {

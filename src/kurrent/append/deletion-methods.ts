@@ -15,7 +15,7 @@ import { unary } from '../../grpc/unary-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { defined } from '../../lib/assert.ts';
 import { DeleteReq, DeleteResp, TombstoneReq } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import { readExpectedVersion } from '../expected-version.ts';
 import type { StoreParts } from '../parts.ts';
 import { checkLeader } from '../parts.ts';
@@ -36,7 +36,7 @@ export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFacto
 
 /** The requests of both methods have the same fields. */
 function readDeletion(message: Uint8Array, tombstone: boolean): Deletion {
-  const { options } = decodeMessage(tombstone ? TombstoneReq : DeleteReq, message);
+  const { options } = decodeRequest(tombstone ? TombstoneReq : DeleteReq, message);
   return {
     streamId: readStreamName(options?.streamIdentifier),
     expectedVersion: readExpectedVersion(options?.expectedStreamRevision),

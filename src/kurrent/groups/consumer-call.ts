@@ -21,7 +21,7 @@ import type {
   ReadReq_Options as Options,
 } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import type { StoreParts } from '../parts.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
 import type { EventForm } from '../read/links.ts';
@@ -82,7 +82,7 @@ class ConsumerCall extends ServerCall {
     this.hold(message);
     if (this.ended) return;
     try {
-      const { content } = decodeMessage(ReadReq, message);
+      const { content } = decodeRequest(ReadReq, message);
       this.letGo(message.length);
       if (content?.$case === 'options' && !this.#hasOptions) {
         this.#hasOptions = true;

@@ -18,7 +18,7 @@ import {
   ReplayParkedReq,
 } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { PersistentSubscriptionsService } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import { lastRevision } from '../append/run-append.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../stream-name.ts';
@@ -53,7 +53,7 @@ export function groupMethods(
     }),
     delete: unary({
       read: (message) => {
-        const { options } = decodeMessage(DeleteReq, message);
+        const { options } = decodeRequest(DeleteReq, message);
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
       target: nameOf,
@@ -62,7 +62,7 @@ export function groupMethods(
     }),
     getInfo: unary({
       read: (message) => {
-        const { options } = decodeMessage(GetInfoReq, message);
+        const { options } = decodeRequest(GetInfoReq, message);
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
       run: async (target, signal, call) => {
@@ -78,7 +78,7 @@ export function groupMethods(
     }),
     replayParked: unary({
       read: (message) => {
-        const { options } = decodeMessage(ReplayParkedReq, message);
+        const { options } = decodeRequest(ReplayParkedReq, message);
         const stop = options?.stopAtOption;
         const most = stop?.$case === 'stopAt' ? Number(stop.stopAt) : Infinity;
         return { target: readTarget(options?.streamOption, options?.groupName ?? ''), most };
@@ -113,7 +113,7 @@ function oldest(most: number): (event: ParkedEvent) => boolean {
 
 /** The stream whose consumer groups to list; null: those of all. */
 function readListedStream(message: Uint8Array): string | null {
-  const option = decodeMessage(ListReq, message).options?.listOption;
+  const option = decodeRequest(ListReq, message).options?.listOption;
   if (option?.$case !== 'listForStream') return null;
   const stream = option.listForStream.streamOption;
   return stream?.$case === 'stream' ? readStreamName(stream.stream) : ALL;

@@ -13,7 +13,7 @@ import type {
   CreateReq_Options as CreateOptions,
   UpdateReq_Options as UpdateOptions,
 } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import { readPosition } from '../position.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
 import { readFilter } from '../read/read-filter.ts';
@@ -28,7 +28,7 @@ type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'
 
 /** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of invalid settings. */
 export function readCreate(message: Uint8Array): NewGroup {
-  const { options } = decodeMessage(CreateReq, message);
+  const { options } = decodeRequest(CreateReq, message);
   const { target, first, settings, annotation } = readOptions(options);
   const source = sourceOf(target, options?.streamOption);
   validateGroupSource(source, 'options');
@@ -50,7 +50,7 @@ export interface GroupUpdate {
 
 /** Reads an UpdateReq message. Throws like {@link readCreate}. */
 export function readUpdate(message: Uint8Array): GroupUpdate {
-  return readOptions(decodeMessage(UpdateReq, message).options);
+  return readOptions(decodeRequest(UpdateReq, message).options);
 }
 
 function readOptions(options: CreateOptions | UpdateOptions | undefined): GroupUpdate & { readonly first: FirstPlace } {

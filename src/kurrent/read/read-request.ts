@@ -6,7 +6,7 @@ import { invalidArgument, validateStreamId } from '../../domain/validate-text.ts
 import type { AllRead, StreamRead, SubscriptionStart, SubscriptionTarget } from '../../pipeline/event-pipeline.ts';
 import { ReadReq, ReadReq_Options_ReadDirection } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type { ReadReq_Options as Options } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import { readPosition } from '../position.ts';
 import { readStreamName } from '../stream-name.ts';
 import { readFilter } from './read-filter.ts';
@@ -40,7 +40,7 @@ const DEFAULT_WINDOW = 32;
 
 /** Reads a ReadReq message. Throws INVALID_ARGUMENT. */
 export function readReadRequest(message: Uint8Array): ReadRequest {
-  const { options } = decodeMessage(ReadReq, message);
+  const { options } = decodeRequest(ReadReq, message);
   if (options?.streamOption === undefined) throw invalidArgument('options.stream_option', 'has no field set');
   const { countOption, streamOption } = options;
   const stream = streamOption.$case === 'stream' ? streamOf(streamOption.stream).streamId : '';

@@ -12,7 +12,7 @@ import type { CallFactory } from '../../grpc/unary-call.ts';
 import { defined } from '../../lib/assert.ts';
 import { AppendRecordsRequest, AppendRecordsResponse } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
 import type { AppendRecord, ConsistencyCheck } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import type { StoreParts } from '../parts.ts';
 import { writePosition } from '../position.ts';
 import { toEvent, toExpectedVersion } from './record.ts';
@@ -29,7 +29,7 @@ export function appendRecordsMethod({ pipelineOf }: StoreParts): CallFactory {
 }
 
 function readAppend(message: Uint8Array): Append {
-  const { records, checks } = decodeMessage(AppendRecordsRequest, message);
+  const { records, checks } = decodeRequest(AppendRecordsRequest, message);
   validateCount(records.length, 1, limits.eventsPerAppend, 'events', () => 'records');
   validateCount(checks.length, 0, limits.streamsPerTransaction, 'checks', () => 'checks');
   const byStream = [...Map.groupBy(records, ({ stream }) => stream)];

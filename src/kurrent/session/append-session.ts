@@ -8,7 +8,7 @@ import { validateCount, validateUserStreamId } from '../../domain/validate-text.
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { AppendRequest, AppendSessionResponse } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
-import { decodeMessage } from '../decode-message.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
 import type { StoreParts } from '../parts.ts';
@@ -31,7 +31,7 @@ class SessionCollector implements Collector {
   }
 
   add(message: Uint8Array): void {
-    const { stream, records, expectedRevision } = decodeMessage(AppendRequest, message);
+    const { stream, records, expectedRevision } = decodeRequest(AppendRequest, message);
     this.#records += records.length;
     validateCount(this.#records, 0, limits.eventsPerAppend, 'events in total', () => 'records');
     validateCount(this.#streams.size + 1, 1, limits.streamsPerTransaction, 'streams', () => 'stream');

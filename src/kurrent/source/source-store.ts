@@ -11,6 +11,7 @@ import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { printHostPort } from '../../net/host-port.ts';
 import type { HostPort } from '../../net/host-port.ts';
+import { deadlineForGrpc } from '../../wire/call-deadline.ts';
 import { secureChannel } from '../../wire/channel-tls.ts';
 import type { ChannelTls } from '../../wire/channel-tls.ts';
 import { ReadReq_Options_ReadDirection as Direction, StreamsClient } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
@@ -110,7 +111,7 @@ export class SourceStore {
     const headers = new Metadata();
     headers.set('requires-leader', 'true');
     if (this.#address.authorization !== null) headers.set('authorization', this.#address.authorization);
-    const call = client.read(message, headers, { deadline: this.#clock.nowMicros() / 1000 + CALL_MILLIS });
+    const call = client.read(message, headers, { deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS) });
     // Cancelling makes the call emit an error, which may come after the loop.
     call.on('error', () => undefined);
     const cancel = (): void => {

@@ -46,7 +46,8 @@ export class AuditedPipeline implements CallerPipeline {
     for (const part of append.streams) {
       if (part.change !== undefined) void this.#watch('change', subjectOfPart(part), result);
     }
-    return this.#coversUse ? this.#watch('append', append.streams.map(subjectOfPart).join(' '), result) : result;
+    if (!this.#coversUse) return result;
+    return this.#watch('append', [...new Set(append.streams.map(subjectOfPart))].join(' '), result);
   }
 
   readStream(read: StreamRead, signal: AbortSignal): AsyncIterable<EventBatch> {

@@ -19,16 +19,20 @@ import { countText, invalidArgument } from '../../domain/validate-text.ts';
 import type { CallContext } from '../../grpc/call-context.ts';
 import { ServerCall } from '../../grpc/server-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
-import { BatchAppendReq } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { afterMicrotasks } from '../../lib/clock.ts';
+import { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
+import { checkRequestMemory } from '../collecting-call.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { readExpectedVersion } from '../expected-version.ts';
+import { MessageBuffer } from '../message-buffer.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../stream-name.ts';
 import { readUuid } from '../uuid.ts';
-import { failureAnswer, outcomeAnswer } from './batch-answer.ts';
+import { writeFailure, writeOutcome } from './batch-answer.ts';
 import type { BatchedAppend } from './batch-answer.ts';
-import { readProposedEvent } from './proposed-event.ts';
+import { readBatchRequest } from './batch-request.ts';
+import type { BatchOptions } from './batch-request.ts';
 import { runAppend } from './run-append.ts';
 import type { AppendOutcome } from './run-append.ts';
 
@@ -40,17 +44,19 @@ const BREAKING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'UNAUTHENTICATED',
 ]);
 const IN_FLIGHT_MAX = 1024;
+const ANSWERS_BYTES = 2048;
 /** Estimated memory of a message and of an event besides their bytes. */
 const OVERHEAD_BYTES = 512;
 
 /** An append of which a part has arrived. */
 interface OpenAppend extends BatchedAppend {
   readonly events: ProposedEvent[];
-  /** Lengths of its messages. */
-  readonly messages: number[];
+  /** Total length of its messages. */
+  length: number;
+  /** Its estimated memory. */
   bytes: number;
   /** Why one of its events is invalid. Undefined: none is. */
-  invalid?: StoreError;
+  invalid: StoreError | undefined;
 }
 
 /** Creates the calls of BatchAppend. */
@@ -67,6 +73,9 @@ class BatchAppendCall extends ServerCall {
   /** Those of them that are not answered. */
   #unanswered = 0;
   #bytes = 0;
+  /** Answers that wait for the others of their group, and their appends. */
+  readonly #answers = new MessageBuffer(ANSWERS_BYTES);
+  #answered: OpenAppend[] = [];
   /** Whether a message was asked for and has not arrived. */
   #reading = true;
   #advancing = false;
@@ -80,7 +89,7 @@ class BatchAppendCall extends ServerCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.collect(message);
     this.#reading = false;
     if (this.ended || this.#closing !== null) return;
     try {
@@ -101,35 +110,28 @@ class BatchAppendCall extends ServerCall {
   }
 
   #take(message: Uint8Array): void {
-    const { correlationId, options, proposedMessages, isFinal } = decodeRequest(BatchAppendReq, message);
-    const key = readUuid(correlationId, 'correlation_id').toLowerCase();
-    const append = this.#open.get(key) ?? this.#begin(key, correlationId, options);
-    const bytes = message.length + OVERHEAD_BYTES * (1 + proposedMessages.length);
-    append.messages.push(message.length);
+    const { correlationId, options, events, invalid, isFinal } = readBatchRequest(message);
+    // Most appends have one message, and need no key.
+    const isAlone = isFinal && this.#open.size === 0;
+    const key = isAlone ? '' : readUuid(decodeRequest(UUID, correlationId), 'correlation_id').toLowerCase();
+    const append = this.#open.get(key) ?? begin(correlationId, options);
+    const bytes = message.length + OVERHEAD_BYTES * (1 + events.length);
+    append.length += message.length;
     append.bytes += bytes;
     this.#bytes += bytes;
     if (this.#inFlight === 0 && this.#bytes > limits.requestBytes) {
       const rule = `${countText(limits.requestBytes)} bytes in appends without a final message`;
       throw invalidArgument('proposed_messages', 'are too large in total', rule);
     }
-    try {
-      for (const proposed of proposedMessages) append.events.push(readProposedEvent(proposed));
-    } catch (error) {
-      if (!isStoreError(error)) throw error;
-      append.invalid ??= error;
+    for (const event of events) append.events.push(event);
+    append.invalid ??= invalid;
+    if (isFinal) {
+      this.#open.delete(key);
+      this.#run(append);
+    } else {
+      checkRequestMemory(this.context);
+      this.#open.set(key, append);
     }
-    if (!isFinal) return;
-    this.#open.delete(key);
-    this.#run(append);
-  }
-
-  #begin(key: string, correlationId: BatchAppendReq['correlationId'], options: BatchAppendReq['options']): OpenAppend {
-    if (correlationId === undefined || options === undefined) {
-      throw invalidArgument('options', 'must be set in the first message of an append');
-    }
-    const append = { correlationId, options, events: [], messages: [], bytes: 0 };
-    this.#open.set(key, append);
-    return append;
   }
 
   #run(append: OpenAppend): void {
@@ -137,7 +139,8 @@ class BatchAppendCall extends ServerCall {
     this.#unanswered += 1;
     this.#decide(append).then(
       (outcome) => {
-        this.#answer(append, outcomeAnswer(append, outcome));
+        writeOutcome(this.#answers, append, outcome);
+        this.#sendSoon(append);
       },
       (error: unknown) => {
         this.#refuse(append, error);
@@ -156,28 +159,39 @@ class BatchAppendCall extends ServerCall {
 
   #refuse(append: OpenAppend, error: unknown): void {
     if (this.ended || (isStoreError(error) && BREAKING.has(error.code))) {
+      this.#flush();
       this.fail(error);
       return;
     }
     const status = this.errorStatus(error, this.context.failures.report(error, this.method, this.peer));
-    this.#answer(append, failureAnswer(append, error, status));
+    writeFailure(this.#answers, append, error, status);
+    this.#sendSoon(append);
   }
 
-  #answer(append: OpenAppend, answer: Uint8Array): void {
-    if (this.ended) return;
-    this.send(answer, () => {
-      this.#accepted(append);
-    });
-    this.#unanswered -= 1;
+  #sendSoon(append: OpenAppend): void {
+    if (this.#answered.push(append) === 1) afterMicrotasks(this.#flush);
+  }
+
+  readonly #flush = (): void => {
+    const appends = this.#answered;
+    if (appends.length === 0) return;
+    this.#answered = [];
+    const accepted = (): void => {
+      this.#accepted(appends);
+    };
+    this.send(this.#answers.take(), accepted, true);
+    this.#unanswered -= appends.length;
     this.#endIfAnswered();
-  }
+  };
 
-  /** The transport has accepted the answer. */
-  #accepted({ messages, bytes }: OpenAppend): void {
+  /** The transport has accepted the answers. */
+  #accepted(appends: readonly OpenAppend[]): void {
     if (this.ended) return;
-    this.#inFlight -= 1;
-    this.#bytes -= bytes;
-    for (const length of messages) this.letGo(length);
+    this.#inFlight -= appends.length;
+    for (const { length, bytes } of appends) {
+      this.#bytes -= bytes;
+      this.letGoCollected(length);
+    }
     this.#readOn();
   }
 
@@ -208,4 +222,9 @@ class BatchAppendCall extends ServerCall {
     if (this.#closing.error === null) this.succeed();
     else this.fail(this.#closing.error);
   }
+}
+
+function begin(correlationId: Uint8Array, options: BatchOptions | undefined): OpenAppend {
+  if (options === undefined) throw invalidArgument('options', 'must be set in the first message of an append');
+  return { correlationId, options, events: [], length: 0, bytes: 0, invalid: undefined };
 }

@@ -6,26 +6,27 @@
  */
 export class TokenBucket {
   readonly #perSecond: number;
-  #tokens: number;
+  /** Thousandths of tokens, so that whole milliseconds add up without rounding. */
+  #level: number;
   #filledAt: number;
 
   /** `now`: milliseconds of a monotonic clock, as in all methods. */
   constructor(perSecond: number, now: number) {
     this.#perSecond = perSecond;
-    this.#tokens = perSecond;
+    this.#level = 1000 * perSecond;
     this.#filledAt = now;
   }
 
   /** After how many milliseconds something can be taken; 0: now. */
   wait(now: number): number {
-    const added = ((now - this.#filledAt) * this.#perSecond) / 1000;
-    this.#tokens = Math.min(this.#perSecond, this.#tokens + added);
+    const added = (now - this.#filledAt) * this.#perSecond;
+    this.#level = Math.min(1000 * this.#perSecond, this.#level + added);
     this.#filledAt = now;
-    return this.#tokens > 0 ? 0 : Math.floor((-this.#tokens * 1000) / this.#perSecond) + 1;
+    return this.#level > 0 ? 0 : Math.floor(-this.#level / this.#perSecond) + 1;
   }
 
   /** Takes tokens. To be called only if there is no {@link wait}. */
   take(tokens: number): void {
-    this.#tokens -= tokens;
+    this.#level -= 1000 * tokens;
   }
 }

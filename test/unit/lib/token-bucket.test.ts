@@ -30,6 +30,13 @@ it('lets a request through that is larger than the bucket, and makes the next on
 
 it('never gives more than the rate, one second and one request, and its hint is never too short', () => {
   const steps = fc.array(fc.tuple(fc.nat(3_000), fc.integer({ min: 1, max: 50 })), { maxLength: 100 });
+  const rounded: [number, number][] = [
+    [0, 4],
+    [264, 7],
+    [0, 39],
+    [2666, 43],
+    [1185, 1],
+  ];
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), steps, (rate, all) => {
       const bucket = new TokenBucket(rate, 0);
@@ -43,6 +50,6 @@ it('never gives more than the rate, one second and one request, and its hint is 
         expect(taken - tokens).toBeLessThanOrEqual(rate + (now * rate) / 1000 + 1e-6);
       }
     }),
-    { numRuns: runs(200) },
+    { numRuns: runs(200), examples: [[15, rounded]] },
   );
 });

@@ -14,6 +14,8 @@ process.env['NODE_COMPILE_CACHE'] ??= new URL('../node_modules/.cache/node', imp
 export default defineConfig({
   root: new URL('..', import.meta.url).pathname,
   test: {
+    // Node loads the files itself, as in production. Vite's module runner takes seconds per file.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     maxWorkers: 2,
     testTimeout: 120_000,
     hookTimeout: 120_000,

@@ -1,7 +1,7 @@
 /**
  * `spec.security` of a GraveyarCluster: whether its members require TLS and authentication, and the
  * rules for changing that. Members with and without TLS cannot connect to each other, so
- * `Preferred` lies between the two.
+ * `Preferred` is the intermediate step.
  */
 import { z } from 'zod';
 import type { Rule } from './member-settings.ts';

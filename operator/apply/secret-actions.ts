@@ -21,7 +21,7 @@ import { certificateHosts, issuesCertificates } from '../resources/security.ts';
 import type { KubernetesTarget } from './kubernetes-actions.ts';
 import { writeObject } from './write-object.ts';
 
-/** Certificates are valid from an hour ago, as the clocks of clients may be late. */
+/** Certificates are backdated by an hour, because client clocks may be behind. */
 const CLOCK_DIFFERENCE_MILLIS = 3_600_000;
 const SECRET_BYTES = 32;
 

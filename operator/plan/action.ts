@@ -29,7 +29,7 @@ export type Upkeep =
   /** Server-side apply of Services, ServiceAccount, Role, RoleBinding and PodDisruptionBudget. */
   | { readonly kind: 'apply-shared-objects' }
   /**
-   * Writes the Secrets that the operator makes, as far as it is still necessary: certificates,
+   * Writes the Secrets that the operator manages, if still necessary: certificates,
    * password and token.
    */
   | { readonly kind: 'write-secrets' }

@@ -41,7 +41,7 @@ export function awaitUpkeep(situation: Situation): Intent | null {
 }
 
 /**
- * Holds all steps back while a Secret is missing that pods mount: a new pod could not start. Null:
+ * Blocks all steps while a Secret that pods mount is missing: a new pod could not start. Null:
  * they are all there.
  */
 export function awaitSecrets({ observed }: Situation): Intent | null {

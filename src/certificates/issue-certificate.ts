@@ -54,8 +54,8 @@ export function createAuthority({ name, from, until }: Omit<Subject, 'hosts' | '
 }
 
 /**
- * Issues the certificate of an authority again, with its key and its name. So it is valid for
- * certificates that the authority has signed, and the old one for those that it will sign.
+ * Reissues a CA certificate with the same key and name. Both the old and the new one verify every
+ * certificate that the authority signs.
  */
 export function renewAuthority({ certificate, key }: Issued, period: Period): Issued {
   const { subject } = AsnConvert.parse(new X509Certificate(certificate).raw, x509.Certificate).tbsCertificate;

@@ -45,7 +45,7 @@ export function checkMillis(value: unknown, field: string): void {
   throw invalid(field, `is ${shown(value)}`, 'milliseconds from 0, or Infinity');
 }
 
-/** True or false. The encoder would take any text for true. */
+/** True or false. The encoder would treat any non-empty string as true. */
 export function checkBoolean(value: unknown, field: string): boolean {
   if (typeof value === 'boolean') return value;
   throw invalid(field, `is ${shown(value)}`, 'true or false');

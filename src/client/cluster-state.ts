@@ -82,8 +82,8 @@ export interface ClusterState {
    */
   readonly quarantineKind: string | null;
   /**
-   * What the answering member lacks although other machines can reach it: `no-client-tls`,
-   * `no-authentication`, `no-member-tls`, or another value of a later version.
+   * The protections that the answering member lacks although other machines can reach it:
+   * `no-client-tls`, `no-authentication`, `no-member-tls`, or another value of a later version.
    */
   readonly risks: readonly string[];
   readonly members: readonly ClusterMember[];

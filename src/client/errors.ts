@@ -175,7 +175,7 @@ export class OverloadedError extends GraveyarError {
   override readonly name = 'OverloadedError';
   readonly queue: string;
   readonly limit: number;
-  /** After how long the same call may succeed. Null: unknown. */
+  /** How long to wait before retrying. Null: unknown. */
   readonly retryAfterMillis: number | null;
 
   constructor(

@@ -1,12 +1,12 @@
 /**
- * What a server lacks although other machines can reach it. Such a server starts only with
- * `--insecure`. Pure.
+ * The protections missing from a server that other machines can reach. Such a server starts only
+ * with `--insecure`. Pure.
  */
 import { isLoopback } from '../net/host-port.ts';
 import { hasPeerPort, peerHostOf } from './advertised.ts';
 import type { Settings } from './settings.ts';
 
-/** The names of the risks, and their texts for people. */
+/** The names of the risks, and their descriptions. */
 export const RISKS = {
   'no-client-tls': 'no TLS for clients',
   'no-authentication': 'no authentication of clients',
@@ -31,13 +31,13 @@ export function risksOf(settings: Settings): readonly Risk[] {
   return found;
 }
 
-/** The risks as text for people. Names of later versions stay as they are. */
+/** Describes the risks. Unknown names, from later versions, pass through unchanged. */
 export function describeRisks(risks: readonly string[]): string {
   const texts: Readonly<Record<string, string>> = RISKS;
   return risks.map((risk) => texts[risk] ?? risk).join(', ');
 }
 
-/** Why the settings are refused, and the ways out. Null: they take no risk, or accept it. */
+/** Why the settings are refused, and how to fix them. Null: they take no risk, or accept it. */
 export function exposureProblem(settings: Settings): string | null {
   const risks = risksOf(settings);
   if (settings.insecure || risks.length === 0) return null;

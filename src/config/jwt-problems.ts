@@ -1,5 +1,5 @@
 /**
- * The rules between the settings for JSON Web Tokens. Pure.
+ * Cross-checks the settings for JSON Web Tokens. Pure.
  */
 import { isTrustedUrl, isWebUrl } from '../net/web-url.ts';
 import { flagOf } from './setting.ts';
@@ -19,7 +19,7 @@ export function jwtProblems(settings: Settings): readonly string[] {
   }
   const [flag, url] = keys === null ? ['--jwt-issuer', issuer] : ['--jwt-keys', keys];
   if ((keys === null || isWebUrl(keys)) && !isTrustedUrl(url)) {
-    problems.push(`${flag}: must be an https URL, because forged keys would let an attacker be any user`);
+    problems.push(`${flag}: must be an https URL, because forged keys would let an attacker impersonate any user`);
   }
   return problems;
 }

@@ -162,7 +162,7 @@ function checkRelations(settings: Settings, problems: string[]): void {
   if (exposure !== null) problems.push(exposure);
   const { userAppendRate, userAppendBytes, userCalls, userConnections } = settings;
   const limited = [userAppendRate, userAppendBytes, userCalls, userConnections].some((limit) => limit !== null);
-  if (!settings.authentication && limited) problems.push('--user-…: limits of users need --authentication');
+  if (!settings.authentication && limited) problems.push('--user-…: per-user limits need --authentication');
   if (!settings.authentication && (settings.audit !== 'administration' || settings.auditRetention > 0)) {
     problems.push('--audit and --audit-retention: need --authentication, because the audit names users');
   }
@@ -185,7 +185,9 @@ function checkStorage(settings: Settings, problems: string[]): void {
     problems.push('--storage cql: needs --cql-contact-points, --cql-keyspace and --cql-datacenter');
   }
   if (cqlKeyspace !== null && !/^[a-z][a-z0-9_]{0,47}$/.test(cqlKeyspace)) {
-    problems.push('--cql-keyspace: must have up to 48 lower-case letters, digits and underscores, a letter first');
+    problems.push(
+      '--cql-keyspace: must have up to 48 lower-case letters, digits and underscores, starting with a letter',
+    );
   }
   if (initialMembers !== null || join !== null || waitForCluster || settings.peerPort !== null) {
     problems.push(

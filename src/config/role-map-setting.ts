@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import type { Setting } from './setting.ts';
 
-/** What a user of the issuer has, and the role that it stands for. */
+/** A group or role at the issuer, and the store role that it maps to. */
 export type RoleMap = ReadonlyMap<string, string>;
 
 /** A comma-separated list of `value=role`. */

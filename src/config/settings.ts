@@ -26,7 +26,7 @@ const SECOND = 1000;
  */
 const LOG_LEVELS = ['silent', 'fatal', 'error', 'warn', 'info', 'debug'] as const;
 const PORTS = { min: 0, max: 65_535 };
-/** Those of `src/security/audit.ts`: the composition root does not compile otherwise. */
+/** Must match `src/security/audit.ts`: the composition root does not compile otherwise. */
 const AUDIT_SCOPES = ['administration', 'appends', 'everything'] as const;
 
 /** In the order of `--help`. */
@@ -35,7 +35,7 @@ export const settings = {
   host: textSetting('address to listen on for clients; :: for all interfaces', '<address>', '127.0.0.1'),
   port: integerSetting('port to listen on for clients; 0 picks a free one', PORTS, 4000),
   kurrentPort: optionalIntegerSetting(
-    'a second port for clients, which serves the same as --port; SDKs of KurrentDB and EventStoreDB expect 2113',
+    'a second port for clients, which serves the same APIs as --port; KurrentDB and EventStoreDB SDKs expect 2113',
     { ...PORTS, min: 1 },
   ),
   name: textSetting('name of this member, unique in its cluster', '<name>', 'node-1'),
@@ -44,7 +44,7 @@ export const settings = {
     '<text>',
   ),
   storage: wordSetting(
-    'where the data is: rocksdb, in --data-directory, or cql, in a ScyllaDB or Cassandra database; nodes over the same database serve the same store',
+    'where the data is: rocksdb, in --data-directory, or cql, in a ScyllaDB or Cassandra database; servers that share a database serve the same store',
     ['rocksdb', 'cql'],
     'rocksdb',
   ),
@@ -52,11 +52,11 @@ export const settings = {
   cqlKeyspace: optionalTextSetting('the keyspace with the tables (graveyar cql init)', '<name>'),
   cqlDatacenter: optionalTextSetting('the data centre of the database that is near this server', '<name>'),
   cqlConsistency: wordSetting(
-    'whose answers count: quorum, a majority of all replicas; local-quorum, of those in --cql-datacenter, which is faster, and only safe if all servers name the same one',
+    'consistency level: quorum, a majority of all replicas; local-quorum, of those in --cql-datacenter, which is faster, and only safe if all servers name the same one',
     ['quorum', 'local-quorum'],
     'quorum',
   ),
-  cqlUsername: optionalTextSetting('user of the database', '<name>'),
+  cqlUsername: optionalTextSetting('database user', '<name>'),
   cqlPassword: {
     ...optionalTextSetting("that user's password", '<text>'),
     secret: true,
@@ -67,11 +67,7 @@ export const settings = {
     "PEM file with the CA of the database's certificates; enables TLS to the database",
     '<path>',
   ),
-  cqlTimeout: durationSetting(
-    'how long a server of the database may take to answer',
-    { min: 100, max: 60 * SECOND },
-    '5s',
-  ),
+  cqlTimeout: durationSetting('timeout for requests to a database server', { min: 100, max: 60 * SECOND }, '5s'),
   initialMembers: memberListSetting('initial members of a new cluster, including this one: a=host:port,b=host:port,…'),
   join: addressListSetting('addresses of members whose cluster to join: host:port,…'),
   joinToken: {
@@ -171,7 +167,7 @@ export const settings = {
   },
   adminPasswordFile: optionalTextSetting('file with that password', '<path>'),
   audit: wordSetting(
-    'what the audit log has besides refused calls: administration, also appends, or everything, which adds reads; needs --authentication',
+    'what the audit log records besides refused calls: administration (administrative calls), appends (those and appends), or everything (reads too); needs --authentication',
     AUDIT_SCOPES,
     'administration',
   ),
@@ -184,18 +180,24 @@ export const settings = {
     'how many appends each user may make per second; with --authentication; if not set, there is no limit',
     { min: 1, max: 1_000_000 },
   ),
-  userAppendBytes: optionalSizeSetting('how many bytes each user may append per second, likewise', {
+  userAppendBytes: optionalSizeSetting('how many bytes each user may append per second; needs --authentication', {
     min: 1 * KiB,
     max: 64 * GiB,
   }),
-  userCalls: optionalIntegerSetting('how many calls each user may have in progress on this member, likewise', {
-    min: 1,
-    max: 1_000_000,
-  }),
-  userConnections: optionalIntegerSetting('how many connections each user may have to this member, likewise', {
-    min: 1,
-    max: 1_000_000,
-  }),
+  userCalls: optionalIntegerSetting(
+    'how many calls each user may have in progress on this member; needs --authentication',
+    {
+      min: 1,
+      max: 1_000_000,
+    },
+  ),
+  userConnections: optionalIntegerSetting(
+    'how many connections each user may have to this member; needs --authentication',
+    {
+      min: 1,
+      max: 1_000_000,
+    },
+  ),
   jwtIssuer: optionalTextSetting(
     'OpenID Connect issuer whose JWTs authenticate users; its URL, exactly as in the claim "iss"',
     '<url>',
@@ -211,9 +213,11 @@ export const settings = {
     '<claim>',
     'roles',
   ),
-  jwtRoles: roleMapSetting('the role here for each of them: store-admins=admin,billing=writer,…; others mean nothing'),
+  jwtRoles: roleMapSetting(
+    'maps values of the roles claim to roles: store-admins=admin,billing=writer,…; others are ignored',
+  ),
   insecure: switchSetting(
-    'start although other machines can reach the server, and it lacks TLS or authentication: they could then read and change everything',
+    'start without TLS or authentication even if other machines can reach the server: they could then read and change everything',
   ),
   operatorTokenFile: optionalTextSetting(
     'file with a token that allows reading the status and changing the members, even on a member that cannot read its users; for the Kubernetes operator',

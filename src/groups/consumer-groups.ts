@@ -60,7 +60,7 @@ export interface ConsumerGroupsOptions {
   readonly clock?: Clock;
   /** Resolves in the next turn of the event loop, which a simulation replaces. */
   readonly nextTurn?: () => Promise<void>;
-  /** Random numbers from 0 up to, not including, 1. Likewise. */
+  /** Random numbers in [0, 1). A simulation replaces it. */
   readonly random?: () => number;
   /** Holds events that wait for consumers. Default: 64 MiB. */
   readonly memory?: ByteBudget;

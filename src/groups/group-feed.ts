@@ -16,7 +16,7 @@ export interface FeedParts {
   readonly source: EventSource;
   readonly dispatcher: Dispatcher;
   readonly clock: Clock;
-  /** From 0 up to, not including, 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
   /** Whether more events may be read. Asked again with each {@link GroupFeed.pump}. */
   readonly hasRoom: () => boolean;
@@ -74,7 +74,7 @@ export class GroupFeed {
     void this.run(() => this.#follow(dispatcher.examined));
   }
 
-  /** Runs work that reads the source, and again after temporary errors. Never rejects. */
+  /** Runs work that reads the source, and retries it after temporary errors. Never rejects. */
   run(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
     return this.#untilStopped(() => this.#retrying(() => work(this.#stopped.signal)));
   }

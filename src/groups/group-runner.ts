@@ -38,7 +38,7 @@ export interface GroupParts {
   readonly parkedList: ParkedList;
   /** Resolves in the next turn of the event loop. */
   readonly nextTurn: () => Promise<void>;
-  /** From 0 up to, not including, 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
 }
 

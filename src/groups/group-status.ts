@@ -35,14 +35,14 @@ export interface StatusParts {
   readonly end: () => number;
 }
 
-/** How long the sources of consumer groups that do not run are looked at in one call. */
+/** Time budget per call for scanning the sources of consumer groups that are not running. */
 const LOOK_MILLIS = 100;
 /** Consumer groups whose status is found at the same time. */
 const AT_ONCE = 32;
 
 /**
- * The status of consumer groups. Those that do not run share a moment in which it looks at their
- * sources. The next call begins with those that were looked at least recently.
+ * The status of consumer groups. Those that are not running share one time budget for scanning
+ * their sources. The next call begins with those that were looked at least recently.
  */
 export async function groupStatuses(
   parts: StatusParts,
@@ -61,7 +61,7 @@ export async function groupStatuses(
   return inTurns(groups, (group) => statusOf(parts, group, signal));
 }
 
-/** Does the work for some items at the same time. */
+/** Processes the items with bounded concurrency. */
 async function inTurns<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<readonly R[]> {
   const results: R[] = [];
   for (let at = 0; at < items.length; at += AT_ONCE) {

@@ -15,13 +15,13 @@ export interface PostponedParts {
   readonly settings: Pick<GroupNumbers, 'bufferEvents'>;
   /** Runs the work, and repeats it after temporary errors. Never rejects. */
   readonly run: (work: (signal: AbortSignal) => Promise<void>) => Promise<void>;
-  /** The dispatcher has got new input. */
+  /** The dispatcher has new input. */
   readonly changed: () => void;
 }
 
-/** Between two looks for slow streams. */
+/** Interval between checks for slow streams. */
 const TRIM_MILLIS = 1_000;
-/** Between two looks for postponed events that a consumer could take. */
+/** Interval between checks for postponed events that a consumer could take. */
 const LOOK_MILLIS = 100;
 
 export class PostponedFeed {

@@ -59,9 +59,9 @@ export class RestingGroup {
   }
 
   /**
-   * Looks for the first event that waits until it is `late`, because a rare filter may match
-   * nothing in millions of events: the next call goes on. `end` is the number of positions in the
-   * store.
+   * Scans for the first pending event, and stops once it is `late`, because a selective filter may
+   * match nothing in millions of events. The next call resumes the scan. `end` is the number of
+   * positions in the store.
    */
   async look(end: number, late: number, signal: AbortSignal): Promise<void> {
     if (this.first === null && end === this.#end) return;

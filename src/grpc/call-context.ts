@@ -59,7 +59,7 @@ export class CallContext {
   readonly turns: CallTurns;
   /** Taken by calls whose streams are open. */
   readonly places: CallPlaces;
-  /** They may take a quarter of the places. */
+  /** Streams that any client can keep open for free. Limited to a quarter of `places`. */
   readonly expendable: ExpendableStreams;
   /** In the order of arrival. */
   readonly #live = new Set<LiveCall>();

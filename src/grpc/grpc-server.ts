@@ -112,7 +112,7 @@ export interface GrpcServer {
    * the system's error, for example EADDRINUSE.
    */
   start(): Promise<BoundAddress>;
-  /** Serves the same on another port of the host. Rejects like {@link start}. */
+  /** Serves the same APIs on another port of the host. Rejects like {@link start}. */
   addPort(port: number): Promise<BoundAddress>;
   /** Changes the health status, for a pipeline that cannot serve at the moment. */
   setServing(serving: boolean): void;
@@ -157,7 +157,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const methods = directMethods({ pipeline, groups, cluster, access, health }, context, more);
   const server = new Server({
     ...channelOptions(options.streamsPerConnectionMax ?? 10_000, memory.requestBytesMax),
-    // If callers must authenticate, the connections of strangers stay idle, and so make room.
+    // If callers must authenticate, unauthenticated connections count as idle and can be evicted.
     interceptors: [directInterceptor(methods, context.gate === null ? { context, called: keep } : { context })],
   });
   registerDirectMethods(server, methods);

@@ -80,7 +80,7 @@ class CollectingCall extends ServerCall {
     // The call finishes within its time limit.
   }
 
-  /** A loop, because the library delivers a buffered message while it is asked for it. */
+  /** A loop, because the library delivers buffered messages synchronously. */
   #readOn(): void {
     if (this.#reading) return;
     this.#reading = true;

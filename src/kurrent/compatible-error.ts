@@ -8,7 +8,7 @@ import { ProtocolError } from '../wire/status.ts';
 export class CompatibleError extends ProtocolError {
   readonly trailers: Readonly<Record<string, string>>;
 
-  /** `exception`: by which clients recognise it. */
+  /** `exception`: the name by which clients recognise it. */
   constructor(code: Code, message: string, exception: string, trailers: Readonly<Record<string, string>>) {
     super(code, message);
     this.trailers = { exception, ...trailers };

@@ -16,7 +16,7 @@ const ID_DIGITS = 32;
 
 /**
  * The ClusterInfo message. `called`: the address that the client has used. A server without other
- * members returns it, because it leads there whatever its own address is.
+ * members returns it, because that address is known to reach it.
  */
 export function clusterInfo(admin: ClusterAdmin | null, called: string, clock: Clock): Uint8Array {
   const status = admin?.status();

@@ -10,9 +10,9 @@ const PREFIX_BYTES = 5;
 const SHORT_BYTES = 48;
 const EMPTY: Buffer = Buffer.alloc(0);
 
-/** The tag of a field with a length. */
+/** The tag of a length-delimited field. */
 export const sized = (field: number): number => (field << 3) | 2;
-/** The tag of a field with a number. */
+/** The tag of a varint field. */
 export const numeric = (field: number): number => field << 3;
 
 /** Bytes of a field with this many bytes of content, and a tag of one byte. */

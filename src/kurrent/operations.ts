@@ -19,7 +19,7 @@ export function operationMethods(cluster: ClusterAdmin | null): Record<keyof typ
         await cluster.transferLeadership(null, signal);
       },
     }),
-    // Consumer groups begin and end by themselves.
+    // Consumer groups start and stop automatically.
     restartPersistentSubscriptions: unary({ ...withoutFields, run: () => Promise.resolve(null) }),
   };
 }

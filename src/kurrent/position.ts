@@ -1,6 +1,6 @@
 /**
- * Converts positions. Clients take position 0 for "before the first event", which is our position
- * 0. So each of their positions is ours plus one. Commit and prepare position are always equal.
+ * Converts positions. To clients, position 0 means "before the first event"; here, it is the first
+ * event. So each of their positions is ours plus one. Commit and prepare position are always equal.
  */
 
 /** A position in the form of the protocol's messages. */

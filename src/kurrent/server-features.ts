@@ -1,6 +1,6 @@
 /**
- * Tells clients which methods they may use. Clients choose between several ways to do the same by
- * this list, so it must name only what works.
+ * Tells clients which methods they may use. Clients use this list to choose between equivalent
+ * methods, so it must name only what works.
  */
 import { SupportedMethods } from '../wire/gen/bigint/kurrent/v1/serverfeatures.ts';
 

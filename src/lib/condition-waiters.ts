@@ -1,5 +1,5 @@
 /**
- * Waits until a condition holds that others change. They call {@link ConditionWaiters.changed}.
+ * Waits for a condition to hold. Code that changes it calls {@link ConditionWaiters.changed}.
  */
 export class ConditionWaiters {
   /** The checks of pending waits. */

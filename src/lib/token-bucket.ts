@@ -1,8 +1,9 @@
 /**
  * Limits a rate. The bucket holds the tokens of one second, and refills steadily.
  *
- * Invariant: over any time, at most the rate is taken, plus the tokens of one second, plus one
- * request. A request larger than the bucket is therefore possible, and the next ones wait for it.
+ * Invariant: the tokens taken in any interval are at most its length times the rate, plus one
+ * second's worth, plus one request. A request larger than the bucket is therefore possible, and the
+ * next ones wait for it.
  */
 export class TokenBucket {
   readonly #perSecond: number;
@@ -16,7 +17,7 @@ export class TokenBucket {
     this.#filledAt = now;
   }
 
-  /** After how many milliseconds something can be taken; 0: now. */
+  /** Milliseconds until tokens can be taken; 0: now. */
   wait(now: number): number {
     const added = ((now - this.#filledAt) * this.#perSecond) / 1000;
     this.#tokens = Math.min(this.#perSecond, this.#tokens + added);

@@ -8,7 +8,7 @@ export function isWebUrl(text: string): boolean {
   return /^https?:\/\//i.test(text);
 }
 
-/** Whether the network cannot change what is read from there: https, or this machine. */
+/** Whether responses are safe from tampering in transit: https, or loopback. */
 export function isTrustedUrl(text: string): boolean {
   const url = URL.parse(text);
   if (url?.protocol === 'https:') return true;

@@ -83,7 +83,7 @@ export class AccessControl {
   readonly #pipeline: ComposedPipeline;
   readonly #directory = new Directory();
   readonly #streams: Readonly<Record<AccessStream, SystemStream>>;
-  /** Of the issuer of JWTs. Null: none are accepted. */
+  /** The JWT issuer's keys. Null: no JWTs are accepted. */
   readonly #keys: IssuerKeys | null;
   readonly #authenticator: Authenticator;
   readonly #operatorToken: OperatorToken | null;
@@ -266,7 +266,7 @@ export class AccessControl {
     return fold();
   };
 
-  /** Resolves when everything is folded that this member has applied. */
+  /** Resolves when everything that this member has applied is folded. */
   async #settled(): Promise<void> {
     await Promise.all(ACCESS_STREAMS.map((name) => this.#streams[name].settled()));
   }
@@ -280,7 +280,7 @@ export class AccessControl {
       if (rights !== null) return rights;
     }
     // Not UNAUTHENTICATED: the client may have new credentials, and then repeats the call.
-    throw notServing('the credentials of the call are no longer valid; repeat it with new ones');
+    throw notServing('the credentials of the call are no longer valid; retry with new ones');
   }
 
   #refuse(caller: Caller, call: CallInfo, action: Action, target: string): ReturnType<typeof permissionDenied> {

@@ -1,10 +1,10 @@
 /**
  * The part of the audit that is written later: lines about appends and reads, and the system stream
- * `$audit`. Equal entries of a second become one, with their number.
+ * `$audit`. Identical entries within a second are merged into one with a count.
  *
- * Invariants: to record an entry never waits, and never fails a call. Memory is bounded: beyond a
+ * Invariants: recording an entry never blocks, and never fails a call. Memory is bounded: beyond a
  * number of different entries, the rest of a second is only counted. Only the leader appends to the
- * stream, so that a call that was forwarded is there once.
+ * stream, so that a forwarded call is recorded once.
  */
 import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../domain/append.ts';
@@ -36,7 +36,7 @@ export interface AuditTrailParts {
 /** The stream. Only administrators can read it. */
 export const AUDIT_STREAM = '$audit';
 
-/** Different appends and reads of one second. There is room for as many other entries. */
+/** Distinct appends and reads per second. There is room for as many other entries. */
 export const DIFFERENT_MAX = 1_000;
 const PAUSE_MILLIS = 1_000;
 const STORE_MILLIS = 10_000;
@@ -75,7 +75,7 @@ export class AuditTrail {
     if (!this.#isRunning) void this.#run();
   }
 
-  /** Writes no more. Entries of the last second may be missing in the stream. */
+  /** Stops writing. Entries of the last second may be missing in the stream. */
   stop(): void {
     this.#stopped.abort(new Error('stopped'));
     this.#log(this.#take());

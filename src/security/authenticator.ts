@@ -33,8 +33,8 @@ export class Authenticator {
 
   /**
    * The caller, at once unless a password or a JWT must be verified. Throws or rejects with
-   * UNAUTHENTICATED, with OVERLOADED when too many wait, or with NOT_SERVING when the keys of the
-   * issuer of JWTs are not known.
+   * UNAUTHENTICATED, with OVERLOADED when too many wait, or with NOT_SERVING when the JWT issuer's
+   * keys are not known.
    */
   authenticate(credentials: Credentials): Caller | Promise<Caller> {
     const { authorization, address } = credentials;
@@ -82,7 +82,7 @@ export class Authenticator {
     throw unauthenticated('no name in the client certificate is a user, and the call has no other credentials');
   }
 
-  /** Our own tokens have no dots, and every JWT has. */
+  /** Our own tokens have no dots; JWTs always do. */
   #byBearer(token: string, address: string): Caller | Promise<Caller> {
     if (this.#jwts === null || !token.includes('.')) return this.#byToken(token, address);
     const callerOf = (jwt: JwtIdentity): Caller => {

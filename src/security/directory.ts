@@ -7,7 +7,7 @@ import type { Rights } from './decide.ts';
 import { BUILT_IN_ROLES } from './role.ts';
 import type { Role } from './role.ts';
 
-/** A user, of the store or of others. */
+/** A user, defined in the store or externally. */
 export type RoleHolder = Pick<User, 'name' | 'roles'>;
 
 export class Directory {

@@ -1,5 +1,5 @@
 /**
- * Consumer groups as one caller may use them: only those whose events it may all read. An ACL may
+ * Consumer groups as one caller may use them: only those where it may read every event. An ACL may
  * hide some of them all the same, so each delivery is checked too.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';

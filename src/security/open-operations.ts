@@ -80,7 +80,7 @@ export class OpenOperations {
     }
   }
 
-  /** Looks at intervals which operations must be checked, as long as there are any. */
+  /** Periodically finds the operations to recheck, as long as there are any. */
   async #watch(): Promise<void> {
     if (this.#watching) return;
     this.#watching = true;

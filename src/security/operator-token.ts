@@ -1,7 +1,7 @@
 /**
- * The token of whoever operates the cluster, such as the Kubernetes operator. It is valid on this
- * member whatever the store says, so that a member can be queried and repaired that cannot read
- * its users: one that waits for a cluster, has lost its quorum, or is quarantined.
+ * The token for operating the cluster, used for example by the Kubernetes operator. It does not
+ * depend on the store, so its holder can query and repair a member that cannot read its users: one
+ * that waits for a cluster, has lost its quorum, or is quarantined.
  */
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { Clock } from '../lib/clock.ts';

@@ -37,7 +37,7 @@ interface Attempt extends Login {
 interface Verified {
   /** The hash that the password was verified against. */
   readonly hash: string;
-  /** On which the password was accepted. */
+  /** Connections on which the password was accepted. */
   readonly connections: WeakSet<object>;
 }
 
@@ -55,7 +55,7 @@ export class PasswordLogins {
   /** By key, the latest one last. */
   readonly #verified = new Map<string, Verified>();
   /**
-   * For each login that was wrong, by network, the version of the directory then. A client that
+   * The directory version at the time of each failed login, by network. A client that
    * repeats it guesses nothing, so it costs no hash and does not delay others of its network.
    */
   readonly #refused = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
- * How much one user may use of this member at once and per second, so that a client in a loop does
- * not take the share of others. Must not know why a user does something.
+ * Per-user concurrency and rate limits on this member, so that a runaway client cannot starve
+ * others. Must not know why a user does something.
  */
 import type { Append } from '../domain/append.ts';
 import { appendMemory } from '../domain/append-size.ts';
@@ -43,7 +43,7 @@ const TEXTS: Readonly<Record<UserLimit, string>> = {
 interface Usage {
   readonly appendsPerSecond: TokenBucket | null;
   readonly appendBytesPerSecond: TokenBucket | null;
-  /** On which the user has made calls. */
+  /** Connections on which the user has made calls. */
   readonly connections: Set<ClientConnection>;
   calls: number;
 }
@@ -83,7 +83,7 @@ export class UserLimits {
     };
   }
 
-  /** Counts an append. Throws OVERLOADED, with the time to wait, if the user is too fast. */
+  /** Counts an append. Throws OVERLOADED, with the time to wait, if the user exceeds a rate. */
   append(user: string, append: Append): void {
     const { appendsPerSecond, appendBytesPerSecond } = this.#settings;
     if (appendsPerSecond === null && appendBytesPerSecond === null) return;

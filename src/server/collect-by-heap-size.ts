@@ -8,7 +8,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 
-/** From this much memory on, the heap may grow to this many times the size that is in use. */
+/** With at least this much memory, the heap may grow to this many times the size that is in use. */
 const PLENTY_BYTES = 4 * 1024 ** 3;
 const GROWTH_PERCENT = 300;
 

@@ -26,7 +26,7 @@ export function openOperatorToken(
     } catch (error) {
       const { message } = error as Error;
       if (isFirst) throw new CommandFailure(`${FLAG}: ${message}`, EXIT.usage, { cause: error });
-      logger.warn('the token of the operator cannot be read again; the last one stays valid', { reason: message });
+      logger.warn('cannot reload the operator token; the last one stays valid', { reason: message });
       return null;
     }
   };

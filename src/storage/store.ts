@@ -190,7 +190,7 @@ export interface Store {
   readonly removals: number;
 
   /**
-   * What is visible now of those of the streams that have a maximum age or count. Such events
+   * The currently visible part of each given stream that has a maximum age or count. Such events
    * expire without a change of {@link removals}.
    */
   expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>>;

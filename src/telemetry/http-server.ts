@@ -1,6 +1,6 @@
 /**
  * The HTTP server for monitoring: /metrics (Prometheus), /livez (the process is alive), /readyz (it
- * serves) and a page for people. Connections, request durations and sizes are limited. Must not
+ * serves) and a status page. Connections, request durations and sizes are limited. Must not
  * know what is measured.
  *
  * Invariant: a new connection is always accepted, so that probes are answered however many

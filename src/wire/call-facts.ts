@@ -10,8 +10,8 @@ export interface CallFacts {
   /** Another member has forwarded the call (header FORWARDED). */
   readonly forwarded: boolean;
   /**
-   * The client's address: that of an authenticated caller, or what the member says that has
-   * forwarded the call. Null: unknown.
+   * The client's address: that of an authenticated caller, or the one that the forwarding member
+   * reports. Null: unknown.
    */
   readonly client: string | null;
   /** The header `authorization`, which a forwarded call keeps. Null: none. */

@@ -1,5 +1,5 @@
 /**
- * Faults in how consumer groups deliver events, caught by random lives of a dispatcher, or by
+ * Faults in how consumer groups deliver events, caught by random runs of a dispatcher, or by
  * simulations of whole nodes.
  */
 import type { PlantedFault } from './fault.ts';

@@ -1,5 +1,5 @@
 /**
- * Random lives of a consumer group's dispatcher, for faults that are planted in it.
+ * Random runs of a consumer group's dispatcher, for faults that are planted in it.
  */
 import { DispatcherWorld } from '../support/groups/dispatcher-world.ts';
 import { SeededRandom } from '../support/seeded-random.ts';

@@ -88,8 +88,9 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   const result = await runStoreImport(from, flags, terminal);
   if (flags.json === true) return writeJson(terminal.stdout, result);
   const { events, duplicates, seconds, retimed, renumbered } = result;
-  const lines = [summary(events, duplicates, seconds), 'verified: they equal the events of the source\n'];
-  if (retimed > 0) lines.push(`${grouped(retimed)} events were older than the one before, and got its time\n`);
+  const lines = [summary(events, duplicates, seconds), 'verified: the events match the source\n'];
+  if (retimed > 0)
+    lines.push(`${grouped(retimed)} events were older than the preceding event, and were given its timestamp\n`);
   if (renumbered.length > 0) {
     lines.push(
       `${grouped(renumbered.length)} streams lack their first events, and have lower revisions here; --json lists them\n`,

@@ -29,7 +29,7 @@ export class OpenEvents {
     return this.#entries.values();
   }
 
-  /** When the oldest event was created that is not being parked; Infinity: there is none. */
+  /** Creation time of the oldest event that is not being parked; Infinity: there is none. */
   get oldestCreatedAt(): number {
     let oldest = Infinity;
     for (const { createdAt, state } of this.#entries.values()) {

@@ -1,9 +1,9 @@
 /**
- * The keys of which a consumer group has postponed events. Such a key is slow or makes no progress,
- * and its later events would fill the memory. So they are dropped, and read again when the earlier
- * ones are settled. Pure.
+ * The keys for which a consumer group has postponed events. Such a key is slow or makes no
+ * progress, and its later events would fill the memory. So they are dropped, and read again when
+ * the earlier ones are settled. Pure.
  *
- * Invariant: of a key that is postponed from a place on, no event from there on is settled, and
+ * Invariant: once a key is postponed at a place, none of its events from there on is settled, and
  * none is in memory.
  */
 import type { Entry, SourceEvent } from './entry.ts';

@@ -4,7 +4,7 @@
  *
  * A postponed key has a meaning only for consumer groups that order events by such keys. So the
  * event says how events are ordered, and also has a checkpoint without postponed keys: it ends
- * before the first of them. It serves after a change of the strategy, and delivers more again.
+ * before the first of them. That one is used after a strategy change, and causes more redeliveries.
  */
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
@@ -52,7 +52,7 @@ function orderOf({ strategy, tagPrefix }: Ordering): string {
   return strategy === 'by-tag' ? `by-tag-hash ${tagPrefix}` : strategy;
 }
 
-/** Open places are written as distances, because there may be thousands. */
+/** Open places are written as deltas, because there may be thousands. */
 function placesOf({ after, open }: Pick<Checkpoint, 'after' | 'open'>): object {
   const distances = open.map(({ place }, at) => place - (open[at - 1]?.place ?? 0));
   return { after, open: distances, attempts: open.map(({ attempts }) => attempts) };

@@ -34,7 +34,7 @@ const TEMPORARY: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 export interface JournalParts {
   readonly pipeline: EventPipeline;
   readonly clock: Clock;
-  /** From 0 up to, not including, 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Keeps events from a consumer whose user may not read them.
+ * Withholds events from a consumer whose user may not read them.
  */
 import type { Dispatched } from '../../groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../groups/group-consumer.ts';

@@ -78,7 +78,7 @@ function changes(
         try {
           await check(call, 'group-admin', name);
         } catch (error) {
-          // The request may be a repetition.
+          // The request may be a retry.
           if (!isStoreError(error) || !error.is('GROUP_NOT_FOUND')) throw error;
         }
         await groups.delete(name);

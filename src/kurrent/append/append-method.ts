@@ -1,5 +1,5 @@
 /**
- * Append: one append, whose events arrive in a message each.
+ * Append: one append, whose events arrive one per message.
  */
 import { limits } from '../../domain/limits.ts';
 import type { ProposedEvent } from '../../domain/event.ts';

@@ -4,8 +4,8 @@
  * one does not end the call.
  *
  * The call ends with an append that its client will send again: its outcome is unknown, or this
- * member cannot decide it now. Clients then connect anew, to the leader if they learn about it, and
- * event ids make the repetition safe.
+ * member cannot decide it now. Clients then reconnect, to the leader if they learn about it, and
+ * event ids make the retry safe.
  *
  * Invariant: the appends that are incomplete or not answered stay within {@link IN_FLIGHT_MAX} and
  * `limits.requestBytes`. At the limit nothing is read, and flow control holds the client back.
@@ -195,7 +195,7 @@ class BatchAppendCall extends ServerCall {
     this.#readOn();
   }
 
-  /** A loop, because the library delivers a buffered message while it is asked for it. */
+  /** A loop, because the library delivers buffered messages synchronously. */
   #readOn(): void {
     if (this.#advancing) return;
     this.#advancing = true;

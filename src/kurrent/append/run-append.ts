@@ -62,8 +62,8 @@ function appendNothing(streamId: string, expected: ExpectedVersion, revision: nu
 }
 
 /**
- * Whether events that exist already are not right after the expected version. Then this is not the
- * repetition of an append that succeeded.
+ * Whether events that exist already are not right after the expected version. Then this is not a
+ * retry of an append that succeeded.
  */
 async function isRepeatedElsewhere(
   pipeline: CallerPipeline,

@@ -46,7 +46,7 @@ export function consumerMethod(parts: StoreParts, groups: ConsumerGroups): CallF
   return (base, context, name) => new ConsumerCall(base, context, name, parts, groups);
 }
 
-/** What the call is once it has joined. */
+/** The state of the call once it has joined. */
 interface Joined {
   readonly consumer: GroupConsumer;
   readonly target: GroupTarget;
@@ -233,7 +233,7 @@ class ConsumerCall extends ServerCall {
     if (expired.length > 0) consumer.request(expired.length);
   }
 
-  /** A loop, because the library delivers a buffered message while it is asked for it. */
+  /** A loop, because the library delivers buffered messages synchronously. */
   #readOn(): void {
     if (this.#reading) return;
     this.#reading = true;

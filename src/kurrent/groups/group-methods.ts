@@ -1,6 +1,6 @@
 /**
  * The methods of PersistentSubscriptions, over our consumer groups. The leader answers all of them;
- * other members name it.
+ * other members redirect to it.
  */
 import { limits } from '../../domain/limits.ts';
 import type { ConsumerGroups, NewGroup } from '../../groups/consumer-groups.ts';
@@ -88,7 +88,7 @@ export function groupMethods(
         groups.unpark(await findGroup(groups, target, 'group-admin', call), oldest(most), 'replayed'),
       encode: noFields,
     }),
-    // Consumer groups begin and end by themselves.
+    // Consumer groups start and stop automatically.
     restartSubsystem: unary({ read: () => null, run: () => Promise.resolve(null), encode: noFields }),
     read: consumerMethod(parts, groups),
   };

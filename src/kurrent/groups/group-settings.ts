@@ -18,7 +18,7 @@ const STRATEGIES: Readonly<Record<string, GroupStrategy>> = {
 
 const TICKS_PER_MILLI = 10_000n;
 /**
- * Clients acknowledge somewhat later than their timeout says, and expect that this is early enough.
+ * Minimum timeout: clients acknowledge slightly after theirs, and expect that to be accepted.
  */
 const SHORTEST_TIMEOUT_MILLIS = 1_000;
 
@@ -89,7 +89,7 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
   };
 }
 
-/** The settings of the consumer group. Values outside of its ranges become the nearest ones. */
+/** The settings of the consumer group. Values out of range are clamped. */
 export function toGroupSettings(settings: SubscriptionSettings): GroupSettings {
   const { messageTimeoutMillis, maxSubscriberCount, strategy } = settings;
   const consumersMax = within('consumersMax', maxSubscriberCount || DEFAULT_GROUP_SETTINGS.consumersMax);
@@ -117,7 +117,7 @@ function within(name: keyof GroupNumbers, value: number): number {
   return Math.min(max, Math.max(min, value));
 }
 
-/** What a consumer group that another client has created would have been set to. */
+/** The equivalent settings for a consumer group that another client created. */
 function fromGroupSettings(settings: GroupSettings): SubscriptionSettings {
   const strategy = Object.keys(STRATEGIES).find((name) => STRATEGIES[name] === settings.strategy);
   return {
@@ -149,8 +149,8 @@ export function writeAnnotation({ settings, startFrom }: Annotated): string {
 }
 
 /**
- * Total: members that are missing or of another type are derived from the group's own settings. So
- * are all settings that another client has changed since.
+ * Never throws: fields that are missing or of another type are derived from the group's own
+ * settings. So are all settings that another client has changed since.
  */
 export function readAnnotation(annotation: string | undefined, own: GroupSettings): Annotated {
   const found = parseObject(annotation ?? '') ?? {};

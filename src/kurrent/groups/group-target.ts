@@ -45,7 +45,7 @@ export function nameOf({ stream, group }: GroupTarget): string {
   return stream + SEPARATOR + group;
 }
 
-/** How clients of this protocol name a consumer group, also one that another client has created. */
+/** How clients of this protocol name a consumer group, even one that another client has created. */
 export function targetOf(name: string, source: GroupSource): GroupTarget {
   const named = splitName(name);
   const filter = source.kind === 'all' ? source.filter : null;

@@ -12,7 +12,7 @@ interface Held {
 export class HeldEvents {
   /** By delivery, in the order in which they are due, because each gets the same time. */
   readonly #held = new Map<number, Held>();
-  /** Deliveries by event id: events of different streams may have the same. */
+  /** Deliveries by event id: events of different streams may share an id. */
   readonly #deliveries = new Map<string, number[]>();
 
   get size(): number {

@@ -1,6 +1,6 @@
 /**
  * The streams `$ce-<category>` and `$et-<type>`. Clients know them as streams of links; here they
- * are filters over the whole store, and the links are made up while reading.
+ * are filters over the whole store, and the links are synthesized while reading.
  *
  * Invariant: the revision of a link is the position of its event, as clients number it.
  */

@@ -1,5 +1,5 @@
 /**
- * AppendSession: one atomic append to several streams, which arrive in a message each.
+ * AppendSession: one atomic append to several streams, which arrive one per message.
  */
 import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
 import { limits } from '../../domain/limits.ts';

@@ -30,7 +30,7 @@ export class SourceError extends Error {
   override readonly name = 'SourceError';
 }
 
-/** Attempts in a row that bring no event. */
+/** Consecutive attempts that return no event. */
 const ATTEMPTS_MAX = 10;
 const PAUSE_MILLIS = 200;
 /** A longer read continues with another call. */
@@ -111,7 +111,9 @@ export class SourceStore {
     const headers = new Metadata();
     headers.set('requires-leader', 'true');
     if (this.#address.authorization !== null) headers.set('authorization', this.#address.authorization);
-    const call = client.read(message, headers, { deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS) });
+    const call = client.read(message, headers, {
+      deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS),
+    });
     // Cancelling makes the call emit an error, which may come after the loop.
     call.on('error', () => undefined);
     const cancel = (): void => {

@@ -1,5 +1,5 @@
 /**
- * Keeps the time of the store going while full disks refuse all events.
+ * Advances the store's time while full disks refuse all events.
  *
  * Members reclaim expired events by the time of the newest event. Without new events, a store that
  * relies on a maximum age would stay full forever. So the leader appends an empty system event.
@@ -18,7 +18,7 @@ export interface TimeMarkParts {
   readonly leads: () => boolean;
 }
 
-/** Between two marks. */
+/** Interval between marks. */
 export const MARK_MILLIS = 60_000;
 const NO_BYTES = new Uint8Array(0);
 const MARK = { type: '$time', data: NO_BYTES, contentType: '', metadata: NO_BYTES, tags: [] };

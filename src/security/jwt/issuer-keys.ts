@@ -1,9 +1,9 @@
 /**
  * The public keys of an issuer, in memory. They are read at intervals, and when a JWT names a key
- * that is not known yet: issuers replace their keys. Only calls with such a JWT wait.
+ * that is not known yet: issuers rotate their keys. Only calls with such a JWT wait.
  *
- * Invariant: keys that were read stay in use until others were read, so that an outage of the
- * issuer locks out nobody.
+ * Invariant: cached keys stay in use until a refresh succeeds, so an outage of the issuer does not
+ * lock users out.
  */
 import { createLocalJWKSet } from 'jose';
 import type { LocalJWKSet } from 'jose';
@@ -59,7 +59,7 @@ export class IssuerKeys {
       const details = { queue: 'logins with keys that are not known yet', limit: WAITING_MAX };
       throw new StoreError(
         'OVERLOADED',
-        `${WAITING_MAX} logins wait for the keys of the issuer; try again later`,
+        `${WAITING_MAX} logins are waiting for the issuer's keys; try again later`,
         details,
       );
     }
@@ -69,7 +69,7 @@ export class IssuerKeys {
     } finally {
       this.#waiting -= 1;
     }
-    if (this.#current === null) throw notServing('this member cannot read the keys of the issuer of JWTs');
+    if (this.#current === null) throw notServing('this member cannot read the keys of the JWT issuer');
   }
 
   stop(): void {
@@ -114,14 +114,14 @@ export class IssuerKeys {
     if (text === this.#text) return;
     this.#current = parse(text);
     this.#text = text;
-    this.#logger.info('read the keys of the issuer of JWTs', { keys: this.#current.jwks().keys.length });
+    this.#logger.info('read the keys of the JWT issuer', { keys: this.#current.jwks().keys.length });
   }
 
   #report(reason: string): void {
     if (reason === this.#problem) return;
     this.#problem = reason;
     const known = this.#current === null ? 'JWTs are refused' : 'the previous ones stay in use';
-    this.#logger.warn(`cannot read the keys of the issuer of JWTs; ${known}`, { reason });
+    this.#logger.warn(`cannot read the keys of the JWT issuer; ${known}`, { reason });
   }
 }
 
@@ -130,6 +130,6 @@ function parse(text: string): LocalJWKSet {
     return createLocalJWKSet(JSON.parse(text) as Parameters<typeof createLocalJWKSet>[0]);
   } catch (cause) {
     // The parser's error has a part of the text, which may be a secret that is here by mistake.
-    throw new Error('the answer or the file is no JSON Web Key Set', { cause });
+    throw new Error('the response or file is not a JSON Web Key Set', { cause });
   }
 }

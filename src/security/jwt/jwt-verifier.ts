@@ -2,8 +2,8 @@
  * Verifies JSON Web Tokens of one issuer, and says which user and roles they stand for. A verified
  * token is remembered until it expires or the issuer's keys change.
  *
- * Invariants: only public keys of the issuer and algorithms with public keys are accepted. A token
- * without an end is not. No token is kept, only its hash.
+ * Invariants: only public keys of the issuer and asymmetric algorithms are accepted. A token
+ * without an expiry is rejected. No token is kept, only its hash.
  */
 import { hash } from 'node:crypto';
 import { errors, jwtVerify } from 'jose';
@@ -20,13 +20,13 @@ export interface JwtRules {
   readonly audience: string;
   /** The claim with the name of the user. */
   readonly userClaim: string;
-  /** The claim with a text or a list of texts, or the path to it: `realm_access.roles`. */
+  /** The claim with a string or a list of strings, or the path to it: `realm_access.roles`. */
   readonly rolesClaim: string;
-  /** The role for each text in that claim. Others mean nothing. */
+  /** The role for each value of that claim. Other values are ignored. */
   readonly roles: ReadonlyMap<string, string>;
 }
 
-/** Whom a token stands for. */
+/** The identity that a token asserts. */
 export interface JwtIdentity {
   readonly name: string;
   readonly roles: readonly string[];
@@ -44,7 +44,7 @@ const ALGORITHMS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ];
-/** Of access tokens and ID tokens. Others, like logout tokens, are no credentials. */
+/** Types of access tokens and ID tokens. Others, like logout tokens, are not credentials. */
 const TYPES = /^(application\/)?(at\+)?jwt$/i;
 
 interface Verified {
@@ -71,7 +71,7 @@ export class JwtVerifier {
   }
 
   /**
-   * Whom the token stands for, at once if it was verified before. Rejects with UNAUTHENTICATED, and
+   * The token's identity, at once if it was verified before. Rejects with UNAUTHENTICATED, and
    * like {@link IssuerKeys.renewed}.
    */
   verify(token: string): JwtIdentity | Promise<JwtIdentity> {
@@ -116,10 +116,10 @@ export class JwtVerifier {
       currentDate: new Date(this.#clock.nowMicros() / 1000),
     });
     const { typ = 'JWT' } = protectedHeader;
-    if (!TYPES.test(typ)) throw unauthenticated(`the JWT is no access token: its type is ${JSON.stringify(typ)}`);
+    if (!TYPES.test(typ)) throw unauthenticated(`the JWT is not an access token: its type is ${JSON.stringify(typ)}`);
     const name = payload[userClaim];
     if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > NAME_BYTES_MAX) {
-      throw unauthenticated(`the claim "${userClaim}" of the JWT is no name of at most ${NAME_BYTES_MAX} bytes`);
+      throw unauthenticated(`the claim "${userClaim}" of the JWT is not a name of at most ${NAME_BYTES_MAX} bytes`);
     }
     const granted = textsIn(payload, rolesClaim).flatMap((text) => roles.get(text) ?? []);
     const expiresAt = ((payload.exp ?? 0) + SKEW_SECONDS) * 1e6;
@@ -127,7 +127,7 @@ export class JwtVerifier {
   }
 }
 
-/** The texts in a claim. The names of claims may contain dots. */
+/** The strings in a claim. The names of claims may contain dots. */
 function textsIn(payload: JWTPayload, path: string): readonly string[] {
   let found: unknown = payload[path];
   if (found === undefined) {
@@ -146,7 +146,7 @@ function refusal(error: unknown): StoreError | Error {
   if (error instanceof errors.JWTClaimValidationFailed) {
     return unauthenticated(`the claim "${error.claim}" of the JWT is missing or not accepted`);
   }
-  if (error instanceof errors.JWKSNoMatchingKey) return unauthenticated('the issuer has no key that fits the JWT');
+  if (error instanceof errors.JWKSNoMatchingKey) return unauthenticated('the issuer has no key that matches the JWT');
   if (error instanceof errors.JWSSignatureVerificationFailed) {
     return unauthenticated('the signature of the JWT is wrong');
   }

@@ -25,8 +25,8 @@ async function discover(issuer: string, signal: AbortSignal): Promise<string> {
   const { success, data } = DISCOVERY.safeParse(JSON.parse(await fetchText(url, signal)));
   if (!success) throw new Error(`${url} is not a discovery document`);
   // Otherwise the document of one issuer could vouch for another.
-  if (data.issuer !== issuer) throw new Error(`${url} is about the issuer "${data.issuer}", not "${issuer}"`);
-  if (!isTrustedUrl(data.jwks_uri)) throw new Error(`${url}: its jwks_uri is no https URL`);
+  if (data.issuer !== issuer) throw new Error(`${url} names the issuer "${data.issuer}", not "${issuer}"`);
+  if (!isTrustedUrl(data.jwks_uri)) throw new Error(`${url}: its jwks_uri is not an https URL`);
   return fetchText(data.jwks_uri, signal);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Looks for users by the time that a wrong password takes, and guesses tokens. Each round comes
+ * Tries to enumerate users by timing failed logins, and guesses tokens. Each round comes
  * from another loopback address, so that the server does not slow it down.
  */
 import { randomBytes } from 'node:crypto';

@@ -15,7 +15,7 @@ import { clusterCertificates } from '../../support/processes/cluster-certificate
 it('users may do what their roles grant, over TLS', async () => {
   const sdk = await loadSdk('@kurrent/kurrentdb-client');
   const { 'ca.crt': ca, 'tls.crt': cert, 'tls.key': key } = clusterCertificates.server;
-  // Nobody in this test may use them.
+  // No user in this test may use them.
   const unused: unknown = {};
   const groups = unused as ConsumerGroups;
   const service = await startSecured({

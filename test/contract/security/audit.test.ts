@@ -29,7 +29,7 @@ async function useStreams(client: GraveyarClient): Promise<void> {
   await expect(client.append('users-1', [EVENT])).rejects.toThrow(PermissionDeniedError);
 }
 
-/** What the log says about bob, without doubles and methods. */
+/** What the log says about bob, without duplicates and methods. */
 function usesOf({ audit }: SecuredService): string[] {
   const lines = audit.filter(({ user }) => user === 'bob');
   return [...new Set(lines.map(({ target, outcome }) => `${String(target)} ${String(outcome)}`))].sort();

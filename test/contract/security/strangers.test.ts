@@ -1,4 +1,4 @@
-// Clients without credentials cannot keep the calls and connections that users need.
+// Clients without credentials cannot use up the calls and connections that users need.
 import type { ClientHttp2Session } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';

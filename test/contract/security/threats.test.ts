@@ -175,7 +175,7 @@ const HELD: Readonly<Record<string, () => Promise<void>>> = {
   },
 };
 
-/** Lines that other tests hold. */
+/** Lines that other tests cover. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'has a certificate of another authority': 'test/integration/server/forged-certificates.test.ts',
   'is a member of another cluster': 'test/integration/peer/peer-transport.test.ts',

@@ -25,9 +25,9 @@ it('no keys come from an issuer that names another one, or a place that can be c
   const issuer = await publishIssuer();
   const read = keySource(issuer.url, null);
   issuer.document = { issuer: 'https://other.example' };
-  await expect(read(signal)).rejects.toThrow('is about the issuer "https://other.example"');
+  await expect(read(signal)).rejects.toThrow('names the issuer "https://other.example"');
   issuer.document = { jwks_uri: 'http://other.example/keys' };
-  await expect(read(signal)).rejects.toThrow('its jwks_uri is no https URL');
+  await expect(read(signal)).rejects.toThrow('its jwks_uri is not an https URL');
   issuer.document = { jwks_uri: 7 };
   await expect(read(signal)).rejects.toThrow('is not a discovery document');
 });

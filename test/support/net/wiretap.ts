@@ -1,5 +1,5 @@
 /**
- * Somebody who reads the traffic of a server.
+ * A proxy that records the traffic of a server.
  */
 import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';

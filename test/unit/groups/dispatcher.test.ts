@@ -1,4 +1,4 @@
-// Situations that the random lives of a dispatcher do not reach, or cannot judge.
+// Situations that random runs of a dispatcher do not reach, or cannot judge.
 import { expect, it } from 'vitest';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 import type { GroupSettings } from '../../../src/domain/consumer-group.ts';

@@ -99,7 +99,8 @@ export class EventCopy {
     const expectedVersion = revision === 0 ? 'no-stream' : revision - 1;
     const answered = this.#session.append(streamId, [event], { createdAt, expectedVersion }).then((result) => {
       if (result.firstRevision !== revision) refuse('the stream has this id twice, and ids are unique here');
-      if (result.firstPosition !== position) throw new CommandFailure(`another client writes to this store; ${ANEW}`);
+      if (result.firstPosition !== position)
+        throw new CommandFailure(`another client is writing to this store; ${ANEW}`);
     });
     // Awaited in order, so that the first failure is the one that is reported.
     answered.catch(() => undefined);

@@ -16,7 +16,7 @@ export interface LedgerEntry {
   count: number;
   /** By how much its revisions are lower here, because the other store has dropped events. */
   shift: number;
-  /** `count` when its newest metadata deleted it; 0 if that is no deletion. */
+  /** `count` when its newest metadata deleted it; 0 if that is not a deletion. */
   deletedBelow: number;
   tombstoned: boolean;
   document: Pick<RecordedEvent, 'id' | 'data'> | null;

@@ -60,9 +60,9 @@ export class DeliveryRecord {
     return held;
   }
 
-  /** The consumer has handled the event, and its leader gets to know it now. */
+  /** The consumer has handled the event, and its leader learns of it now. */
   settle(held: HeldDelivery, now: number): void {
-    // After its time, the leader ignores it.
+    // After the timeout, the leader ignores it.
     if (this.#held.delete(held) && now < held.dueAt) this.#handled.set(held.event.position, held.run);
     else if (!this.#handled.has(held.event.position)) this.#handled.set(held.event.position, NO_RUN);
   }

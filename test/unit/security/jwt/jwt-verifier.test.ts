@@ -201,7 +201,7 @@ describe('the keys of an issuer', () => {
       clock.advance(100);
       return isOver;
     });
-    expect(new Set(await all)).toEqual(new Set(['UNAUTHENTICATED the issuer has no key that fits the JWT']));
+    expect(new Set(await all)).toEqual(new Set(['UNAUTHENTICATED the issuer has no key that matches the JWT']));
     expect(issuer.reads).toBeLessThanOrEqual(4);
   });
 
@@ -222,7 +222,7 @@ describe('the keys of an issuer', () => {
       'the new keys',
       async () => (await answered(found, await known(next).sign(later))) === 'jwt:ann writer',
     );
-    expect(await answered(found, second)).toBe('UNAUTHENTICATED the issuer has no key that fits the JWT');
+    expect(await answered(found, second)).toBe('UNAUTHENTICATED the issuer has no key that matches the JWT');
   });
 
   it('may be missing when the server starts', async () => {

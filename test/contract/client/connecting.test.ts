@@ -6,16 +6,15 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DeadlineExceededError, GraveyarClient } from '../../../src/client/index.ts';
 import type { ClientOptions } from '../../../src/client/index.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
+import { resolveNamesWith } from '../../support/net/fake-resolver.ts';
 import { silentAddress } from '../../support/net/silent-address.ts';
 
-const names = vi.hoisted(() => new Map<string, { readonly millis: number; readonly addresses: readonly string[] }>());
-vi.mock('node:dns/promises', () => ({
-  lookup: async (name: string) => {
-    const { millis = 0, addresses = [] } = names.get(name) ?? {};
-    await new Promise((resolve) => setTimeout(resolve, millis).unref());
-    return addresses.map((address) => ({ address, family: 4 }));
-  },
-}));
+const names = new Map<string, { readonly millis: number; readonly addresses: readonly string[] }>();
+resolveNamesWith(async (name) => {
+  const { millis = 0, addresses = [] } = names.get(name) ?? {};
+  await new Promise((resolve) => setTimeout(resolve, millis).unref());
+  return addresses;
+});
 afterEach(() => {
   names.clear();
   vi.unstubAllEnvs();

@@ -1,17 +1,16 @@
 // Connecting to a host with several addresses, some of which refuse or do not answer.
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
-import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { dialTcp, DialTimeout, interleaved } from '../../../src/net/dial.ts';
 import { eventually } from '../../support/eventually.ts';
 import { openSockets } from '../../support/net/open-sockets.ts';
+import { resolveNamesWith } from '../../support/net/fake-resolver.ts';
 import { silentAddress } from '../../support/net/silent-address.ts';
 
-const names = vi.hoisted(() => new Map<string, () => Promise<readonly string[]>>());
-vi.mock('node:dns/promises', () => ({
-  lookup: async (name: string) => ((await names.get(name)?.()) ?? []).map((address) => ({ address, family: 4 })),
-}));
+const names = new Map<string, () => Promise<readonly string[]>>();
+resolveNamesWith(async (name) => (await names.get(name)?.()) ?? []);
 afterEach(() => names.clear());
 
 /** A listener. `open` returns the number of its open connections. */

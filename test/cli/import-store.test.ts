@@ -34,7 +34,7 @@ function listed(...events: readonly Partial<RecordedEvent>[]): Pick<SourceStore,
     createdAt: 1000 + at,
     ...event,
   }));
-  return { end: () => Promise.resolve(all.length), events: () => ReadableStream.from(all) };
+  return { end: () => Promise.resolve(Math.max(0, all.length - 1)), events: () => ReadableStream.from(all) };
 }
 
 describe('an import from a store', () => {
@@ -108,6 +108,44 @@ describe('an import from a store', () => {
     }
     expect((await client.streamMetadata('gone')).deleted).toBe(true);
     await expect(importStore(listed(...events, { revision: 7 }), client, OPTIONS)).rejects.toThrow('new events');
+  });
+
+  it('refuses a user from whom the source hides streams', async () => {
+    const [source, target] = [await startSecured({ more: kurrentMethods }), await serviceOfTest()];
+    await source.as().access.setUser('ann', { password: 'password1', roles: ['reader'] });
+    const from = `kurrentdb://ann:password1@${source.address}?tls=false`;
+    const { stderr } = await runGraveyar(['import', '--from', from, '--address', target.address]);
+    expect(stderr).toContain('needs an administrator');
+  });
+
+  it('refuses to take the deleted events of another stream for its own', async () => {
+    const client = (await serviceOfTest()).client();
+    await client.append('trial', [{ type: 't' }]);
+    await client.deleteStream('trial');
+    await expect(importStore(listed({}), client, OPTIONS)).rejects.toThrow('differs from the source');
+  });
+
+  it('refuses a source that stops before its end', async () => {
+    const source = { ...listed({}), end: () => Promise.resolve(5) };
+    await expect(importStore(source, (await serviceOfTest()).client(), OPTIONS)).rejects.toThrow('position 0 of 5');
+  });
+
+  it('refuses to delete a stream again that has new events', async () => {
+    const client = (await serviceOfTest()).client();
+    const source = listed({}, { streamId: '$$s', data: Buffer.from('{"$tb":9223372036854775807}') });
+    await importStore(source, client, OPTIONS);
+    await client.append('s', [{ type: 'new' }]);
+    await client.setStreamMetadata('other', {});
+    await expect(importStore(source, client, OPTIONS)).rejects.toThrow();
+    expect(await client.readStream('s').toArray()).toHaveLength(1);
+  });
+
+  it('keeps long numbers in metadata, and names a stream that has lost all its events', async () => {
+    const client = (await serviceOfTest()).client();
+    const source = listed({ streamId: '$$s', data: Buffer.from('{"$tb":7,"ticks":638712864000000001}') });
+    const { renumbered } = await importStore(source, client, OPTIONS);
+    const [stored] = await client.readAll({ includeSystem: true }).toArray();
+    expect([stored?.text(), renumbered]).toEqual(['{"ticks":638712864000000001}', ['s']]);
   });
 
   it.each([

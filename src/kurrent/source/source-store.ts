@@ -17,11 +17,12 @@ import type { ChannelTls } from '../../wire/channel-tls.ts';
 import { ReadReq_Options_ReadDirection as Direction, StreamsClient } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type {
   ReadReq,
+  ReadReq_Options as Options,
   ReadResp,
   ReadResp_ReadEvent_RecordedEvent as EventMessage,
 } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type { WirePosition } from '../position.ts';
-import { readStreamName } from '../stream-name.ts';
+import { readStreamName, writeStreamName } from '../stream-name.ts';
 import { readUuid } from '../uuid.ts';
 import type { SourceAddress } from './connection-string.ts';
 
@@ -36,6 +37,8 @@ const PAUSE_MILLIS = 200;
 /** A longer read continues with another call. */
 const CALL_MILLIS = 60_000;
 const ALL_EVENTS = 2n ** 63n - 1n;
+const START = { $case: 'start', start: {} } as const;
+const END = { $case: 'end', end: {} } as const;
 const TEMPORARY = new Set([
   Code.UNAVAILABLE,
   Code.DEADLINE_EXCEEDED,
@@ -61,22 +64,41 @@ export class SourceStore {
     this.#host = defined(address.hosts[0], 'a host in the connection string');
   }
 
+  /**
+   * Rejects with {@link SourceError} unless the user may read system streams. From other users, a
+   * store may silently hide streams and their ACLs.
+   */
+  async checkAdministrator(): Promise<void> {
+    const stream = { streamIdentifier: writeStreamName('$settings'), revisionOption: END };
+    try {
+      await Array.fromAsync(this.#events(() => request({ $case: 'stream', stream }, true)));
+    } catch (cause) {
+      const status = cause instanceof SourceError ? (cause.cause as Partial<ServiceError>) : null;
+      if (status?.code !== Code.PERMISSION_DENIED) throw cause;
+      throw new SourceError('a complete import needs an administrator of the source', { cause });
+    }
+  }
+
   /** The position of the newest event, as that store numbers it; 0 if it has none. */
   async end(): Promise<number> {
-    for await (const { position } of this.#events(true)) return position;
+    const newest = request({ $case: 'all', all: { allOption: END } }, true);
+    for await (const { position } of this.#events(() => newest)) return position;
     return 0;
   }
 
   /** All events in order, system events too, not validated. Rejects with {@link SourceError}. */
   events(): AsyncIterable<RecordedEvent> {
-    return this.#events(false);
+    return this.#events((position) => {
+      const allOption = position === null ? START : ({ $case: 'position', position } as const);
+      return request({ $case: 'all', all: { allOption } }, false);
+    });
   }
 
-  async *#events(onlyNewest: boolean): AsyncGenerator<RecordedEvent, void, undefined> {
+  async *#events(requestFrom: (last: WirePosition | null) => ReadReq): AsyncGenerator<RecordedEvent, void, undefined> {
     let last: WirePosition | null = null;
     for (let attempt = 1; ; attempt++) {
       try {
-        for await (const event of this.#read(request(onlyNewest, last))) {
+        for await (const event of this.#read(requestFrom(last))) {
           // A read includes the event at which it begins.
           if (event.commitPosition === last?.commitPosition && event.preparePosition <= last.preparePosition) continue;
           last = event;
@@ -111,7 +133,9 @@ export class SourceStore {
     const headers = new Metadata();
     headers.set('requires-leader', 'true');
     if (this.#address.authorization !== null) headers.set('authorization', this.#address.authorization);
-    const call = client.read(message, headers, { deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS) });
+    const call = client.read(message, headers, {
+      deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS),
+    });
     // Cancelling makes the call emit an error, which may come after the loop.
     call.on('error', () => undefined);
     const cancel = (): void => {
@@ -130,12 +154,10 @@ export class SourceStore {
   }
 }
 
-function request(onlyNewest: boolean, position: WirePosition | null): ReadReq {
-  const from =
-    position === null ? ({ $case: 'start', start: {} } as const) : ({ $case: 'position', position } as const);
+function request(streamOption: Options['streamOption'], onlyNewest: boolean): ReadReq {
   return {
     options: {
-      streamOption: { $case: 'all', all: { allOption: onlyNewest ? { $case: 'end', end: {} } : from } },
+      streamOption,
       readDirection: onlyNewest ? Direction.Backwards : Direction.Forwards,
       resolveLinks: false,
       countOption: { $case: 'count', count: onlyNewest ? 1n : ALL_EVENTS },

@@ -3,6 +3,7 @@
  * already, appends the others, and reads them back. So the store itself is the checkpoint.
  */
 import { createHash } from 'node:crypto';
+import { StreamTombstonedError } from '../../../client/index.ts';
 import type { AppendSession, GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { subjectOf } from '../../../domain/stream-metadata.ts';
@@ -24,6 +25,8 @@ export class EventCopy {
   #next: RecordedEvent | null | undefined;
   /** Whether this store has metadata, which may have removed events. */
   #hasMetadata: boolean | undefined;
+  /** Streams that are known to have metadata here. */
+  readonly #withMetadata = new Set<string>();
   /** Events that were in the store already. */
   existing = 0;
 
@@ -46,7 +49,7 @@ export class EventCopy {
     }
     if (stored.position === event.position) this.#next = undefined;
     const matches =
-      stored.position === event.position ? fingerprint(stored).equals(fingerprint(event)) : await this.#mayHaveGaps();
+      stored.position === event.position ? fingerprint(stored).equals(fingerprint(event)) : await this.#mayLack(event);
     if (!matches) throw foreign(stored);
     this.existing += 1;
   }
@@ -74,6 +77,19 @@ export class EventCopy {
     if (this.#next !== undefined) return this.#next;
     const next = await this.#stored.next();
     return (this.#next = next.done === true ? null : next.value);
+  }
+
+  /** Whether metadata may have removed the event here. Otherwise the gap is of another stream. */
+  async #mayLack({ streamId }: RecordedEvent): Promise<boolean> {
+    if (this.#withMetadata.has(streamId)) return true;
+    if (!(await this.#mayHaveGaps())) return false;
+    try {
+      if ((await this.#client.streamMetadata(streamId)).revision === null) return false;
+    } catch (error) {
+      if (!(error instanceof StreamTombstonedError)) throw error;
+    }
+    this.#withMetadata.add(streamId);
+    return true;
   }
 
   async #mayHaveGaps(): Promise<boolean> {

@@ -3,10 +3,10 @@
  * The metadata comes last because it gets the current time, and event times never go back.
  */
 import type { GraveyarClient } from '../../../client/index.ts';
-import { stopIfInterrupted } from '../../../exit/failure.ts';
+import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
 import type { SourceStore } from '../../../kurrent/source/source-store.ts';
 import { EventCopy } from './event-copy.ts';
-import { applyEntry, StreamLedger } from './stream-ledger.ts';
+import { applyEntry, isRenumbered, StreamLedger } from './stream-ledger.ts';
 
 export interface StoreImportOptions {
   /** Streams to leave out. */
@@ -40,8 +40,9 @@ export async function importStore(
   const end = await source.end();
   const ledger = new StreamLedger(exclude);
   const copy = new EventCopy(client);
-  let [events, retimed, createdAt] = [0, 0, 1];
+  let [events, retimed, createdAt, reached] = [0, 0, 1, 0];
   for await (const event of source.events()) {
+    reached = event.position;
     if (event.position > end) break;
     stopIfInterrupted(interrupted);
     onProgress(events, (COPYING * event.position) / Math.max(1, end));
@@ -51,6 +52,9 @@ export async function importStore(
     else ({ createdAt } = event);
     await copy.add({ ...event, revision, position: events, createdAt });
     events += 1;
+  }
+  if (reached < end) {
+    throw new CommandFailure(`the source stopped at position ${reached} of ${end}; import again to continue`);
   }
   await copy.verify((position) => {
     stopIfInterrupted(interrupted);
@@ -63,8 +67,6 @@ export async function importStore(
     stopIfInterrupted(interrupted);
     await Promise.all(changed.splice(-size).map((entry) => applyEntry(client, entry)));
   }
-  const renumbered = entries
-    .filter(({ shift, tombstoned }) => shift !== 0 && !tombstoned)
-    .map(({ streamId }) => streamId);
+  const renumbered = entries.filter(isRenumbered).map(({ streamId }) => streamId);
   return { events, duplicates: copy.existing, retimed, renumbered };
 }

@@ -31,6 +31,7 @@ export async function runStoreImport(
   const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
   const options = { exclude, eventsOnly, interrupted, onProgress: progress.update.bind(progress) };
   try {
+    await source.checkAdministrator();
     const result = await withClient(flags, terminal, (client) => importStore(source, client, options));
     progress.update(result.events, 1);
     return { ...result, seconds: progress.seconds };

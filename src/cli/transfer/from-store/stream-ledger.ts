@@ -65,6 +65,19 @@ export class StreamLedger {
 /** A tombstone has the largest revision of 64 bits, or of 32 bits in old stores. */
 const TOMBSTONE_REVISION = 2 ** 31 - 1;
 
+/** Whether the next event of the stream gets a lower revision here, as far as can be told. */
+export function isRenumbered({ count, shift, tombstoned, document }: LedgerEntry): boolean {
+  if (tombstoned) return false;
+  if (count > 0 || document === null) return shift !== 0;
+  return (readMetadataRules(document.data).truncateBefore ?? 0) > 0;
+}
+
+/** Keeps the digits of numbers, which may have 64 bits. TypeScript lacks the types for this. */
+function exactNumbers(_: string, value: unknown, context?: { readonly source: string }): unknown {
+  const json = JSON as JSON & { rawJSON(text: string): unknown };
+  return typeof value === 'number' && context !== undefined ? json.rawJSON(context.source) : value;
+}
+
 /** Gives the stream its metadata, or deletes it. Idempotent. */
 export async function applyEntry(client: GraveyarClient, entry: LedgerEntry): Promise<void> {
   const { streamId, count, shift, deletedBelow, tombstoned, document } = entry;
@@ -78,8 +91,9 @@ export async function applyEntry(client: GraveyarClient, entry: LedgerEntry): Pr
     ...(maxAgeSeconds === null ? {} : { maxAgeSeconds }),
     ...(first === 0 ? {} : { truncateBefore: first }),
     ...(acl === null ? {} : { acl: Object.fromEntries(lists) }),
-    ...(custom === '' ? {} : { custom: JSON.parse(custom) as Record<string, unknown> }),
+    ...(custom === '' ? {} : { custom: JSON.parse(custom, exactNumbers) as Record<string, unknown> }),
   };
   await client.setStreamMetadata(streamId, metadata, { id: document.id });
-  if (count > 0 && deletedBelow === count) await client.deleteStream(streamId);
+  // A repeated import must not delete what applications have appended since.
+  if (count > 0 && deletedBelow === count) await client.deleteStream(streamId, { expectedVersion: count - 1 });
 }

@@ -17,6 +17,7 @@ import type { ProposedEvent } from './event.ts';
 import { checkVersion } from './expected-version.ts';
 import { defined } from '../lib/assert.ts';
 import { decideChecks } from './stream-checks.ts';
+import { wholeStreams } from './whole-streams.ts';
 
 /** The place of a repeated append's existing events in one stream. Inclusive. */
 export interface DuplicatePart {
@@ -31,7 +32,7 @@ export type Decision =
    * place's.
    */
   | { readonly kind: 'accepted'; readonly parts: readonly DecidedAppend[] }
-  /** All events exist already. */
+  /** All events exist already. One part for each of `wholeStreams`. */
   | { readonly kind: 'duplicate'; readonly parts: readonly DuplicatePart[] }
   /**
    * One of STREAM_TOMBSTONED, EVENT_ID_CONFLICT, STREAM_NOT_FOUND, WRONG_EXPECTED_VERSION,
@@ -70,8 +71,10 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
   const duplicates: DuplicatePart[] = [];
   let fresh: StreamAppend | null = null;
   const streams = append.streams.map((part) => view.stream(part.streamId));
-  for (const [index, part] of append.streams.entries()) {
-    const found = findRepetition(part, streams[index], view.retention(part.streamId).forgottenBelow);
+  const whole = wholeStreams(append.streams);
+  for (const [index, part] of whole.entries()) {
+    const stream = whole === append.streams ? streams[index] : view.stream(part.streamId);
+    const found = findRepetition(part, stream, view.retention(part.streamId).forgottenBelow);
     if (found instanceof StoreError) return { kind: 'rejected', error: found };
     if (found === null) fresh ??= part;
     else duplicates.push(found);

@@ -109,6 +109,8 @@ function writeAcl(acl: StreamAcl): Record<string, readonly string[]> {
 }
 
 function readAcl(value: unknown): StreamAcl | null {
+  // Clients of other event stores write this to reserve a stream for administrators.
+  if (value === '$systemStreamAcl') return { read: [], write: [], delete: [], metadataRead: [], metadataWrite: [] };
   if (typeof value !== 'object' || value === null) return null;
   const members = value as Readonly<Record<string, unknown>>;
   const names = (list: AclList): readonly string[] | null => {

@@ -58,6 +58,7 @@ export function validateMetadataAppend(part: StreamAppend): StreamAppend {
     throw invalidArgument('events', 'do not set metadata', `one event of the type ${METADATA_EVENT_TYPE}`);
   }
   validateMetadataSize(event.data);
+  validateEvent(event, '', 0);
   const id = validateEventId(event.id, () => 'events[0].id');
   return { streamId, expectedVersion, events: [{ ...event, id }], change: 'set' };
 }

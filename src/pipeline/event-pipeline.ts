@@ -127,6 +127,7 @@ export interface EventPipeline {
    * awaiting, they are decided in that order. Only an append whose condition needs a search of the
    * store may be decided later. Rejects with StoreError. Aborting before the decision cancels the
    * append; aborting later only ends the wait.
+   * If a stream has several parts, each gets a result; for a repetition, each of `wholeStreams`.
    */
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]>;
 

@@ -10,6 +10,7 @@ import { subjectOfPart } from '../domain/decide-metadata.ts';
 import type { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
+import { wholeStreams } from '../domain/whole-streams.ts';
 import { defined, unreachable } from '../lib/assert.ts';
 import type {
   AllRead,
@@ -176,7 +177,7 @@ export class GuardedPipeline implements CallerPipeline {
 
   /** Throws or rejects unless the caller may make the append. Null: it may. */
   #checkAppend(append: Append): Promise<unknown> | null {
-    const { streams, condition } = append;
+    const { condition } = append;
     const rights = this.#caller.rights();
     this.#caller.spend(append);
     if (isAdministrator(rights)) return null;
@@ -185,6 +186,7 @@ export class GuardedPipeline implements CallerPipeline {
     if (condition !== null && !mayTouchAll(rights, 'read')) {
       throw this.#caller.refuse('read', 'all streams, because of the condition');
     }
+    const streams = wholeStreams(append.streams);
     const needs = streams.map((part): [StreamNeed, string] => [needOf(part), subjectOfPart(part)]);
     for (const { streamId } of append.checks ?? []) {
       // A failed check reveals the last revision, which writers of the stream learn anyway.

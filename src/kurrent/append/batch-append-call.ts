@@ -9,17 +9,19 @@
  *
  * Invariant: the appends that are incomplete or not answered stay within {@link IN_FLIGHT_MAX} and
  * `limits.requestBytes`. At the limit nothing is read, and flow control holds the client back.
+ * An append must be complete within the time limit of calls, because all callers share the memory.
  */
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { ProposedEvent } from '../../domain/event.ts';
-import { isStoreError, notServing } from '../../domain/errors.ts';
-import type { ErrorCode, StoreError } from '../../domain/errors.ts';
+import { isStoreError, notServing, StoreError } from '../../domain/errors.ts';
+import type { ErrorCode } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { countText, invalidArgument } from '../../domain/validate-text.ts';
+import { countText, invalidArgument, validateCount } from '../../domain/validate-text.ts';
 import type { CallContext } from '../../grpc/call-context.ts';
 import { ServerCall } from '../../grpc/server-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
+import type { CancelTimer } from '../../lib/clock.ts';
 import { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { checkRequestMemory } from '../collecting-call.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
@@ -57,6 +59,8 @@ interface OpenAppend extends BatchedAppend {
   bytes: number;
   /** Why one of its events is invalid. Undefined: none is. */
   invalid: StoreError | undefined;
+  /** Set if it has had to wait for its last message. */
+  cancelTimer?: CancelTimer;
 }
 
 /** Creates the calls of BatchAppend. */
@@ -86,6 +90,7 @@ class BatchAppendCall extends ServerCall {
     super(base, context, method, context.clock.monotonicMillis());
     this.#parts = parts;
     context.add(this);
+    this.signal.addEventListener('abort', this.#dropOpen, { once: true });
   }
 
   onReceiveMessage(message: Uint8Array): void {
@@ -127,12 +132,25 @@ class BatchAppendCall extends ServerCall {
     append.invalid ??= invalid;
     if (isFinal) {
       this.#open.delete(key);
+      append.cancelTimer?.();
       this.#run(append);
     } else {
       checkRequestMemory(this.context);
       this.#open.set(key, append);
+      validateCount(this.#open.size, 0, IN_FLIGHT_MAX, 'appends without a final message', () => 'request');
+      append.cancelTimer ??= this.context.clock.setTimer(this.context.unaryMillisMax, this.#timeOut);
     }
   }
+
+  readonly #timeOut = (): void => {
+    const reason = `an append had no final message after ${this.context.unaryMillisMax} ms`;
+    this.#close(new StoreError('DEADLINE_EXCEEDED', reason, { reason }));
+  };
+
+  readonly #dropOpen = (): void => {
+    for (const { cancelTimer } of this.#open.values()) cancelTimer?.();
+    this.#open.clear();
+  };
 
   #run(append: OpenAppend): void {
     this.#inFlight += 1;
@@ -176,22 +194,26 @@ class BatchAppendCall extends ServerCall {
     const appends = this.#answered;
     if (appends.length === 0) return;
     this.#answered = [];
+    // A client that does not read its answers must not keep its requests in memory.
+    const count = appends.length;
+    let bytes = 0;
+    for (const append of appends) {
+      bytes += append.bytes;
+      this.letGoCollected(append.length);
+    }
     const accepted = (): void => {
-      this.#accepted(appends);
+      this.#accepted(count, bytes);
     };
     this.send(this.#answers.take(), accepted, true);
-    this.#unanswered -= appends.length;
+    this.#unanswered -= count;
     this.#endIfAnswered();
   };
 
   /** The transport has accepted the answers. */
-  #accepted(appends: readonly OpenAppend[]): void {
+  #accepted(count: number, bytes: number): void {
     if (this.ended) return;
-    this.#inFlight -= appends.length;
-    for (const { length, bytes } of appends) {
-      this.#bytes -= bytes;
-      this.letGoCollected(length);
-    }
+    this.#inFlight -= count;
+    this.#bytes -= bytes;
     this.#readOn();
   }
 
@@ -214,6 +236,7 @@ class BatchAppendCall extends ServerCall {
   #close(error: StoreError | null): void {
     if (this.#closing !== null) return;
     this.#closing = { error };
+    this.#dropOpen();
     this.#endIfAnswered();
   }
 

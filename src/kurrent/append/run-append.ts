@@ -86,8 +86,8 @@ export async function lastRevision(
   return (await lastBatch(pipeline, streamId, null, signal))?.lastRevision ?? null;
 }
 
-/** The last event up to a revision. */
-async function lastBatch(
+/** The last event up to a revision; null: up to the end. */
+export async function lastBatch(
   pipeline: CallerPipeline,
   streamId: string,
   fromRevision: number | null,

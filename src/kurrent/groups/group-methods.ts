@@ -2,6 +2,7 @@
  * The methods of PersistentSubscriptions, over our consumer groups. The leader answers all of them;
  * other members name it.
  */
+import { isStoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ConsumerGroups, NewGroup } from '../../groups/consumer-groups.ts';
 import type { GroupStatus } from '../../groups/group-status.ts';
@@ -151,7 +152,13 @@ async function listed(
 
 async function infoOf({ pipeline }: StoreParts, status: GroupStatus, signal: AbortSignal): Promise<Info> {
   const { source } = status.definition;
-  if (source.kind === 'stream') return subscriptionInfo(status, await lastRevision(pipeline, source.streamId, signal));
+  if (source.kind === 'stream') {
+    const last = await lastRevision(pipeline, source.streamId, signal).catch((error: unknown) => {
+      if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return null;
+      throw error;
+    });
+    return subscriptionInfo(status, last);
+  }
   const read = { direction: 'backwards', from: null, limit: 1, filter: null, includeSystem: true } as const;
   for await (const { lastPosition } of pipeline.readAll({ ...read, consistency: { kind: 'local' } }, signal)) {
     return subscriptionInfo(status, lastPosition);

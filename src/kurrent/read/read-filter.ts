@@ -2,8 +2,9 @@
  * Converts filters. Clients send a regular expression, or prefixes of which one must match.
  */
 import type { Filter } from '../../domain/filter.ts';
+import { limits } from '../../domain/limits.ts';
 import { validateFilter } from '../../domain/validate-query.ts';
-import { invalidArgument } from '../../domain/validate-text.ts';
+import { invalidArgument, validateCount } from '../../domain/validate-text.ts';
 import type { ReadReq_Options_FilterOptions as FilterOptions } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 
 const PATH = 'options.filter';
@@ -24,5 +25,8 @@ export function readFilter(option: FilterOptions['filter']): Filter {
 }
 
 function anyPrefix(prefixes: readonly string[]): string {
+  // Escaping millions of characters would exhaust the heap.
+  const length = prefixes.reduce((sum, prefix) => sum + prefix.length + 1, 0);
+  validateCount(length, 0, limits.regexBytes, 'characters in total', () => `${PATH}.prefix`);
   return `^(?:${prefixes.map((prefix) => prefix.replace(SPECIAL, '\\$&')).join('|')})`;
 }

@@ -5,7 +5,7 @@
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import type { SubscriptionMessage } from '../../pipeline/event-pipeline.ts';
 import type { ReadResp_CaughtUp as CaughtUp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { lastRevision } from '../append/run-append.ts';
+import { lastBatch } from '../append/run-append.ts';
 import type { StoreParts } from '../parts.ts';
 import { wirePosition, writePosition } from '../position.ts';
 import { answer, EventAnswers } from './event-answers.ts';
@@ -90,10 +90,16 @@ class SubscriptionAnswers {
     } else if (target.kind === 'all') {
       caughtUp.position = position === null ? undefined : wirePosition(position);
     } else {
-      const revision = this.#revision ?? (await lastRevision(this.#parts.pipeline, target.streamId, this.#signal));
+      const revision = this.#revision ?? (await this.#revisionAt(target.streamId, position));
       caughtUp.streamRevision = revision === null ? undefined : BigInt(revision);
     }
     return [answer({ $case: 'caughtUp', caughtUp })];
+  }
+
+  /** Null if the stream has grown since: a client that resumed from its end would lose events. */
+  async #revisionAt(streamId: string, position: number | null): Promise<number | null> {
+    const last = await lastBatch(this.#parts.pipeline, streamId, null, this.#signal);
+    return last !== null && last.lastPosition <= (position ?? -1) ? last.lastRevision : null;
   }
 
   get #now(): NonNullable<CaughtUp['timestamp']> {

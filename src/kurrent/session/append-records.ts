@@ -7,6 +7,7 @@ import type { ProposedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { validateExpectedVersion, validateTransaction } from '../../domain/validate-append.ts';
 import { invalidArgument, validateCount, validateUserStreamId } from '../../domain/validate-text.ts';
+import { wholeStreams } from '../../domain/whole-streams.ts';
 import { unary } from '../../grpc/unary-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { defined } from '../../lib/assert.ts';
@@ -15,7 +16,7 @@ import type { AppendRecord, ConsistencyCheck } from '../../wire/gen/bigint/kurre
 import { decodeRequest } from '../../wire/request-reader.ts';
 import type { StoreParts } from '../parts.ts';
 import { writePosition } from '../position.ts';
-import { toEvent, toExpectedVersion } from './record.ts';
+import { recordConverter, toExpectedVersion } from './record.ts';
 
 const ANY = { kind: 'any' } as const;
 
@@ -32,6 +33,7 @@ function readAppend(message: Uint8Array): Append {
   const { records, checks } = decodeRequest(AppendRecordsRequest, message);
   validateCount(records.length, 1, limits.eventsPerAppend, 'events', () => 'records');
   validateCount(checks.length, 0, limits.streamsPerTransaction, 'checks', () => 'checks');
+  const toEvent = recordConverter();
   const byStream = [...Map.groupBy(records, ({ stream }) => stream)];
   const parts = byStream.map(([streamId, own]) => ({ streamId, events: own.map(toEvent), expectedVersion: ANY }));
   const { streams } = validateTransaction({ streams: parts, condition: null });
@@ -61,7 +63,10 @@ function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
 }
 
 function responseOf({ streams }: Append, results: readonly AppendResult[]): AppendRecordsResponse {
-  const last = new Map(results.map(({ lastRevision }, at) => [streams[at]?.streamId ?? '', BigInt(lastRevision)]));
+  const answered = results[0]?.duplicate === true ? wholeStreams(streams) : streams;
+  // In the order of the request, also for a repetition.
+  const last = new Map(streams.map(({ streamId }) => [streamId, 0n]));
+  for (const [at, { lastRevision }] of results.entries()) last.set(answered[at]?.streamId ?? '', BigInt(lastRevision));
   return {
     revisions: [...last].map(([stream, revision]) => ({ stream, revision })),
     position: writePosition(defined(results.at(-1), 'a result for each part').lastPosition),

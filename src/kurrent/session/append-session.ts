@@ -13,7 +13,7 @@ import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
 import type { StoreParts } from '../parts.ts';
 import { writePosition } from '../position.ts';
-import { toEvent, toExpectedVersion } from './record.ts';
+import { recordConverter, toExpectedVersion } from './record.ts';
 import { streamRepeated } from './session-errors.ts';
 
 /** Creates the calls of AppendSession. */
@@ -24,6 +24,7 @@ export function appendSessionMethod(parts: StoreParts): CallFactory {
 class SessionCollector implements Collector {
   readonly #parts: StoreParts;
   readonly #streams = new Map<string, StreamAppend>();
+  readonly #toEvent = recordConverter();
   #records = 0;
 
   constructor(parts: StoreParts) {
@@ -38,7 +39,7 @@ class SessionCollector implements Collector {
     validateUserStreamId(stream, () => 'stream');
     if (this.#streams.has(stream)) throw streamRepeated(stream);
     const expectedVersion = toExpectedVersion(expectedRevision);
-    this.#streams.set(stream, { streamId: stream, events: records.map(toEvent), expectedVersion });
+    this.#streams.set(stream, { streamId: stream, events: records.map(this.#toEvent), expectedVersion });
   }
 
   async run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array> {

@@ -4,7 +4,8 @@
 import { randomUUID } from 'node:crypto';
 import type { ExpectedVersion } from '../../domain/append.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
-import { invalidArgument } from '../../domain/validate-text.ts';
+import { limits } from '../../domain/limits.ts';
+import { countText, invalidArgument } from '../../domain/validate-text.ts';
 import { SchemaFormat } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
 import type { AppendRecord } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
 
@@ -15,6 +16,8 @@ const FORMATS: Readonly<Record<number, string>> = {
   [SchemaFormat.SCHEMA_FORMAT_AVRO]: 'Avro',
   [SchemaFormat.SCHEMA_FORMAT_BYTES]: 'Bytes',
 };
+
+const PROPERTIES = 'records.properties';
 
 /** The numbers that stand for a state, and revisions. */
 export function toExpectedVersion(expected: bigint | undefined): ExpectedVersion {
@@ -31,13 +34,38 @@ export function toExpectedVersion(expected: bigint | undefined): ExpectedVersion
   }
 }
 
+/**
+ * Converts the records of one append. As JSON, properties may be six times as large as in the
+ * request, so this throws INVALID_ARGUMENT as soon as they exceed a limit.
+ */
+export function recordConverter(): (record: AppendRecord) => ProposedEvent {
+  let bytes = 0;
+  return (record) => {
+    const event = toEvent(record);
+    bytes += event.metadata.length;
+    if (bytes <= limits.appendBytes) return event;
+    throw invalidArgument(PROPERTIES, 'are too large in total', `${countText(limits.appendBytes)} bytes as JSON`);
+  };
+}
+
+/** The JSON of the value has at least this many bytes. The decoder limits its depth. */
+function leastBytes(value: unknown): number {
+  if (typeof value === 'string') return value.length + 2;
+  if (typeof value !== 'object' || value === null) return 1;
+  const items: unknown[] = Array.isArray(value) ? value : Object.entries(value).flat();
+  return items.reduce((sum: number, item) => sum + leastBytes(item), 2);
+}
+
 /** Clients read the properties and the schema as the metadata of the event. */
-export function toEvent({ recordId, properties, schema, data }: AppendRecord): ProposedEvent {
+function toEvent({ recordId, properties, schema, data }: AppendRecord): ProposedEvent {
   const format = FORMATS[schema?.format ?? 0];
   if (schema === undefined || format === undefined) {
     throw invalidArgument('records.schema.format', 'must be set', Object.values(FORMATS).join(', '));
   }
   const metadata = { ...properties, '$schema.name': schema.name, '$schema.format': format };
+  if (leastBytes(metadata) > limits.metadataBytes) {
+    throw invalidArgument(PROPERTIES, 'are too large', `${countText(limits.metadataBytes)} bytes as JSON`);
+  }
   return {
     id: recordId ?? randomUUID(),
     type: schema.name,

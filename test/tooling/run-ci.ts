@@ -3,7 +3,7 @@
  * then all tests. The last line is `N passed, N failed`. Fails if anything fails, if no test runs
  * and, with CI=true, if a test is skipped.
  */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
@@ -11,10 +11,8 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const BINARIES = join(ROOT, 'node_modules', '.bin');
-/** The limit of a step. */
-const STEP_MILLIS = 30 * 60_000;
-/** The limit of the step that builds Kubernetes the first time. */
-const BUILD_MILLIS = 60 * 60_000;
+/** The limit of a step. A slow machine takes three times as long as a usual one. */
+const STEP_MILLIS = 60 * 60_000;
 
 interface Counts {
   passed: number;
@@ -32,25 +30,29 @@ interface VitestReport {
 }
 
 /** Runs a program with this version of Node and prints its output. True: it succeeded. */
-function run(name: string, command: string, args: readonly string[], timeout = STEP_MILLIS): boolean {
+async function run(name: string, command: string, args: readonly string[]): Promise<boolean> {
   const started = Date.now();
   console.log(`\n== ${name}: ${[command, ...args].join(' ')}`);
-  const { status, signal, error } = spawnSync(command, args, {
+  const child = spawn(command, args, {
     cwd: ROOT,
     stdio: 'inherit',
-    timeout,
+    timeout: STEP_MILLIS,
     env: { ...process.env, THOROUGH: '1', PATH: `${BINARIES}${delimiter}${process.env['PATH'] ?? ''}` },
   });
+  const failure = await new Promise<string | null>((resolve) => {
+    child.once('error', (error) => resolve(error.message));
+    child.once('exit', (code, signal) => resolve(code === 0 ? null : (signal ?? `exit code ${String(code)}`)));
+  });
   const seconds = ((Date.now() - started) / 1000).toFixed(1);
-  const outcome = status === 0 ? 'ok' : `FAILED (${error?.message ?? signal ?? `exit code ${String(status)}`})`;
+  const outcome = failure === null ? 'ok' : `FAILED (${failure})`;
   console.log(`== ${name}: ${outcome} in ${seconds} s`);
-  return status === 0;
+  return failure === null;
 }
 
-function runTests(name: string, scratch: string, filters: readonly string[]): Counts {
+async function runTests(name: string, scratch: string, filters: readonly string[]): Promise<Counts> {
   const output = join(scratch, `${name.replaceAll(' ', '-')}.json`);
   const args = ['run', '--config', 'test/vitest.config.ts', '--reporter=default', '--reporter=json'];
-  const ok = run(name, 'vitest', [...args, `--outputFile.json=${output}`, ...filters]);
+  const ok = await run(name, 'vitest', [...args, `--outputFile.json=${output}`, ...filters]);
   try {
     const report = JSON.parse(readFileSync(output, 'utf8')) as VitestReport;
     // A file that cannot be loaded has no tests, but counts as a failure. So does a run that fails
@@ -68,31 +70,33 @@ function runTests(name: string, scratch: string, filters: readonly string[]): Co
 }
 
 /** The end-to-end tests need the whole machine, so they run after all others. */
-function runAllButEndToEnd(scratch: string): Counts {
+async function runAllButEndToEnd(scratch: string): Promise<Counts> {
   process.env['END_TO_END'] = 'later';
   try {
-    return runTests('tests', scratch, []);
+    return await runTests('tests', scratch, []);
   } finally {
     delete process.env['END_TO_END'];
   }
 }
 
-function main(): number {
+async function main(): Promise<number> {
   const scratch = mkdtempSync(join(tmpdir(), 'graveyar-ci-'));
   try {
+    // Linting takes as long as the other checks together, so it runs beside them.
+    const lint = run('lint', 'eslint', ['--config', 'test/eslint.config.js', 'src', 'test', 'operator']);
     const checks = [
-      run('format', 'prettier', ['--check', '--log-level', 'warn', '.']),
-      run('lint', 'eslint', ['--config', 'test/eslint.config.js', 'src', 'test', 'operator']),
-      run('types', 'tsc', []),
-      run('generated code', 'node', ['test/tooling/generate-code.ts', '--check']),
-      run('build', 'tsc', ['-p', 'test/tsconfig.build.json', '--outDir', join(scratch, 'dist')]),
-      run('programs of Kubernetes', 'node', ['test/tooling/kubernetes/prepare.ts'], BUILD_MILLIS),
+      await run('format', 'prettier', ['--check', '--log-level', 'warn', '.']),
+      await run('types', 'tsc', []),
+      await run('generated code', 'node', ['test/tooling/generate-code.ts', '--check']),
+      await run('build', 'tsc', ['-p', 'test/tsconfig.build.json', '--outDir', join(scratch, 'dist')]),
+      await run('programs of Kubernetes', 'node', ['test/tooling/kubernetes/prepare.ts']),
+      await lint,
     ];
     const filters = process.argv.slice(2);
     const runs =
       filters.length > 0
-        ? [runTests('tests', scratch, filters)]
-        : [runAllButEndToEnd(scratch), runTests('end to end', scratch, ['test/e2e'])];
+        ? [await runTests('tests', scratch, filters)]
+        : [await runAllButEndToEnd(scratch), await runTests('end to end', scratch, ['test/e2e'])];
     const sum = (count: (counts: Counts) => number): number => runs.reduce((total, each) => total + count(each), 0);
     const [testsPassed, testsFailed, skipped] = [sum((c) => c.passed), sum((c) => c.failed), sum((c) => c.skipped)];
     const passed = checks.filter(Boolean).length + testsPassed;
@@ -107,4 +111,4 @@ function main(): number {
   }
 }
 
-process.exitCode = main();
+process.exitCode = await main();

@@ -84,7 +84,7 @@ async function startAll(): Promise<void> {
   const { cert, key } = testTls;
   const tls = ['--tls-certificate', file('tls.crt', cert), '--tls-key', file('tls.key', key)];
   const signer = await SigningKey.create('1');
-  const users = ['--authentication', '--admin-password-file', file('admin.txt', PASSWORD)];
+  const users = ['--admin-password-file', file('admin.txt', PASSWORD)];
   const jwt = [
     '--jwt-issuer',
     'bench',
@@ -101,31 +101,34 @@ async function startAll(): Promise<void> {
     exp: Math.ceil(Date.now() / 1000) + 86_400,
   };
 
-  await start('plain', null, [], () => Promise.resolve(null));
-  await start('tls', 'plain', tls, () => Promise.resolve(null));
-  await start('tls and token', 'tls', [...tls, ...users], createToken);
-  await start('tls and jwt', 'tls', [...tls, ...users, ...jwt, '--jwt-roles', 'all=writer'], () => signer.sign(claims));
+  const signed = await signer.sign(claims);
+  const secured = [...users, ...tls, '--authentication'];
+  await start('plain', null, users, () => null);
+  await start('tls', 'plain', [...users, ...tls], () => null);
+  await start('tls and token', 'tls', secured, (own) => own);
+  await start('tls and jwt', 'tls', [...secured, ...jwt, '--jwt-roles', 'all=writer'], () => signed);
 }
 
 async function start(
   name: string,
   base: string | null,
   flags: readonly string[],
-  tokenFor: (address: string) => Promise<string | null>,
+  chooseToken: (own: string) => string | null,
 ): Promise<void> {
   const server = await startServerProcess({ dataDirectory: join(directory.path, name.replaceAll(' ', '-')), flags });
   const channel = name === 'plain' ? credentials.createInsecure() : credentials.createSsl(Buffer.from(testTls.cert));
   const client = new Client(server.address, channel, { 'grpc.ssl_target_name_override': 'localhost' });
   const metadata = new Metadata();
   targets.push({ name, base, server, client, metadata, rates: [] });
-  const token = await tokenFor(server.address);
+  // Every server gets the same calls first, because they influence how V8 compiles its code.
+  const token = chooseToken(await createToken(server.address, name !== 'plain'));
   if (token !== null) metadata.set('authorization', `Bearer ${token}`);
 }
 
 /** Creates a user who may append, and returns its token. */
-async function createToken(address: string): Promise<string> {
+async function createToken(address: string, hasTls: boolean): Promise<string> {
   const admin = new GraveyarClient(address, {
-    tls: { ca: testTls.cert },
+    ...(hasTls ? { tls: { ca: testTls.cert } } : {}),
     credentials: { username: 'admin', password: PASSWORD },
   });
   const exists = (): Promise<boolean> =>

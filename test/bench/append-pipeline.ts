@@ -13,7 +13,7 @@ import { openReplicatedStore } from '../../src/cluster/open-replicated-store.ts'
 import type { Append } from '../../src/domain/append.ts';
 import { validateStreamAppend } from '../../src/domain/validate-append.ts';
 import { AppendPipeline } from '../../src/pipeline/append/append-pipeline.ts';
-import { MemoryStore } from '../../src/storage/memory-store.ts';
+import { MemoryStore } from '../support/store/memory-store.ts';
 import type { Store } from '../../src/storage/store.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);

@@ -14,7 +14,7 @@ import type { Filter } from '../../src/domain/filter.ts';
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../src/pipeline/create-pipeline.ts';
 import type { SubscriptionTarget } from '../../src/pipeline/event-pipeline.ts';
-import { MemoryStore } from '../../src/storage/memory-store.ts';
+import { MemoryStore } from '../support/store/memory-store.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);
 const ROUNDS = 5;

@@ -1,7 +1,7 @@
 // Runs the contract of consumer groups on every store.
 import { openCqlStore } from '../../src/cluster/cql/open-cql-store.ts';
 import { EventState } from '../../src/storage/event-state/event-state.ts';
-import { MemoryStore } from '../../src/storage/memory-store.ts';
+import { MemoryStore } from '../support/store/memory-store.ts';
 import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
 import { memoryTables } from '../support/cql/memory-tables.ts';
 import { clusterOfThree, singleServer } from '../support/groups/groups-subjects.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../src/pipeline/create-pipeline.ts';
 import type { SubscriptionMessage, SubscriptionTarget } from '../../src/pipeline/event-pipeline.ts';
-import { MemoryStore } from '../../src/storage/memory-store.ts';
+import { MemoryStore } from '../support/store/memory-store.ts';
 import type { RecordedEvent } from '../../src/wire/gen/graveyar/v1/event_store.ts';
 import { ANY, eventId, proposed } from '../support/events.ts';
 import { collectEvents, decodeBatch } from '../support/pipeline/decoded-batch.ts';

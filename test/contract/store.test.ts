@@ -2,7 +2,7 @@
 // (the replicated store adds the log).
 import { join } from 'node:path';
 import { EventState } from '../../src/storage/event-state/event-state.ts';
-import { MemoryStore } from '../../src/storage/memory-store.ts';
+import { MemoryStore } from '../support/store/memory-store.ts';
 import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { storeContract } from './store.contract.ts';

@@ -3,7 +3,7 @@ import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import { EventState } from '../../src/storage/event-state/event-state.ts';
 import type { KeyValue } from '../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../src/storage/key-value/memory-key-value.ts';
-import { MemoryStore } from '../../src/storage/memory-store.ts';
+import { MemoryStore } from '../support/store/memory-store.ts';
 import { Reclaimer } from '../../src/storage/reclaim/reclaimer.ts';
 import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
 import { pipelineOver } from '../support/grpc/grpc-pipeline.ts';

@@ -20,7 +20,7 @@ import type { GroupStrategy } from '../../../src/client/index.ts';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { append } from '../../support/events.ts';
 import { startNats } from '../peers/nats.ts';
 import { startMembers } from '../three-members.ts';

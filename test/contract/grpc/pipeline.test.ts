@@ -1,6 +1,6 @@
 // Runs the contracts of the pipeline over gRPC: through SDK, wire format and server.
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { pipelineOver } from '../../support/grpc/grpc-pipeline.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import { appendContract } from '../append.contract.ts';

@@ -4,7 +4,7 @@ import { status as Code } from '@grpc/grpc-js';
 import { expect, it, vi } from 'vitest';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import { kurrentMethods } from '../../../src/kurrent/methods.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { ReadResp, StreamsService } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { eventId } from '../../support/events.ts';
 import { login } from '../../support/kurrent/raw-streams.ts';

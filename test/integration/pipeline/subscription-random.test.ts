@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Filter } from '../../../src/domain/filter.ts';
 import { createSubscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { SubscriptionStart, SubscriptionTarget } from '../../../src/pipeline/event-pipeline.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { nth } from '../../support/nth.ts';

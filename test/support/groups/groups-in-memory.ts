@@ -11,7 +11,7 @@ import { ByteBudget } from '../../../src/lib/byte-budget.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../store/memory-store.ts';
 import type { Store } from '../../../src/storage/store.ts';
 import { ANY, eventId, proposed } from '../events.ts';
 

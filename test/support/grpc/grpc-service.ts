@@ -15,7 +15,7 @@ import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Logger, LogFields } from '../../../src/telemetry/logger.ts';
 

@@ -7,7 +7,7 @@ import type { SubscriptionStart, SubscriptionTarget } from '../../../src/pipelin
 import { createSubscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { Subscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { SubscriptionSettings } from '../../../src/pipeline/subscribe/subscription-settings.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../store/memory-store.ts';
 import type { Store } from '../../../src/storage/store.ts';
 import type { StoredAppend } from '../../../src/storage/stored-append.ts';
 import { ManualClock } from '../manual-clock.ts';

@@ -12,7 +12,7 @@ import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts'
 import { AccessControl } from '../../../src/security/access-control.ts';
 import type { AccessControlOptions } from '../../../src/security/access-control.ts';
 import { PasswordHasher } from '../../../src/security/password-hasher.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Logger, LogFields } from '../../../src/telemetry/logger.ts';
 import { eventually } from '../eventually.ts';

@@ -5,7 +5,7 @@ import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { StreamRead } from '../../../src/pipeline/event-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
 import type { Credentials } from '../../../src/security/caller.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import type { Store } from '../../../src/storage/store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 

@@ -7,7 +7,7 @@ import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import { AUDIT_STREAM, AuditTrail, DIFFERENT_MAX } from '../../../src/security/audit-trail.ts';
 import type { AuditStreamOptions } from '../../../src/security/audit-trail.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { LogFields } from '../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

@@ -4,7 +4,7 @@ import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
 import { PasswordHasher } from '../../../src/security/password-hasher.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 

@@ -4,7 +4,7 @@ import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
 import type { Caller } from '../../../src/security/caller.ts';
 import { OperatorToken } from '../../../src/security/operator-token.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { silentLogger as logger } from '../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 

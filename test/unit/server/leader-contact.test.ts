@@ -6,7 +6,7 @@ import type { ContactState } from '../../../src/pipeline/contact.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { AllRead, ReadConsistency, SubscriptionStart } from '../../../src/pipeline/event-pipeline.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { collectEvents } from '../../support/pipeline/decoded-batch.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { storeWith } from '../../support/store/store-with.ts';

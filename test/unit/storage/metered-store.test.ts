@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ByteBudget } from '../../../src/lib/byte-budget.ts';
-import { MemoryStore } from '../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import { meterReads } from '../../../src/storage/metered-store.ts';
 import type { Store } from '../../../src/storage/store.ts';
 import type { StoredAppend } from '../../../src/storage/stored-append.ts';

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { StoreError } from '../../../../src/domain/errors.ts';
 import { createReads } from '../../../../src/pipeline/read/create-reads.ts';
 import type { AllRead, StreamRead } from '../../../../src/pipeline/event-pipeline.ts';
-import { MemoryStore } from '../../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../../support/store/memory-store.ts';
 import type { Store } from '../../../../src/storage/store.ts';
 import { collectEvents } from '../../../support/pipeline/decoded-batch.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

@@ -6,7 +6,7 @@ import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import type { Filter } from '../../../../src/domain/filter.ts';
 import { createReads } from '../../../../src/pipeline/read/create-reads.ts';
 import { scan, wholeScan } from '../../../../src/pipeline/read/scan.ts';
-import { MemoryStore } from '../../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { collectEvents } from '../../../support/pipeline/decoded-batch.ts';
 import { StoreWriter } from '../../../support/store/store-writer.ts';
 import { nth } from '../../../support/nth.ts';

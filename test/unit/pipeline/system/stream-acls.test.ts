@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { writeDocument } from '../../../../src/domain/metadata-document.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import { StreamAcls } from '../../../../src/pipeline/system/stream-acls.ts';
-import { MemoryStore } from '../../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { eventId } from '../../../support/events.ts';
 
 const { signal } = new AbortController();

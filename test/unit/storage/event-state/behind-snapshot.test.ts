@@ -6,7 +6,7 @@ import { checkState } from '../../../../src/storage/check-state.ts';
 import { EventState } from '../../../../src/storage/event-state/event-state.ts';
 import { joinGroup } from '../../../../src/storage/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
-import { MemoryStore } from '../../../../src/storage/memory-store.ts';
+import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { runs } from '../../../support/runs.ts';
 import { answersOf, anyTwinStep, reclaimerOf, Twins } from '../../../support/store/state-twins.ts';
 import type { TwinStep } from '../../../support/store/state-twins.ts';

@@ -5,17 +5,17 @@
  */
 import { randomUUID } from 'node:crypto';
 
-import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
-import { StoreError } from '../domain/errors.ts';
-import type { StoreIdentity } from '../domain/store-identity.ts';
-import { assert } from '../lib/assert.ts';
-import { systemClock, yieldToEventLoop } from '../lib/clock.ts';
-import type { Clock } from '../lib/clock.ts';
-import { EventState } from './event-state/event-state.ts';
-import type { EncodedGroup } from './group.ts';
-import { MemoryKeyValue } from './key-value/memory-key-value.ts';
-import { StateReads } from './state-reads.ts';
-import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from './store.ts';
+import type { DecisionFacts, DecisionNeed } from '../../../src/domain/append.ts';
+import { StoreError } from '../../../src/domain/errors.ts';
+import type { StoreIdentity } from '../../../src/domain/store-identity.ts';
+import { assert } from '../../../src/lib/assert.ts';
+import { systemClock, yieldToEventLoop } from '../../../src/lib/clock.ts';
+import type { Clock } from '../../../src/lib/clock.ts';
+import { EventState } from '../../../src/storage/event-state/event-state.ts';
+import type { EncodedGroup } from '../../../src/storage/group.ts';
+import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
+import { StateReads } from '../../../src/storage/state-reads.ts';
+import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from '../../../src/storage/store.ts';
 
 const ONLY_EPOCH = 1;
 

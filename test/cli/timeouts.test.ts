@@ -41,14 +41,13 @@ describe('--timeout', () => {
     async (_name, command, events) => {
       const { code, stdout, stderr } = await runGraveyar([
         ...command,
-        ...['--timeout', '700ms', '--address', service.address],
+        ...['--timeout', '3000ms', '--address', service.address],
       ]);
       expect({ code, stderr }).toMatchObject({
         code: EXIT.unavailable,
-        stderr: expect.stringContaining('the read got no answer for 700 ms') as string,
+        stderr: expect.stringContaining('the read got no answer for 3000 ms') as string,
       });
       expect(stdout.split('\n').filter((line) => line.includes('\u0020t\u0020'))).toHaveLength(events);
     },
-    30_000,
   );
 });

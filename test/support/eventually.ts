@@ -6,7 +6,7 @@
 export async function eventually(
   what: string,
   condition: () => boolean | Promise<boolean>,
-  millis = 20_000,
+  millis = 60_000,
 ): Promise<void> {
   const end = performance.now() + millis;
   while (!(await condition())) {

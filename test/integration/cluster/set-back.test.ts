@@ -107,7 +107,11 @@ describe('a member that was set back', () => {
     await cluster.crash('a');
     await appendAll([4]);
     setBack(cluster.disk('a'));
+    // If the leader reaches it before it has committed anything alone, it simply catches up.
+    cluster.network.isolate('a');
     const a = await cluster.open('a');
+    await a.node.store.awaitLinearizable(SIGNAL);
+    cluster.network.heal();
     await eventually('a is quarantined', () => quarantineOf(a.node) !== null);
     await appendAll([5], ['a']);
     expect(await cluster.contents((await cluster.leader(['a'])).name)).toHaveLength(5);

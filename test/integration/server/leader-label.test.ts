@@ -168,7 +168,7 @@ describe('the leader label', () => {
 
   it('is removed when the member stops, and an API server that hangs does not delay the stop for long', async () => {
     api.put('foo-1-0', { ...OURS });
-    const member = new Member('foo-1-0', 5);
+    const member = new Member('foo-1-0', 5, systemClock);
     await eventuallyLeads('foo-1-0');
     await member.label.stop();
     expect(api.leaders()).toEqual([]);

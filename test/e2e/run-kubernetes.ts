@@ -42,7 +42,7 @@ interface Inside {
 }
 
 const VARIABLE = 'GRAVEYAR_E2E';
-const RUN_MILLIS = { short: 15 * 60_000, full: 45 * 60_000 };
+const RUN_MILLIS = { short: 30 * 60_000, full: 90 * 60_000 };
 const REPOSITORY = 'docker.io/library/graveyar-db';
 const IMAGES: readonly [Image, Image] = [
   { repository: REPOSITORY, tag: 'test' },

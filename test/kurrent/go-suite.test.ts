@@ -46,7 +46,7 @@ it('the suite of the Go SDK has the documented results', { timeout: BUILD_MILLIS
   const tests = all.filter(({ name }) => !all.some((other) => other.name.startsWith(`${name}/`)));
   const named = (wanted: string): string[] =>
     tests.filter(({ result }) => result === wanted).map(({ name }) => name.split('/').at(-1) ?? '');
-  const errors = output.match(/(Error Trace|panic):(.*\n){1,8}/g)?.join('');
+  const errors = output.match(/(_test\.go:\d+|panic\w*):(.*\n){1,4}/g)?.join('');
   expect.soft(named('FAIL').sort(), errors).toEqual(
     documented('Go test')
       .map(([name]) => name)

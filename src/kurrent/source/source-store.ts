@@ -111,7 +111,9 @@ export class SourceStore {
     const headers = new Metadata();
     headers.set('requires-leader', 'true');
     if (this.#address.authorization !== null) headers.set('authorization', this.#address.authorization);
-    const call = client.read(message, headers, { deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS) });
+    const call = client.read(message, headers, {
+      deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS),
+    });
     // Cancelling makes the call emit an error, which may come after the loop.
     call.on('error', () => undefined);
     const cancel = (): void => {

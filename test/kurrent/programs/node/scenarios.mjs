@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import * as sdk from '@kurrent/kurrentdb-client';
 
 const [url, name] = process.argv.slice(2);
-const client = sdk.KurrentDBClient.connectionString(url);
+let client = sdk.KurrentDBClient.connectionString(url);
 const [stream, other] = [`${name}-1`, `${name}_other`];
 const event = () => sdk.jsonEvent({ type: 'Counted', data: {} });
 
@@ -71,5 +71,7 @@ console.log('waiting');
 await once(process.stdin, 'data');
 const last = event();
 await until(() => client.appendToStream(stream, last, { streamState: 2n }));
+// Its reads use the Rust SDK, which never leaves a dead member.
+client = sdk.KurrentDBClient.connectionString(url);
 await until(async () => (await ids(stream)).length === 4);
 process.exit(0);

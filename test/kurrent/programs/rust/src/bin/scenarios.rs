@@ -9,7 +9,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 #[tokio::main]
 async fn main() -> std::result::Result<(), Box<dyn std::error::Error>> {
     let args: Vec<String> = std::env::args().collect();
-    let client = Client::new(args[1].parse()?)?;
+    let mut client = Client::new(args[1].parse()?)?;
     let stream = &*format!("{}-1", args[2]);
     streams(&client, &args[2], stream).await?;
     subscriptions(&client, stream).await?;
@@ -20,6 +20,8 @@ async fn main() -> std::result::Result<(), Box<dyn std::error::Error>> {
     let last = event();
     while let Err(error) = client.append_to_stream(stream, &after(2), last.clone()).await {
         eprintln!("{error}");
+        // This version of the SDK never leaves a dead member.
+        client = Client::new(args[1].parse()?)?;
         sleep(PAUSE).await;
     }
     assert_eq!(ids(&client, stream).await?.len(), 4);

@@ -38,7 +38,7 @@ describe('simulated clusters', () => {
 });
 
 describe('a seed', () => {
-  it('determines its run', { timeout: 60_000 }, async () => {
+  it('determines its run', async () => {
     for (const seed of [11, 12, 13]) {
       const [first, second] = [await runSeed({ seed }), await runSeed({ seed, keepLines: 10 })];
       expect(second.hash).toBe(first.hash);

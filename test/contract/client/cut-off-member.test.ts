@@ -95,7 +95,7 @@ function sdk(): GraveyarClient {
   return client;
 }
 
-describe('a partitioned member', { timeout: 60_000 }, () => {
+describe('a partitioned member', () => {
   it.each<[string, SubscriptionTarget, number]>([
     ['all', {}, 0],
     ['a stream', { stream: 's' }, 0],

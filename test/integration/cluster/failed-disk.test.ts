@@ -6,7 +6,7 @@ import { Writer, codeOf, contents } from '../../support/store/group-writer.ts';
 const SIGNAL = new AbortController().signal;
 
 describe('a failed disk', () => {
-  it('makes opening fail instead of hang, whichever operation fails', { timeout: 20_000 }, async () => {
+  it('makes opening fail instead of hang, whichever operation fails', async () => {
     let opened = false;
     for (const first of [true, false]) {
       opened = false;

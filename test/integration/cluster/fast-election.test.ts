@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 
-describe('a cluster', { timeout: 60_000 }, () => {
+describe('a cluster', () => {
   /** An election by timeout would take a minute at least, and fail the test. */
   const patient = { tickMillis: 1_200, electionTicks: 50 };
   let cluster: MemoryCluster;

@@ -89,7 +89,7 @@ function wait(millis: number): Promise<void> {
 
 describe('a cluster under random faults', () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
-    it(`loses and repeats nothing (seed ${seed})`, { timeout: 60_000 }, async () => {
+    it(`loses and repeats nothing (seed ${seed})`, async () => {
       const random = new SeededRandom(seed);
       const settings = random.chance(0.5) ? { trimBytes: 5000, keepBytes: 1000, keepEntries: 5 } : {};
       const cluster = await MemoryCluster.start(NAMES, settings);

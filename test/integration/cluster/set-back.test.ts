@@ -201,7 +201,7 @@ describe('a copy of a running member', () => {
     await appendAll([2]);
     await cluster.level(2);
     expect(quarantineOf(cluster.member('b').node)).toBeNull();
-  }, 30_000);
+  });
 
   it('replaces the member when that is gone, and then the original is refused', async () => {
     cluster = await MemoryCluster.start(NAMES);

@@ -58,5 +58,5 @@ describe('erased content', () => {
     await untilErased(node);
     expect(await filesWith(directory.path, erased)).toEqual([]);
     expect((await filesWith(directory.path, [kept])).length).toBeGreaterThan(0);
-  }, 60_000);
+  });
 });

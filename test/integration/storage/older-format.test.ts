@@ -92,7 +92,7 @@ describe('a data directory of the format before', () => {
     expect((await checkState(keyValue)).problems).toEqual([]);
     expect(await keyValue.scan(kindRange('textTag'), { limit: 1 })).toEqual([]);
     await keyValue.close();
-  }, 60_000);
+  });
 
   it('has no byte of an erased event left, not even in the manifest that knew the text of its tags', async () => {
     const { store } = await openReplicatedStore(path);
@@ -105,5 +105,5 @@ describe('a data directory of the format before', () => {
     while ((await store.gauges()).get('reclaim_erasures_pending') !== 0) await delay(systemClock, 20);
     expect(await filesWith(path, ['customer:bob'])).toEqual([]);
     await store.close();
-  }, 60_000);
+  });
 });

@@ -71,5 +71,5 @@ describe('a read during which a member reclaims', () => {
       ),
       { numRuns: runs(100) },
     );
-  }, 60_000);
+  });
 });

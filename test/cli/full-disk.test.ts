@@ -45,13 +45,19 @@ describe('a server that fills its disk', { timeout: 180_000 }, () => {
     const disk = smallDisk();
     if (disk === null) return;
     const { server, client } = await start(disk);
-    const { ids, refusal } = await fillStore(client, 'full');
+    const { ids: first, refusal } = await fillStore(client, 'full');
+    const ids = [...first];
     expect(ids.length).toBeGreaterThan(100);
     expect(refusal).toMatchObject({ code: 'DISK_FULL', member: 'node-1', path: join(disk.path, 'data') });
     expect(refusal.freeBytes).toBeLessThan(refusal.neededBytes);
 
-    expect(await get(server, '/readyz')).toMatch(/^ok; the disk of this member is full/);
-    expect(await get(server, '/metrics')).toMatch(/^graveyar_disk_full 1$/m);
+    // A compaction may make room again at any moment.
+    const reportsWhenFull = async (): Promise<string[]> => {
+      ids.push(...(await fillStore(client, 'full')).ids);
+      return [await get(server, '/readyz'), await get(server, '/metrics')];
+    };
+    const reports = [/^ok; the disk of this member is full/, /^graveyar_disk_full 1$/m];
+    await expect.poll(reportsWhenFull).toEqual(reports.map((report): unknown => expect.stringMatching(report)));
     expect(await idsIn(client, 'full')).toEqual(ids);
     await client.setStreamMetadata('full', { truncateBefore: 10 });
     expect(await idsIn(client, 'full')).toEqual(ids.slice(10));

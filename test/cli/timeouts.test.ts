@@ -36,18 +36,15 @@ describe('--timeout', () => {
     ['read', ['read', 's'], 1],
     ['read --all', ['read', '--all'], 0],
     ['export', ['export', '-'], 0],
-  ])(
-    'ends %s when no data arrives for that long',
-    async (_name, command, events) => {
-      const { code, stdout, stderr } = await runGraveyar([
-        ...command,
-        ...['--timeout', '3000ms', '--address', service.address],
-      ]);
-      expect({ code, stderr }).toMatchObject({
-        code: EXIT.unavailable,
-        stderr: expect.stringContaining('the read got no answer for 3000 ms') as string,
-      });
-      expect(stdout.split('\n').filter((line) => line.includes('\u0020t\u0020'))).toHaveLength(events);
-    },
-  );
+  ])('ends %s when no data arrives for that long', async (_name, command, events) => {
+    const { code, stdout, stderr } = await runGraveyar([
+      ...command,
+      ...['--timeout', '3000ms', '--address', service.address],
+    ]);
+    expect({ code, stderr }).toMatchObject({
+      code: EXIT.unavailable,
+      stderr: expect.stringContaining('the read got no answer for 3000 ms') as string,
+    });
+    expect(stdout.split('\n').filter((line) => line.includes('\u0020t\u0020'))).toHaveLength(events);
+  });
 });

@@ -40,14 +40,18 @@ export class RestingGroup {
     return this.#openCreatedAt ?? this.first?.createdAt ?? null;
   }
 
-  /** Reads the checkpoint, and its first open event. */
+  /** Reads the checkpoint, and its first open event. `hasRun`: under the current leader. */
   static async open(
     { pipeline, clock }: { readonly pipeline: EventPipeline; readonly clock: Clock },
     { name, source, settings }: GroupDefinition,
+    hasRun: boolean,
     signal: AbortSignal,
   ): Promise<RestingGroup> {
-    // This member led before it read the definitions, so it has applied all checkpoints.
-    const last = await lastEvent(pipeline, groupStreams(name).checkpoint, signal, LOCAL);
+    // This member has applied the checkpoints of earlier leaders. Its own ones, including the first
+    // of a new consumer group, are acknowledged before they are applied.
+    const { checkpoint: streamId } = groupStreams(name);
+    const local = hasRun ? null : await lastEvent(pipeline, streamId, signal, LOCAL);
+    const last = local ?? (await lastEvent(pipeline, streamId, signal));
     const checkpoint = last === null ? null : readCheckpoint(last.data, settings);
     const events = new EventSource(pipeline, source, settings);
     const resting = new RestingGroup(events, clock, checkpoint ?? checkpointAt(null));

@@ -24,6 +24,7 @@ export class ServedGroup {
   runner: GroupRunner | null = null;
   /** Null: unknown, or it runs. */
   #resting: RestingGroup | null = null;
+  #hasRun = false;
   /** Resolves when the last change of the definition is in effect. */
   #changing: Promise<void> = Promise.resolve();
 
@@ -90,7 +91,7 @@ export class ServedGroup {
 
   /** What is known while it does not run. */
   async atRest(signal: AbortSignal): Promise<RestingGroup> {
-    const resting = this.#resting ?? (await RestingGroup.open(this.#parts, this.definition, signal));
+    const resting = this.#resting ?? (await RestingGroup.open(this.#parts, this.definition, this.#hasRun, signal));
     if (this.#opening === null) this.#resting = resting;
     return resting;
   }
@@ -120,6 +121,7 @@ export class ServedGroup {
   async #open(): Promise<GroupRunner> {
     try {
       this.#resting = null;
+      this.#hasRun = true;
       const runner = await GroupRunner.open(this.#parts, this.definition, this.#signal);
       this.runner = runner;
       void runner.ended.then(() => {

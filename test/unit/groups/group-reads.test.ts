@@ -128,3 +128,22 @@ it('count the memory of contents until a consumer has got them', async () => {
   await subject.groups.delete('g');
   expect(subject.memory.used).toBe(without);
 });
+
+it('report the last checkpoint after a run, although local reads do not show it yet', async () => {
+  const subject = await openGroups();
+  await subject.create('g');
+  await subject.appendOrder();
+  const readStream = subject.pipeline.readStream.bind(subject.pipeline);
+  const newest = { streamId: '$group-g', direction: 'backwards', fromRevision: null, limit: 1 } as const;
+  const outdated = await Array.fromAsync(readStream({ ...newest, consistency: { kind: 'linearizable' } }, signal));
+  subject.pipeline.readStream = async function* (read, aborted) {
+    if (read.streamId === newest.streamId && read.consistency.kind === 'local') yield* outdated;
+    else yield* readStream(read, aborted);
+  };
+  const consumer = await join(subject, 1);
+  consumer.acknowledge((await consumer.next()).map(({ delivery }) => delivery));
+  consumer.leave(true);
+  // A change of the settings waits for the end of the run.
+  await subject.groups.update('g', (settings) => settings);
+  expect(await subject.groups.status('g', signal)).toMatchObject({ settledUntil: 0, lagEvents: 0 });
+});

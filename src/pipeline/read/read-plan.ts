@@ -30,8 +30,9 @@ export async function planStreamRead(
     await awaitRevisions(parts, streamId, fromRevision, fromRevision, signal);
     lastRevision = await lastRevisionOf(store, streamId);
   }
-  const from = backwards ? Math.min(read.fromRevision ?? lastRevision, lastRevision) : (read.fromRevision ?? 0);
-  if (from > lastRevision) return null;
+  // The store finds the end itself: by then, a maximum count may have removed `lastRevision`.
+  const from = fromRevision ?? (backwards ? Number.MAX_SAFE_INTEGER : 0);
+  if (!backwards && from > lastRevision) return null;
   return {
     ...wholeScan,
     open: (next) => store.readStream(streamId, next, direction),

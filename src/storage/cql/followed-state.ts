@@ -91,7 +91,7 @@ export class FollowedState {
       keyValue: this.#reader,
       end: this.end,
       tagKeys: { haveText: false },
-      visible: (appends) => this.reads.visible(appends, erasures),
+      visible: (appends, head) => this.reads.visible(appends, erasures, head),
       forgottenBelow: (streamIds) => this.#retentions.forgottenBelow(streamIds),
     };
   }

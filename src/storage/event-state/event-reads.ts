@@ -95,12 +95,12 @@ export class EventReads {
     const first = visibleFrom(defined(retention, 'a retention'), head.lastRevision, this.#nowMicros()).revision;
     if (direction === 'forwards') {
       for await (const chunk of readStreamForwards(view, stream, Math.max(from, first)))
-        yield await view.visible(chunk);
+        yield await view.visible(chunk, head);
       return;
     }
     if (from < first) return;
     for await (const chunk of readStreamBackwards(view, stream, from)) {
-      const shown = await view.visible(chunk);
+      const shown = await view.visible(chunk, head);
       yield shown;
       // Removed events are the oldest ones, so none are left before the first of them.
       if (shown.length < chunk.length) return;
@@ -153,8 +153,14 @@ export class EventReads {
   }
 
   /** Leaves removed events, and the content of erased ones, out of what a read has fetched. */
-  visible(appends: readonly StoredAppend[], erasures: ErasedForRead): Promise<readonly StoredAppend[]> {
-    return visibleAppends(appends, this.#removalView(), erasures);
+  visible(
+    appends: readonly StoredAppend[],
+    erasures: ErasedForRead,
+    head?: Pick<StreamHead, 'lastRevision'>,
+  ): Promise<readonly StoredAppend[]> {
+    const removals = this.#removalView();
+    if (head !== undefined) removals.lastRevisions = () => Promise.resolve([head.lastRevision]);
+    return visibleAppends(appends, removals, erasures);
   }
 
   async expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>> {

@@ -418,7 +418,7 @@ export class EventState {
       keyValue,
       end: this.#applied.nextPosition,
       tagKeys: this.#tagKeys,
-      visible: (appends) => this.reads.visible(appends, erasures),
+      visible: (appends, head) => this.reads.visible(appends, erasures, head),
       forgottenBelow: (streamIds) => this.#retentions.forgottenBelow(streamIds),
     };
   }

@@ -29,8 +29,15 @@ export interface StateView {
   /** Every position below this exists. */
   readonly end: number;
   readonly tagKeys: TagKeys;
-  /** Leaves out removed events and erased content. For what was read after the view was made. */
-  readonly visible: (appends: readonly StoredAppend[]) => Promise<readonly StoredAppend[]>;
+  /**
+   * Leaves out removed events and erased content. For what was read after the view was made.
+   * A read of one stream passes the head at which it ends, and a maximum count is measured from
+   * there. Otherwise events that it does not see would displace those that it does.
+   */
+  readonly visible: (
+    appends: readonly StoredAppend[],
+    head?: { readonly lastRevision: number },
+  ) => Promise<readonly StoredAppend[]>;
   /** See `Retentions.forgottenBelow`. */
   readonly forgottenBelow: (streamIds: readonly string[]) => Promise<readonly number[]>;
 }

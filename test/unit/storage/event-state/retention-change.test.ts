@@ -57,10 +57,10 @@ class Subject {
     await (await this.state).apply([{ index: this.#index, term: 1, group }]);
   }
 
-  async revisions(): Promise<number[]> {
+  async revisions(direction: 'forwards' | 'backwards' = 'forwards'): Promise<number[]> {
     const found: number[] = [];
     const { reads } = await this.state;
-    for await (const chunk of reads.readStream('s', 0, 'forwards')) {
+    for await (const chunk of reads.readStream('s', direction === 'forwards' ? 0 : 99, direction)) {
       for (const { firstRevision } of chunk) found.push(firstRevision);
     }
     return found;
@@ -100,6 +100,14 @@ describe('a limit that is raised meanwhile', () => {
       expect(await subject.revisions(), `before read ${reads}`).toEqual(LEFT);
     }
   });
+});
+
+it.each(['forwards', 'backwards'] as const)('appends during a read %s do not shorten it', async (direction) => {
+  for (let reads = 0; reads < 5; reads += 1) {
+    const subject = await interrupted(reads);
+    subject.keyValue.interrupt = () => subject.append(5);
+    expect(await subject.revisions(direction), `before read ${reads}`).toHaveLength(3);
+  }
 });
 
 it('that never stops changing is covered by one pass after many checks', async () => {

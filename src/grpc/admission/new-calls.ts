@@ -28,6 +28,8 @@ const HEADERS_TOO_LARGE = {
 export function receiveCalls(server: Server, turns: CallTurns): void {
   const handler = Reflect.get(server, '_streamHandler') as StreamHandler;
   const receive: StreamHandler = function (this: Server, interceptors, stream, headers) {
+    // The library listens only to calls that begin. An error without a listener ends the process.
+    stream.on('error', () => undefined);
     const begin = (): void => {
       // The client has reset the call already. The library would never report its end.
       if (stream.destroyed || stream.closed) return;
@@ -36,14 +38,11 @@ export function receiveCalls(server: Server, turns: CallTurns): void {
     };
     const caller = stream.session ?? stream;
     if (!cleanHeaders(headers)) {
-      stream.on('error', () => undefined);
       if (!stream.destroyed && !stream.closed) stream.respond(HEADERS_TOO_LARGE, { endStream: true });
     } else if (turns.isFullFor(caller)) {
-      stream.on('error', () => undefined);
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-    } else if (!turns.run(caller, begin)) {
-      // Until the library listens for errors.
-      stream.on('error', () => undefined);
+    } else {
+      turns.run(caller, begin);
     }
   };
   Reflect.set(server, '_streamHandler', receive);

@@ -3,6 +3,7 @@
  * everything, and checks the history.
  */
 import { join } from 'node:path';
+import { eventually } from '../support/eventually.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
 import { judgeHistory } from './judge.ts';
@@ -135,7 +136,7 @@ async function underLoad(
   consuming.catch(() => undefined);
   try {
     // A client that fails ends the run at once.
-    const nemesis = runNemesis({ ...options, store, random });
+    const nemesis = untilInUse(recorder, crowd).then(() => runNemesis({ ...options, store, random }));
     const faults = await Promise.race([nemesis, clients.then(() => Promise.reject(new Error('the clients stopped')))]);
     await store.heal();
     await store.waitUntilServing(RECOVERY_MILLIS);
@@ -147,6 +148,12 @@ async function underLoad(
     ended.abort();
     await Promise.all(subscribers.map((subscriber) => subscriber.stop()));
   }
+}
+
+/** Otherwise faults could fill all of a short run, which would then have nothing to lose. */
+async function untilInUse({ lines }: Recorder, crowd: ConsumerCrowd): Promise<void> {
+  const isAppended = (): boolean => lines.some(({ op, result }) => op === 'append' && result === 'ok');
+  await eventually('an append and a delivery', () => crowd.counts.deliveries > 0 && isAppended(), START_MILLIS);
 }
 
 async function createGroup(client: GraveyarClient): Promise<void> {

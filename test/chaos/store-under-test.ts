@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { GraveyarClient } from '../../src/client/index.ts';
+import { GraveyarClient, StreamNotFoundError } from '../../src/client/index.ts';
 import { clusterFlags, leaderOf } from './cluster-commands.ts';
 import { Member } from './member.ts';
 import type { Network } from './network/network.ts';
@@ -102,7 +102,7 @@ export class StoreUnderTest {
       const [event] = await client.readAll(last).toArray();
       const ends = [event === undefined ? 0 : event.position + 1];
       for (const stream of streams) {
-        const [newest] = await client.readStream(stream, last).toArray();
+        const [newest] = await client.readStream(stream, last).toArray().catch(noEvents);
         ends.push(newest === undefined ? 0 : newest.revision + 1);
       }
       return ends;
@@ -167,4 +167,10 @@ function fillUp(path: string): void {
 /** Concurrent runs on one machine need different ports. */
 function portOffset(): number {
   return 1000 + (process.pid % 1000) * 40;
+}
+
+/** A short run may not have appended to a stream at all. */
+function noEvents(error: unknown): [] {
+  if (error instanceof StreamNotFoundError) return [];
+  throw error;
 }

@@ -41,7 +41,7 @@ Examples:
   graveyar serve --print-config > graveyar.json
 
 On SIGTERM or SIGINT, or when its terminal is closed, the server finishes the calls in progress and exits with 0. A second SIGTERM
-or SIGINT ends it at once. On SIGHUP, it reads the TLS files again; it also does so every 10 seconds.`;
+or SIGINT ends it at once. It reads the TLS files again when they change, and on SIGHUP.`;
 
 /** Adds the command. */
 export function addServeCommand(program: Command, terminal: Terminal): void {

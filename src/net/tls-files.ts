@@ -10,6 +10,7 @@ import { withoutMark } from '../lib/decode-text.ts';
 import { TlsContentError, TlsRotation } from './tls-rotation.ts';
 import type { AuthorityPart, CertificateCheck, KeyPair, Moment, TlsContents, TlsPart } from './tls-rotation.ts';
 import type { TlsSource } from './tls-source.ts';
+import { watchFiles } from './watch-files.ts';
 
 /** The interval between two reads of the files. */
 export const RELOAD_MILLIS = 10_000;
@@ -65,6 +66,7 @@ export class TlsFiles {
   #reading: Promise<void> = Promise.resolve();
   #closed = false;
   #cancel: () => void = () => undefined;
+  #stopWatching: (() => void) | null = null;
 
   /** Reads the files now and every {@link RELOAD_MILLIS}. Throws a {@link TlsFileError}. */
   constructor(paths: TlsPaths, { clock, logger, problemOf }: TlsFilesOptions) {
@@ -94,10 +96,17 @@ export class TlsFiles {
     return this.#problem === null;
   }
 
+  /** From now on, also reads the files as soon as they change. */
+  watch(): void {
+    const paths = Object.values(this.#paths).filter((path) => path !== null);
+    this.#stopWatching ??= watchFiles(paths, this.#clock, () => void this.reload());
+  }
+
   /** Stops reading the files. */
   close(): void {
     this.#closed = true;
     this.#cancel();
+    this.#stopWatching?.();
   }
 
   /** Reads the files now. When they are unusable, logs the reason and resolves too. */

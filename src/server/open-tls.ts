@@ -57,6 +57,7 @@ export function openServerTls(
   if (clients !== null) report(registry, 'tls_', clients);
   if (members !== null) report(registry, 'peer_tls_', members);
   const files = [clients, members].filter((one) => one !== null);
+  for (const one of files) one.watch();
   return {
     clients,
     members,

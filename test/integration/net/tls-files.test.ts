@@ -9,6 +9,7 @@ import type { Moment, TlsContents } from '../../../src/net/tls-rotation.ts';
 import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
 import type { TlsMaterial } from '../../../src/net/tls-source.ts';
 import { SPREAD_MILLIS, TRUSTED_AFTER_MILLIS } from '../../../src/net/trusted-authorities.ts';
+import { QUIET_MILLIS } from '../../../src/net/watch-files.ts';
 import { RELOAD_MILLIS, TlsFileError, TlsFiles } from '../../../src/net/tls-files.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
@@ -141,6 +142,20 @@ describe('a renewed certificate', () => {
     one.clock.advance(RELOAD_MILLIS);
     await expect.poll(serial, { timeout: 10_000 }).not.toBe(before);
     await service.stop();
+  });
+
+  it('is read before the next poll if the files are watched', async () => {
+    const one = member('watched');
+    const before = one.shows.cert;
+    one.files.watch();
+    one.write(old.renewed);
+    let passed = 0;
+    const shown = (): Uint8Array => {
+      passed += QUIET_MILLIS;
+      if (passed < RELOAD_MILLIS) one.clock.advance(QUIET_MILLIS);
+      return one.shows.cert;
+    };
+    await expect.poll(shown, { timeout: 30_000 }).not.toEqual(before);
   });
 
   it('is not used without its key, which is logged once', async () => {

@@ -113,7 +113,10 @@ async function* placesOf(
     return;
   }
   const { streamNumber } = head;
+  /** The revisions of the last record that was found. It may contain hundreds of the ranges. */
+  let known: RevisionRange = [0, -1];
   for (const [from, to] of ranges) {
+    if (from >= known[0] && to <= known[1]) continue;
     const place = await onConsistentState(state, wait, () => placeOf(state.view(), { streamId, head }, from));
     let next = from;
     let gte = streamIndexKey(streamNumber, place?.firstRevision ?? from);
@@ -127,6 +130,7 @@ async function* placesOf(
         const { firstRevision } = readStreamIndexKey(key);
         if (firstRevision > next) gaps += 1;
         next = firstRevision + count;
+        known = [firstRevision, next - 1];
         pages.push(pagePosition);
       }
       const last = entries.at(-1);

@@ -1,7 +1,7 @@
 // Reclaiming: random histories of a state with and without it. Reads, decisions and the offline
 // check must not notice it, except for the space.
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { checkState } from '../../../../src/storage/check-state.ts';
@@ -226,6 +226,18 @@ describe('reclaiming', () => {
     for (let time = 0; time < 2; time += 1) {
       expect(await erase()).toEqual({ pages: 1, ranges: [[0, 1]], forgottenFrom: null });
     }
+  });
+
+  it('looks a record up once, however many erased ranges it has', async () => {
+    const twins = await Twins.open();
+    for (let i = 0; i < 2; i += 1) await twins.play({ kind: 'append', parts: [['a', 20, 10]] });
+    for (let at = 0; at < 40; at += 2) await twins.play({ kind: 'erase', name: 'a', from: at, to: at });
+    const { reclaimable } = twins.reclaimed;
+    const pace = { spend: () => Promise.resolve() } as unknown as Pace;
+    const scan = vi.spyOn(twins.reclaimedKeys, 'scan');
+    const wait = { clock: twins.clock, signal: SIGNAL };
+    expect(await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait)).toMatchObject({ pages: 2 });
+    expect(scan).toHaveBeenCalledTimes(4);
   });
 
   it('erases a stream with more pages than it holds at once', async () => {

@@ -52,11 +52,14 @@ export async function groupStatuses(
   const late = parts.clock.monotonicMillis() + LOOK_MILLIS;
   const atRest = await inTurns(
     groups.filter(({ runner }) => runner === null),
-    (group) => group.atRest(signal),
+    (group) => {
+      signal.throwIfAborted();
+      return group.atRest();
+    },
   );
   for (const resting of atRest.toSorted((a, b) => a.lookedAt - b.lookedAt)) {
     if (parts.clock.monotonicMillis() >= late) break;
-    await resting.look(parts.end(), late, signal);
+    await resting.look(parts.end(), late);
   }
   return inTurns(groups, (group) => statusOf(parts, group, signal));
 }
@@ -92,7 +95,7 @@ async function statusOf(parts: StatusParts, group: ServedGroup, signal: AbortSig
 
 async function statusAtRest(parts: StatusParts, group: ServedGroup, signal: AbortSignal): Promise<GroupStatus> {
   const { definition } = group;
-  const { checkpoint, first, examined, oldestCreatedAt: oldest } = await group.atRest(signal);
+  const { checkpoint, first, examined, oldestCreatedAt: oldest } = await group.atRest();
   const waiting = await eventsFrom(parts, definition, first?.place ?? (examined ?? -1) + 1, signal);
   return {
     definition,

@@ -23,12 +23,15 @@ export class RestingGroup {
   #openCreatedAt: number | null = null;
   readonly #source: EventSource;
   readonly #clock: Clock;
+  readonly #signal: AbortSignal;
+  #looking: Promise<void> | null = null;
   /** The number of positions in the store when it was looked at last. */
   #end = -1;
   /** When that was. Milliseconds of the monotonic clock. */
   lookedAt = -Infinity;
 
-  private constructor(source: EventSource, clock: Clock, checkpoint: Checkpoint) {
+  private constructor(source: EventSource, clock: Clock, checkpoint: Checkpoint, signal: AbortSignal) {
+    this.#signal = signal;
     this.#source = source;
     this.#clock = clock;
     this.checkpoint = checkpoint;
@@ -40,7 +43,10 @@ export class RestingGroup {
     return this.#openCreatedAt ?? this.first?.createdAt ?? null;
   }
 
-  /** Reads the checkpoint, and its first open event. `hasRun`: under the current leader. */
+  /**
+   * Reads the checkpoint, and its first open event. `hasRun`: under the current leader. `signal`
+   * also ends later scans.
+   */
   static async open(
     { pipeline, clock }: { readonly pipeline: EventPipeline; readonly clock: Clock },
     { name, source, settings }: GroupDefinition,
@@ -54,7 +60,7 @@ export class RestingGroup {
     const last = local ?? (await lastEvent(pipeline, streamId, signal));
     const checkpoint = last === null ? null : readCheckpoint(last.data, settings);
     const events = new EventSource(pipeline, source, settings);
-    const resting = new RestingGroup(events, clock, checkpoint ?? checkpointAt(null));
+    const resting = new RestingGroup(events, clock, checkpoint ?? checkpointAt(null), signal);
     const [open] = resting.checkpoint.open;
     const found = open === undefined ? [] : (await events.load([open.place], signal)).events;
     const created = [...found, ...resting.checkpoint.postponed].map(({ createdAt }) => createdAt);
@@ -65,9 +71,15 @@ export class RestingGroup {
   /**
    * Scans for the first pending event, and stops once it is `late`, because a selective filter may
    * match nothing in millions of events. The next call resumes the scan. `end` is the number of
-   * positions in the store.
+   * positions in the store. Concurrent callers share one scan.
    */
-  async look(end: number, late: number, signal: AbortSignal): Promise<void> {
+  look(end: number, late: number): Promise<void> {
+    return (this.#looking ??= this.#look(end, late, this.#signal).finally(() => {
+      this.#looking = null;
+    }));
+  }
+
+  async #look(end: number, late: number, signal: AbortSignal): Promise<void> {
     if (this.first === null && end === this.#end) return;
     this.lookedAt = this.#clock.monotonicMillis();
     if (this.first !== null) {

@@ -23,7 +23,7 @@ export class ServedGroup {
   /** Null while it has no consumers. */
   runner: GroupRunner | null = null;
   /** Null: unknown, or it runs. */
-  #resting: RestingGroup | null = null;
+  #resting: Promise<RestingGroup> | null = null;
   #hasRun = false;
   /** Resolves when the last change of the definition is in effect. */
   #changing: Promise<void> = Promise.resolve();
@@ -89,10 +89,14 @@ export class ServedGroup {
     await paused;
   }
 
-  /** What is known while it does not run. */
-  async atRest(signal: AbortSignal): Promise<RestingGroup> {
-    const resting = this.#resting ?? (await RestingGroup.open(this.#parts, this.definition, this.#hasRun, signal));
+  /** What is known while it does not run. Concurrent callers share one read. */
+  atRest(): Promise<RestingGroup> {
+    if (this.#resting !== null) return this.#resting;
+    const resting = RestingGroup.open(this.#parts, this.definition, this.#hasRun, this.#signal);
     if (this.#opening === null) this.#resting = resting;
+    resting.catch(() => {
+      if (this.#resting === resting) this.#resting = null;
+    });
     return resting;
   }
 

@@ -35,6 +35,15 @@ it('parks an event that crashes its only consumer each time', async () => {
   await expect.poll(() => subject.groups.status('g', signal)).toMatchObject({ parked: 1 });
 });
 
+it('reads once for listings at the same time', async () => {
+  const subject = await openGroups(new ManualClock());
+  await subject.create('g', {}, { kind: 'all', filter: null, includeSystem: false });
+  await subject.appendOrder();
+  const reads = [vi.spyOn(subject.pipeline, 'readStream'), vi.spyOn(subject.pipeline, 'subscribe')];
+  await Promise.all(Array.from({ length: 20 }, () => subject.groups.list(null, 10, new AbortController().signal)));
+  expect(reads.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
+});
+
 it('shows the age of an event that crashed its only consumer', async () => {
   const minuteLater = { ...systemClock, nowMicros: () => systemClock.nowMicros() + 60_000_000 };
   const subject = await openGroups(minuteLater);

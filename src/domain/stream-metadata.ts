@@ -6,7 +6,7 @@
 import { parseObject, rawMembers } from '../lib/raw-members.ts';
 
 /** The prefix of system streams. Only the operations that own them may append to them. */
-const SYSTEM_PREFIX = '$';
+export const SYSTEM_PREFIX = '$';
 const METADATA_PREFIX = '$$';
 
 /** The event type of metadata streams. */

@@ -45,7 +45,7 @@ export function meterReads(store: Store, budget: ByteBudget, clock: Clock): Stor
     [Symbol.asyncIterator]: () => new MeteredChunks(chunks[Symbol.asyncIterator](), meter),
   });
   const methods: Pick<Store, 'readAll' | 'readStream' | 'readQuery'> = {
-    readAll: (from: number, direction: ReadDirection) => metered(store.readAll(from, direction)),
+    readAll: (from, direction, streamPrefix) => metered(store.readAll(from, direction, streamPrefix)),
     readStream: (streamId: string, from: number, direction: ReadDirection) =>
       metered(store.readStream(streamId, from, direction)),
     readQuery: (query: Query, from: number, direction: ReadDirection) =>

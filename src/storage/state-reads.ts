@@ -47,8 +47,8 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     return this.#read(() => this.state.reads.positionOf(streamId, revision));
   }
 
-  readAll(from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
-    return this.#chunks(() => this.state.reads.readAll(from, direction));
+  readAll(from: number, direction: ReadDirection, streamPrefix?: string): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readAll(from, direction, streamPrefix));
   }
 
   readStream(streamId: string, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {

@@ -167,9 +167,9 @@ export interface Store {
    * contains `from`, or the first after it. Backwards: starts at the append that contains `from`,
    * or the last before it. Reads a consistent snapshot of what is applied when the iteration
    * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
-   * resources.
+   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it.
    */
-  readAll(from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
+  readAll(from: number, direction: ReadDirection, streamPrefix?: string): AsyncIterable<readonly StoredAppend[]>;
 
   /**
    * Like {@link readAll} for the appends of one stream, by revision. Empty if the stream does not

@@ -79,7 +79,7 @@ export async function planAllRead(
   };
 }
 
-/** Opens passes over the whole store. A query filter uses the store's indexes. */
+/** Opens passes over the whole store. Queries and stream prefixes use the store's indexes. */
 export function openAll(
   store: Store,
   filter: CompiledFilter | null,
@@ -87,7 +87,8 @@ export function openAll(
 ): Pick<ScanPlan, 'open' | 'removals'> {
   const removals = (): number => store.removals;
   if (filter?.scope === 'query') return { open: (from) => store.readQuery(filter.query, from, direction), removals };
-  return { open: (from) => store.readAll(from, direction), removals };
+  const streamPrefix = filter?.filter.kind === 'stream-prefix' ? filter.filter.prefix : '';
+  return { open: (from) => store.readAll(from, direction, streamPrefix), removals };
 }
 
 /** The first position to read. Below 0, or at least `end`, when there is none. */

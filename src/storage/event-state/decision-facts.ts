@@ -75,6 +75,7 @@ const NO_DOCUMENTS: ReadonlyMap<string, Uint8Array> = new Map();
 async function loadRetentions(retentions: Retentions, need: DecisionNeed): Promise<ReadonlyMap<string, Retention>> {
   if (!retentions.any) return NO_RETENTIONS;
   const streamIds = [...need.streams.keys()];
+  if (!streamIds.some(retentions.mayLimit)) return NO_RETENTIONS;
   const found = await retentions.of(streamIds);
   return new Map(streamIds.map((streamId, i) => [streamId, found[i] ?? KEEP_ALL]));
 }

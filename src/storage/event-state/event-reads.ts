@@ -21,6 +21,7 @@ import { listStreams } from './list-streams.ts';
 import { newestMetadata } from './newest-metadata.ts';
 import { positionAtTime } from './position-at-time.ts';
 import { readAllBackwards, readAllForwards } from './read-all.ts';
+import { readPrefix } from './read-prefix.ts';
 import { readQuery } from './read-query.ts';
 import { placeOf, readStreamBackwards, readStreamForwards } from './read-stream.ts';
 import type { Retentions } from './retentions.ts';
@@ -80,8 +81,12 @@ export class EventReads {
     return found === null ? null : found.place.firstPosition + revision - found.firstRevision;
   }
 
-  async *readAll(from: number, direction: ReadDirection): AsyncGenerator<readonly StoredAppend[]> {
+  async *readAll(from: number, direction: ReadDirection, streamPrefix = ''): AsyncGenerator<readonly StoredAppend[]> {
     const view = this.#applied.view();
+    if (streamPrefix !== '' && !isSystemStream(streamPrefix)) {
+      yield* readPrefix(view, streamPrefix, from, direction);
+      return;
+    }
     const chunks = direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from);
     for await (const chunk of chunks) yield await view.visible(recordsIn(chunk));
   }
@@ -164,6 +169,7 @@ export class EventReads {
   }
 
   async expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>> {
+    if (!streamIds.some(this.#retentions.mayLimit)) return new Map();
     const retentions = await this.#retentions.of(streamIds);
     const limited = streamIds.filter((_, i) => retentions[i]?.maxCount !== null || retentions[i].maxAge !== null);
     return limited.length === 0 ? new Map() : visibleBounds([...new Set(limited)], this.#removalView());
@@ -171,7 +177,7 @@ export class EventReads {
 
   #removalView(): RemovalView {
     return {
-      any: this.#retentions.any,
+      mayLimit: this.#retentions.mayLimit,
       of: (streamIds) => this.#retentions.of(streamIds),
       lastRevisions: async (streamIds) => {
         const heads = await readHeads(this.#applied.view().keyValue, streamIds);

@@ -11,6 +11,7 @@ import type { StoredAppend } from '../stored-append.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { itemSource } from './item-source.ts';
 import { rankOf, UnionSource } from './page-source.ts';
+import type { PageSource } from './page-source.ts';
 import { itemsInPages, pageWith } from './state-view.ts';
 import type { StateView } from './state-view.ts';
 
@@ -19,9 +20,21 @@ import type { StateView } from './state-view.ts';
  * contains `from` or the nearest one in the direction. Chunks may be empty, so that a reader can
  * stop while nothing is found.
  */
-export async function* readQuery(
+export function readQuery(
   view: StateView,
   query: Query,
+  from: number,
+  direction: ReadDirection,
+): AsyncGenerator<readonly StoredAppend[]> {
+  const items = query.items.map((item) => itemSource(view, direction, item));
+  const [only] = items;
+  return readPages(view, items.length === 1 && only !== undefined ? only : new UnionSource(items), from, direction);
+}
+
+/** Like {@link readQuery}, for the pages of any source. */
+export async function* readPages(
+  view: StateView,
+  source: PageSource,
   from: number,
   direction: ReadDirection,
 ): AsyncGenerator<readonly StoredAppend[]> {
@@ -29,9 +42,6 @@ export async function* readQuery(
   if (reverse ? view.end === 0 : from >= view.end) return;
   const inRange = ({ firstPosition, count }: StoredAppend): boolean =>
     reverse ? firstPosition <= from : firstPosition + count > from;
-  const items = query.items.map((item) => itemSource(view, direction, item));
-  const [only] = items;
-  const source = items.length === 1 && only !== undefined ? only : new UnionSource(items);
   const size = new ChunkSize();
   const first = reverse ? Math.min(from, view.end - 1) : await pageWith(view, from);
   let next: number | null = rankOf(direction, first);

@@ -1,5 +1,6 @@
 /**
  * The retentions of streams in the applied state. If no stream has metadata, lookups need no read.
+ * Neither do those of other streams if only system streams have any, as with consumer groups.
  *
  * Invariants: memory always matches the engine, because every write of the state calls
  * {@link Retentions.take}, and the result of a lookup that overlaps a write is not cached. Must not
@@ -7,9 +8,9 @@
  */
 import { decodeRetention, KEEP_ALL } from '../../domain/retention.ts';
 import type { Retention } from '../../domain/retention.ts';
-import { METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
+import { isSystemStream, METADATA_EVENT_TYPE, SYSTEM_PREFIX, subjectOf } from '../../domain/stream-metadata.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
-import { kindRange, retentionKey } from '../keys.ts';
+import { kindRange, prefixEnd, retentionKey } from '../keys.ts';
 import type { StoredAppend } from '../stored-append.ts';
 
 /** Streams cached in memory; about 300 bytes each. */
@@ -22,24 +23,34 @@ export class Retentions {
   readonly #keyValue: KeyValueReader;
   readonly #held = new Map<string, Retention>();
   #any: boolean;
+  /** Whether a stream that is not a system stream ever had metadata. */
+  #anyOrdinary: boolean;
   /** Number of writes that changed a retention. All writes before the opening count as one. */
   #changes: number;
 
-  private constructor(keyValue: KeyValueReader, any: boolean) {
+  private constructor(keyValue: KeyValueReader, any: boolean, anyOrdinary: boolean) {
+    this.#anyOrdinary = anyOrdinary;
     this.#keyValue = keyValue;
     this.#any = any;
     this.#changes = any ? 1 : 0;
   }
 
   static async open(keyValue: KeyValueReader): Promise<Retentions> {
-    const found = await keyValue.scan(kindRange('retention'), { limit: 1, keysOnly: true });
-    return new Retentions(keyValue, found.length > 0);
+    const has = async (gte: Uint8Array, lt: Uint8Array): Promise<boolean> =>
+      (await keyValue.scan({ gte, lt }, { limit: 1, keysOnly: true })).length > 0;
+    const { gte, lt } = kindRange('retention');
+    const system = retentionKey(SYSTEM_PREFIX);
+    const any = await has(gte, lt);
+    return new Retentions(keyValue, any, any && ((await has(gte, system)) || (await has(prefixEnd(system), lt))));
   }
 
   /** Whether any stream ever had metadata. If not, every stream keeps all events. */
   get any(): boolean {
     return this.#any;
   }
+
+  /** False if the stream is known to keep all events, without a lookup. */
+  readonly mayLimit = (streamId: string): boolean => this.#anyOrdinary || (this.#any && isSystemStream(streamId));
 
   /**
    * Increases whenever a change of metadata may have removed something. 0 if nothing was ever
@@ -54,12 +65,15 @@ export class Retentions {
     if (changed.size === 0) return;
     this.#any = true;
     this.#changes += 1;
-    for (const [streamId, value] of changed) this.#hold(streamId, decodeRetention(value));
+    for (const [streamId, value] of changed) {
+      this.#anyOrdinary ||= !isSystemStream(streamId);
+      this.#hold(streamId, decodeRetention(value));
+    }
   }
 
   /** The retentions of the streams, in order. */
   async of(streamIds: readonly string[]): Promise<readonly Retention[]> {
-    if (!this.#any) return streamIds.map(() => KEEP_ALL);
+    if (!streamIds.some(this.mayLimit)) return streamIds.map(() => KEEP_ALL);
     // Taken now: while the others are loaded, memory may start again and lose them.
     const known = streamIds.map((id) => (subjectOf(id) === null ? this.#held.get(id) : NEWEST_ONLY));
     const missing = [...new Set(streamIds.filter((_, i) => known[i] === undefined))];

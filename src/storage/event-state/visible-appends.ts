@@ -12,8 +12,8 @@ import type { ErasedForRead } from './erasures.ts';
 
 /** The current retentions of streams. */
 export interface RemovalView {
-  /** False if nothing is removed from any stream. */
-  readonly any: boolean;
+  /** False if nothing is removed from the stream. */
+  mayLimit(streamId: string): boolean;
   /** The retentions of streams with events, in the given order. */
   of(streamIds: readonly string[]): Promise<readonly Retention[]>;
   /** The last applied revisions of streams with events, in the given order. */
@@ -47,7 +47,7 @@ async function withoutRemoved(
   appends: readonly StoredAppend[],
   removals: RemovalView,
 ): Promise<readonly StoredAppend[]> {
-  if (!removals.any || appends.length === 0) return appends;
+  if (!appends.some(({ streamId }) => removals.mayLimit(streamId))) return appends;
   const streamIds = [...new Set(appends.map(({ streamId }) => streamId))];
   const bounds = await visibleBounds(streamIds, removals);
   return appends.flatMap((append) => {

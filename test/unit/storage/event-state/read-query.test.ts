@@ -6,27 +6,11 @@ import { CompiledQuery } from '../../../../src/domain/compiled-query.ts';
 import type { Query } from '../../../../src/domain/query.ts';
 import { EventState } from '../../../../src/storage/event-state/event-state.ts';
 import { encodeGroup } from '../../../../src/storage/group.ts';
-import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { proposed } from '../../../support/events.ts';
+import { CountingKeyValue } from '../../../support/store/counting-key-value.ts';
 import { Decider } from '../../../support/store/decided.ts';
 
 const PAGES = 6000;
-
-/** Counts reads: index entries, lookups and pages. */
-class CountingKeyValue extends MemoryKeyValue {
-  entries = 0;
-
-  override async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
-    this.entries += keys.length;
-    return super.getMany(keys);
-  }
-
-  override async scan(...parameters: Parameters<MemoryKeyValue['scan']>): ReturnType<MemoryKeyValue['scan']> {
-    const entries = await super.scan(...parameters);
-    this.entries += entries.length;
-    return entries;
-  }
-}
 
 describe('queries over many pages', () => {
   const keyValue = new CountingKeyValue();

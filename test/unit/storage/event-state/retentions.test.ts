@@ -6,6 +6,24 @@ import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-val
 import { retentionKey } from '../../../../src/storage/keys.ts';
 
 describe('retentions', () => {
+  it.each([
+    ['$group-g', false],
+    ['#sorts-before', true],
+    ['%sorts-after', true],
+  ])('of %s make other streams need a lookup, before and after a restart: %s', async (streamId, isNeeded) => {
+    const keyValue = new MemoryKeyValue();
+    const running = await Retentions.open(keyValue);
+    const value = encodeRetention(tombstone(3));
+    await keyValue.write((batch) => {
+      batch.put(retentionKey(streamId), value);
+    });
+    running.take(new Map([[streamId, value]]));
+    for (const retentions of [running, await Retentions.open(keyValue)]) {
+      expect(retentions.mayLimit('orders')).toBe(isNeeded);
+      expect(await retentions.of([streamId])).toMatchObject([{ state: 'tombstoned' }]);
+    }
+  });
+
   it('are right when a lookup makes the full memory start again', async () => {
     const keyValue = new MemoryKeyValue();
     await keyValue.write((batch) => {

@@ -34,6 +34,8 @@ export const NEEDS = {
 
 /** In ACLs, stands for every user, as in other event stores. */
 const EVERYBODY = '$all';
+/** Likewise for the role `operator`. */
+const OPERATORS = '$ops';
 
 /** Whether the user is an administrator. Administrators may do everything. */
 export function isAdministrator({ roles }: Rights): boolean {
@@ -106,5 +108,5 @@ function namesIn(acl: StreamAcl, list: keyof StreamAcl): readonly string[] | nul
 }
 
 function isNamed({ user, roles }: Rights, name: string): boolean {
-  return name === EVERYBODY || name === user || roles.has(name);
+  return name === EVERYBODY || name === user || roles.has(name === OPERATORS ? 'operator' : name);
 }

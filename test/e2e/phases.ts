@@ -2,6 +2,7 @@
  * The phases of a run, one function each. A client appends meanwhile. A phase resolves when the
  * store has settled again, and throws if that takes too long. The runner checks the appends.
  */
+import { useCompatibleClient } from './compatible-client.ts';
 import { evictMembers } from './evict-members.ts';
 import { deleteCopies, startCopies } from './copied-volumes.ts';
 import { labelMillis } from './leader-label.ts';
@@ -32,6 +33,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     { name: 'helm test', run: helmTest },
     { name: 'kubectl and graveyar report the same status', run: sameStatus },
     { name: `kill the leader's pod ${full ? 20 : 3} times`, run: (scene) => killLeaders(scene, full ? 20 : 3) },
+    ...(full ? [{ name: 'connect with the SDK of KurrentDB', run: useCompatibleClient }] : []),
     { name: 'evict members', run: evictMembers },
     { name: 'delete a volume', run: deleteVolume },
     ...(full ? [{ name: 'scale 3 to 5', run: (scene: Scene) => scale(scene, 5) }] : []),

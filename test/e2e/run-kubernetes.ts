@@ -18,6 +18,7 @@ import { buildImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
+import { loadCompatibleSdk } from './compatible-client.ts';
 import { phases } from './phases.ts';
 import type { Phase } from './phases.ts';
 import { formatReport, isGood } from './report.ts';
@@ -60,6 +61,7 @@ async function outside(): Promise<number> {
   const obstacle = machineObstacle();
   if (obstacle !== null) throw new Error(`real pods cannot be run here: ${obstacle}`);
   await prepareNode();
+  if (form === 'full') await loadCompatibleSdk();
   const helm = await helmProgram();
   const { archive, bytes: imageBytes } = await buildImage(IMAGES[0].tag);
   const scratch = mkdtempSync(join(tmpdir(), 'graveyar-e2e-'));

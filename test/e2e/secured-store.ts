@@ -4,7 +4,6 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClientOptions } from '../../src/client/index.ts';
 import { secretNames } from '../../operator/resources/security.ts';
 import type { KubernetesObject } from '../tooling/kubernetes/kubernetes-api.ts';
 import { machineDirectory } from '../tooling/kubernetes/machine.ts';
@@ -66,7 +65,7 @@ export async function replaceOwnAuthority(scene: Scene): Promise<void> {
 export async function clientOptions(
   cluster: TestCluster,
   namespace: string,
-): Promise<Required<Pick<ClientOptions, 'tls' | 'credentials'>>> {
+): Promise<{ tls: Record<'caFile', string>; credentials: Record<'username' | 'password', string> }> {
   const caFile = join(machineDirectory() ?? '', `${namespace}-ca.crt`);
   const [certificate, admin] = await Promise.all([
     secretOf(cluster, namespace, NAMES.certificate),

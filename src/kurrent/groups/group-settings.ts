@@ -14,6 +14,8 @@ const STRATEGIES: Readonly<Record<string, GroupStrategy>> = {
   DispatchToSingle: 'single',
   RoundRobin: 'round-robin',
   Pinned: 'ordered',
+  // This keeps its promise, one consumer for each correlation id, but does not spread the load.
+  PinnedByCorrelation: 'single',
 };
 
 const TICKS_PER_MILLI = 10_000n;

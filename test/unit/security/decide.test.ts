@@ -45,6 +45,11 @@ describe('a grant', () => {
 });
 
 describe('an ACL', () => {
+  it('may name the role operator as `$ops`', () => {
+    const mayRead = (role: string) => mayTouch(rightsOf([role]), NEEDS.read, 's', { ...NO_LISTS, read: ['$ops'] });
+    expect(['operator', 'reader'].map(mayRead)).toEqual([true, false]);
+  });
+
   it.each([
     [['ann'], true],
     [['reader'], true],

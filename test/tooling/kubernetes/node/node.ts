@@ -144,7 +144,7 @@ function prepareMachine(machine: string): void {
   ip('route', 'add', 'default', 'dev', 'node0');
   // The tests on the node can resolve the names of Services, too.
   const resolver = join(machine, 'resolv.conf');
-  writeFileSync(resolver, `nameserver ${NODE_ADDRESS}\n`);
+  writeFileSync(resolver, `nameserver ${NODE_ADDRESS}\nsearch cluster.local\noptions ndots:4\n`);
   execFileSync('mount', ['--bind', resolver, '/etc/resolv.conf']);
   for (const setting of ['ip_forward', 'conf/all/forwarding']) writeFileSync(`/proc/sys/net/ipv4/${setting}`, '1');
 }

@@ -23,6 +23,7 @@ import type { ServerProcess } from '../support/processes/server-process.ts';
 import { AUDIENCE, keySetOf, SigningKey } from '../support/security/signing-key.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { testTls } from '../support/test-certificate.ts';
+import { median, medianRatio } from './median.ts';
 
 const GOAL = 0.95;
 const WARM_UP_SECONDS = 10;
@@ -170,19 +171,15 @@ function append(client: Client, metadata: Metadata, stream: number): Promise<voi
 function report(): void {
   for (const { name, base, rates } of targets) {
     const other = targets.find((target) => target.name === base)?.rates ?? [];
-    const ratio = base === null ? null : median(rates.map((rate, round) => rate / (other[round] ?? NaN)));
+    const ratio = base === null ? null : medianRatio(rates, other);
     const goal = base === 'tls' ? GOAL : null;
     const figures = {
       appendsPerSecond: Math.round(median(rates)),
       base,
-      ratio: ratio && Number(ratio.toFixed(3)),
+      ratio,
       goal,
     };
     console.log(JSON.stringify({ server: name, ...figures }));
     if (goal !== null && (ratio ?? 0) < goal) process.exitCode = 1;
   }
-}
-
-function median(numbers: readonly number[]): number {
-  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? NaN;
 }

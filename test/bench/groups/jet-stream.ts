@@ -28,8 +28,15 @@ export async function fillStream(address: string, count: number): Promise<void> 
   connection.close();
 }
 
-/** Returns the messages per second of all consumers together. */
-export async function consumeStream(address: string, count: number, consumers: number): Promise<number> {
+/**
+ * Returns the messages per second of all consumers together: until the last one was delivered, and
+ * until the server had processed its acknowledgement.
+ */
+export async function consumeStream(
+  address: string,
+  count: number,
+  consumers: number,
+): Promise<Record<'delivered' | 'settled', number>> {
   const connections = await Promise.all(Array.from({ length: consumers }, () => NatsConnection.open(address)));
   const [first] = connections;
   if (first === undefined) throw new Error('there must be a consumer');
@@ -58,12 +65,14 @@ export async function consumeStream(address: string, count: number, consumers: n
       fetch();
     }
   });
+  const rate = (): number => count / ((performance.now() - started) / 1000);
+  const delivered = rate();
   // Our workers end only when the server has processed their acknowledgements, too.
   await eventually('NATS to process all acknowledgements', async () => {
     const info = await first.request(`$JS.API.CONSUMER.INFO.${STREAM}.${CONSUMER}`, '', 30_000);
     return info.includes('"num_ack_pending":0,');
   });
-  const seconds = (performance.now() - started) / 1000;
+  const settled = rate();
   for (const connection of connections) connection.close();
-  return count / seconds;
+  return { delivered, settled };
 }

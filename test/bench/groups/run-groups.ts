@@ -5,10 +5,10 @@
  *   strategy and number of consumers. Beside them, in the same round: a plain subscription to the
  *   same events, and a durable pull consumer of NATS JetStream with explicit acknowledgement. Three
  *   members each.
- * - Idle: the append rate of a pipeline with 10,000 idle consumer groups, relative to none. Rates
- *   are per second of processor time.
+ * - Idle: the append rate of a server with 10,000 idle consumer groups, relative to none.
  *
- * Usage: `npm run bench:groups -- --events 200000 --rounds 3 [--without-nats]`
+ * Usage: `npm run bench:groups -- --events 200000 --rounds 3 --in-a-row 10 [--without-nats]
+ * [--without-idle]`. `--in-a-row`: how many consecutive events belong to one stream.
  */
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,13 +17,10 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { GroupStrategy } from '../../../src/client/index.ts';
-import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
-import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
-import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { MemoryStore } from '../../support/store/memory-store.ts';
-import { append } from '../../support/events.ts';
+import { median } from '../median.ts';
 import { startNats } from '../peers/nats.ts';
 import { startMembers } from '../three-members.ts';
+import { measureIdleGroups } from './idle-groups.ts';
 import { consumeStream, fillStream } from './jet-stream.ts';
 
 const { values } = parseArgs({
@@ -31,35 +28,30 @@ const { values } = parseArgs({
     events: { type: 'string', default: '200000' },
     rounds: { type: 'string', default: '3' },
     'without-nats': { type: 'boolean', default: false },
+    'without-idle': { type: 'boolean', default: false },
+    'in-a-row': { type: 'string', default: '10' },
     // Every line is JSON already.
     json: { type: 'boolean', default: true },
   },
 });
 const events = Number(values.events);
 const rounds = Number(values.rounds);
+const inARow = Number(values['in-a-row']);
 const STRATEGIES: readonly GroupStrategy[] = ['ordered', 'round-robin'];
 const CONSUMERS = [1, 4, 16];
 const STREAMS = 10_000;
-const BATCH = 10;
 const DATA = Buffer.alloc(256, 'x');
-const IDLE_GROUPS = 10_000;
-const IDLE_MILLIS = 3_000;
-
-function median(rates: readonly number[] = []): number {
-  return rates.toSorted((a, b) => a - b)[Math.floor(rates.length / 2)] ?? NaN;
-}
 
 function ratio(rate: number, other: number): number | null {
   return Number.isNaN(other) ? null : Number((rate / other).toFixed(3));
 }
 
 async function fill(client: GraveyarClient): Promise<void> {
-  const session = client.session({ window: 64 });
-  for (let n = 0; n < events; n += BATCH) {
+  const session = client.session({ window: 512 });
+  for (let n = 0; n < events; n += inARow) {
     await session.ready();
-    // Batches of different streams, so that the events of a stream lie far apart.
-    const batch = Array.from({ length: BATCH }, () => ({ id: randomUUID(), type: 'bench', data: DATA }));
-    void session.append(`stream-${(n / BATCH) % STREAMS}`, batch);
+    const batch = Array.from({ length: inARow }, () => ({ id: randomUUID(), type: 'bench', data: DATA }));
+    void session.append(`stream-${(n / inARow) % STREAMS}`, batch);
   }
   await session.close();
 }
@@ -128,38 +120,16 @@ async function measureNats(): Promise<void> {
   try {
     await fillStream(nats.address, events);
     for (let round = 0; round < rounds; round++) {
-      for (const consumers of CONSUMERS)
-        note(`nats ${consumers}`, await consumeStream(nats.address, events, consumers));
+      for (const consumers of CONSUMERS) {
+        const { settled, delivered } = await consumeStream(nats.address, events, consumers);
+        note(`nats ${consumers}`, settled);
+        note(`nats ${consumers} delivered`, delivered);
+      }
     }
   } finally {
     await nats.end();
     rmSync(directory, { recursive: true, force: true });
   }
-}
-
-/** Appends per second of processor time. */
-async function appendRate(groups: number): Promise<number> {
-  const store = await MemoryStore.open();
-  const pipeline = createPipeline(store);
-  const all = new ConsumerGroups({ pipeline, store });
-  const { signal } = new AbortController();
-  const source = { kind: 'all', filter: null, includeSystem: false } as const;
-  for (let n = 0; n < groups; n++) {
-    const group = { name: `idle-${n}`, source, start: { kind: 'end' }, settings: DEFAULT_GROUP_SETTINGS } as const;
-    await all.create({ ...group, id: randomUUID() }, signal);
-  }
-  const before = process.threadCpuUsage();
-  const end = performance.now() + IDLE_MILLIS;
-  let [appends, next] = [0, 0];
-  const work = async (): Promise<void> => {
-    for (; performance.now() < end; appends++) await pipeline.append(append(`s-${next % STREAMS}`, [next++]), signal);
-  };
-  await Promise.all(Array.from({ length: 256 }, work));
-  const { user, system } = process.threadCpuUsage(before);
-  await all.stop();
-  await pipeline.stop();
-  await store.close();
-  return appends / ((user + system) / 1e6);
 }
 
 if (!values['without-nats']) await measureNats();
@@ -170,14 +140,9 @@ for (const strategy of STRATEGIES) {
     const eventsPerSecond = Math.round(rate);
     const ratioToSubscription = ratio(rate, median(rates.get('subscription')));
     const ratioToJetStream = ratio(rate, median(rates.get(`nats ${consumers}`)));
-    console.log(JSON.stringify({ strategy, consumers, eventsPerSecond, ratioToSubscription, ratioToJetStream }));
+    const ratioToJetStreamDeliveries = ratio(rate, median(rates.get(`nats ${consumers} delivered`)));
+    const ratios = { ratioToSubscription, ratioToJetStream, ratioToJetStreamDeliveries };
+    console.log(JSON.stringify({ strategy, consumers, eventsPerSecond, ...ratios }));
   }
 }
-await appendRate(0);
-for (let round = 0; round < rounds; round++) {
-  note('without groups', await appendRate(0));
-  note('idle groups', await appendRate(IDLE_GROUPS));
-}
-const idle = median(rates.get('idle groups'));
-const ratioToNone = ratio(idle, median(rates.get('without groups')));
-console.log(JSON.stringify({ idleGroups: IDLE_GROUPS, appendsPerCpuSecond: Math.round(idle), ratioToNone }));
+if (!values['without-idle']) console.log(JSON.stringify(await measureIdleGroups()));

@@ -11,6 +11,7 @@ import { once } from 'node:events';
 import { randomUUID } from 'node:crypto';
 import { Client, credentials } from '@grpc/grpc-js';
 import { AppendEventRequest, EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { median } from '../median.ts';
 
 const seconds = Number(process.argv[2] ?? 3);
 const module = process.argv[3] ?? 'immediate-server.ts';
@@ -66,10 +67,6 @@ async function measure(client: Client, inFlight: number): Promise<number[]> {
   };
   await Promise.all(Array.from({ length: inFlight }, worker));
   return latencies;
-}
-
-function median(values: number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
 
 const empty = await start('empty-handler.ts');

@@ -21,6 +21,7 @@ import { measurePostgres } from './postgres.ts';
 import { etcdPut, ourAppend } from './prepared-requests.ts';
 import { measureCalls } from './raw-http2.ts';
 import type { Load, PreparedCall } from './raw-http2.ts';
+import { median } from '../median.ts';
 
 const { values } = parseArgs({
   options: { seconds: { type: 'string', default: '5' }, rounds: { type: 'string', default: '3' } },
@@ -181,10 +182,6 @@ function middle(all: readonly Round[], index: number): Cost {
   const load = loads[Math.floor(loads.length / 2)];
   if (load === undefined) throw new Error('nothing was measured');
   return load;
-}
-
-function median(rates: readonly number[]): number {
-  return [...rates].sort((a, b) => a - b)[Math.floor(rates.length / 2)] ?? 0;
 }
 
 function ratio(a: number, b: number): number {

@@ -3,7 +3,7 @@
  */
 
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-export const FRAME = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, continuation: 9 } as const;
+export const FRAME = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, continuation: 9 } as const;
 export const END_HEADERS = 4;
 /** Repeats the header that was indexed last (RFC 7541, section 6.1). */
 export const LAST_INDEXED = 0x80 + 62;

@@ -37,6 +37,11 @@ const PACKAGES: Readonly<Record<string, string>> = {
   ServerFeatures: 'event_store.client.server_features',
 };
 
+/** The full path of `Service/Method`. */
+export function pathOf(method: string): string {
+  return `/${PACKAGES[method.split('/')[0] ?? ''] ?? ''}.${method}`;
+}
+
 /** The requests of each method, about this stream, in an order in which all calls succeed. */
 export function sampleCalls(stream: string): Record<string, Fields[]> {
   const name = { 3: stream };
@@ -100,10 +105,9 @@ export function callMethod(
   answersMax = Infinity,
 ): Promise<Called> {
   const identity = (bytes: Buffer): Buffer => bytes;
-  const path = `/${PACKAGES[method.split('/')[0] ?? ''] ?? ''}.${method}`;
   return new Promise((resolve) => {
     const answers: Buffer[] = [];
-    const call = client.makeBidiStreamRequest(path, identity, identity, headers);
+    const call = client.makeBidiStreamRequest(pathOf(method), identity, identity, headers);
     call.on('data', (answer: Buffer) => {
       if (answers.push(answer) >= answersMax) call.cancel();
     });

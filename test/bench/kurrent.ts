@@ -2,6 +2,9 @@
  * The server's processor time for an append and for a read event: through our SDK, and through the
  * Node SDK of the compatible API, in turns on one server.
  *
+ * That SDK is slower than the server, which then commits smaller groups, at a higher cost for each
+ * append. So our SDK is also measured at the same rate.
+ *
  * Usage: npm run bench:kurrent -- [appends in a round] [rounds]
  */
 import { GraveyarClient } from '../../src/client/index.ts';
@@ -9,8 +12,10 @@ import { defined } from '../../src/lib/assert.ts';
 import type { Sdk } from '../support/kurrent/node-sdk.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { pause } from '../support/within.ts';
 import { loadNodePackage } from '../tooling/kurrent/node-packages.ts';
 import { childUsage, totalCpuMillis } from './child-usage.ts';
+import { median } from './median.ts';
 
 const [appends = 50_000, rounds = 5] = process.argv.slice(2).map(Number);
 const IN_FLIGHT = 1024;
@@ -34,12 +39,33 @@ async function appendAll(append: (stream: string) => Promise<unknown>): Promise<
   return appends;
 }
 
+/** Appends per millisecond of the last round of BatchAppend. */
+let otherRate = 0;
+
+async function appendWithOther(): Promise<number> {
+  const started = performance.now();
+  await appendAll((stream) => other.appendToStream(stream, sdk.jsonEvent(EVENT)));
+  otherRate = appends / (performance.now() - started);
+  return appends;
+}
+
+async function appendAtSameRate(): Promise<number> {
+  const started = performance.now();
+  const sent: Promise<unknown>[] = [];
+  while (sent.length < appends) {
+    if (sent.length > otherRate * (performance.now() - started)) await pause(1);
+    else sent.push(own.append(`stream-${sent.length % IN_FLIGHT}`, [EVENT]));
+  }
+  return (await Promise.all(sent)).length;
+}
+
 const count = async (events: AsyncIterable<unknown>): Promise<number> =>
   (await Array.fromAsync(events, () => 0)).length;
 
 const loads = Object.entries({
   'append, our SDK': () => appendAll((stream) => own.append(stream, [EVENT])),
-  'append, BatchAppend': () => appendAll((stream) => other.appendToStream(stream, sdk.jsonEvent(EVENT))),
+  'append, BatchAppend': appendWithOther,
+  'append, our SDK at the same rate': appendAtSameRate,
   'read, our SDK': () => count(own.readAll({ limit: READ_EVENTS })),
   'read, compatible': () => count(other.readAll({ maxCount: READ_EVENTS })),
 }).map(([name, load]) => ({ name, load, micros: [] as number[] }));
@@ -53,8 +79,7 @@ for (let round = 0; round <= rounds; round++) {
   }
 }
 for (const { name, micros } of loads) {
-  const median = micros.toSorted((a, b) => a - b)[rounds >> 1] ?? 0;
-  console.log(`${name}: ${median.toFixed(1)} µs (rounds: ${micros.map((one) => one.toFixed(1)).join(', ')})`);
+  console.log(`${name}: ${median(micros).toFixed(1)} µs (rounds: ${micros.map((one) => one.toFixed(1)).join(', ')})`);
 }
 own.close();
 await other.dispose();

@@ -38,7 +38,8 @@ function memoryOf({ nodes }: ClusterProcesses): number[] {
 
 console.log(JSON.stringify({ minutes, seed, killMinutes }));
 const directory = await temporaryDirectory();
-const cluster = await startCluster(directory.path);
+// With a limit, the caches are full after minutes, and later growth is a leak.
+const cluster = await startCluster(directory.path, 3, { flags: ['--memory-limit', '512MiB'] });
 const random = new SeededRandom(seed);
 const life = new GroupLife(() => cluster.client(), random.fork('life'));
 const memory: number[] = [];

@@ -9,6 +9,8 @@ import type { CrowdCounts, StreamEnd } from './consumer-crowd.ts';
 
 const GROUP = 'life';
 const STREAMS = 20;
+/** Producers wait beyond this, so that the consumers can finish soon after them. */
+const BACKLOG_MAX = 5_000;
 
 /** Settings of a consumer group whose consumers refuse events and die at random. */
 export const CROWD_SETTINGS = { firstRetryMillis: 10, retriesMax: 1000, acknowledgeMillis: 5_000 } as const;
@@ -79,8 +81,11 @@ export class GroupLife {
 
   async #produce(stream: string): Promise<void> {
     while (!this.#stopped.signal.aborted) {
-      await this.#client.append(stream, [{ type: 'lived' }, { type: 'lived' }], { deadlineMillis: 120_000 });
-      this.#appended += 2;
+      const { appended, deliveries, repeated } = this.counts;
+      if (appended - (deliveries - repeated) < BACKLOG_MAX) {
+        await this.#client.append(stream, [{ type: 'lived' }, { type: 'lived' }], { deadlineMillis: 120_000 });
+        this.#appended += 2;
+      }
       await pause(20 + this.#random.below(40), this.#stopped.signal);
     }
   }

@@ -27,8 +27,11 @@ export function podStateOf({ spec, status = {} }: Pod): { readonly state: PodSta
     return { state: ready ? 'ready' : 'running', error: null };
   }
   if (terminated !== undefined) return { state: 'failing', error: describeEnd(terminated) };
+  const ended = container?.lastState?.terminated;
+  if (waiting?.reason === 'CrashLoopBackOff' && ended !== undefined) {
+    return { state: 'failing', error: describe(waiting.reason, describeEnd(ended) ?? '') };
+  }
   if (waiting === undefined || STARTING.has(waiting.reason ?? '')) {
-    const ended = container?.lastState?.terminated;
     if (ended !== undefined) return { state: 'failing', error: describeEnd(ended) };
     return { state: 'starting', error: null };
   }
@@ -50,7 +53,17 @@ function describeEnd(ended: {
   readonly reason?: string;
   readonly message?: string;
 }): string | null {
-  return describe(`${ended.reason ?? 'Ended'} (exit code ${ended.exitCode ?? 'unknown'})`, ended.message);
+  return describe(
+    `${ended.reason ?? 'Ended'} (exit code ${ended.exitCode ?? 'unknown'})`,
+    lastMessage(ended.message ?? ''),
+  );
+}
+
+/** The termination message is the end of the log. The reason follows its JSON lines, if any. */
+function lastMessage(log: string): string {
+  const lines = log.trim().split('\n');
+  const start = lines.findLastIndex((line) => line.startsWith('{')) + 1;
+  return lines.slice(Math.min(start, lines.length - 1)).join('\n');
 }
 
 const MESSAGE_LENGTH_MAX = 500;

@@ -65,6 +65,16 @@ describe('a pod', () => {
     const ended = podWith({ state: { terminated: { exitCode: 70, reason: 'Error', message: 'disk full' } } });
     expect(podStateOf(ended).error).toBe('Error (exit code 70): disk full');
   });
+
+  it('reports the error at the end of its log, even while it waits for a restart', () => {
+    const log = '{"level":"info","message":"starting"}\n'.repeat(20);
+    for (const last of ['graveyar: /data belongs to owner a\nadvice', '{"level":"error"}']) {
+      const ended = { terminated: { exitCode: 11, reason: 'Error', message: `${log}${last}\n` } };
+      expect(podStateOf(podWith({ state: ended })).error).toBe(`Error (exit code 11): ${last}`);
+      const waiting = podWith({ state: { waiting: { reason: 'CrashLoopBackOff' } }, lastState: ended });
+      expect(podStateOf(waiting).error).toBe(`CrashLoopBackOff: Error (exit code 11): ${last}`);
+    }
+  });
 });
 
 describe('a claim', () => {

@@ -91,6 +91,11 @@ export type SubscriptionTarget = (
    * store will do.
    */
   readonly store?: StoreIdentity | undefined;
+  /**
+   * Whether `caught-up` follows all events that were acknowledged before the request, which needs a
+   * leader. By default, it follows those that this member has applied.
+   */
+  readonly linearizable?: boolean;
 };
 
 /** `after`: after this revision (stream) or position (all). */

@@ -23,7 +23,9 @@ export async function* subscriptionAnswers(
 ): Answers {
   const pipeline = parts.pipelineOf(call);
   const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
-  for await (const message of pipeline.subscribe(request.target, signal)) yield* answers.encode(message);
+  // Clients expect their own appends before they have caught up.
+  const target = { ...request.target, linearizable: true };
+  for await (const message of pipeline.subscribe(target, signal)) yield* answers.encode(message);
 }
 
 /** What the client of one subscription knows. */

@@ -146,11 +146,13 @@ export function createSubscriptions(store: Store, options: SubscriptionOptions =
 async function awaitStart(parts: ConsistencyParts, target: SubscriptionTarget, signal: AbortSignal): Promise<void> {
   const { start } = target;
   if (!parts.store.caughtUp) await awaitCatchUp(parts, signal);
-  if (start.kind === 'beginning') return;
-  // Events acknowledged before the request must not be delivered, even if this member applies them
-  // later.
-  if (start.kind === 'end') await awaitLinearizable(parts, 'the newest acknowledged state', signal);
-  else if (target.kind === 'all') await awaitPositions(parts, start.value + 1, start.value, signal);
+  // From the end, events acknowledged before the request must not be delivered, even if this member
+  // applies them later.
+  if (start.kind === 'end' || target.linearizable === true) {
+    await awaitLinearizable(parts, 'the newest acknowledged state', signal);
+  }
+  if (start.kind !== 'after') return;
+  if (target.kind === 'all') await awaitPositions(parts, start.value + 1, start.value, signal);
   else await awaitRevisions(parts, target.streamId, start.value + 1, start.value, signal);
 }
 

@@ -118,6 +118,20 @@ describe('the start of a subscription', () => {
     }
   });
 
+  it('that is linearizable has all acknowledged events before it has caught up', async () => {
+    await scene.write('a', 1);
+    scene.open({}, storeWith(scene.store, { awaitLinearizable: () => scene.write('a', 2) }));
+    for (const start of [BEGINNING, after(0)]) {
+      const position = scene.store.appliedEnd + 1;
+      const target = { kind: 'stream', streamId: 'a', start, linearizable: true } as const;
+      for await (const message of scene.subscriptions.subscribe(target, new AbortController().signal)) {
+        if (message.kind !== 'caught-up') continue;
+        expect(message).toEqual({ kind: 'caught-up', position });
+        break;
+      }
+    }
+  });
+
   it('at the end fails when this member cannot determine in time what was acknowledged', async () => {
     const asked: AbortSignal[] = [];
     const awaitLinearizable = (signal: AbortSignal): Promise<void> => {

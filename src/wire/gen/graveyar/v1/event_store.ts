@@ -498,7 +498,10 @@ export interface SubscribeResponse {
     /** Events, in order. */
     { $case: "events"; events: ReadResponse }
     | //
-    /** All existing events have been sent; live events follow. */
+    /**
+     * All events that this member has applied have been sent; live events follow. They may include
+     * appends that were acknowledged just before.
+     */
     { $case: "caughtUp"; caughtUp: SubscribeResponse_CaughtUp }
     | //
     /**

@@ -62,7 +62,8 @@ function nameIn(distinguishedName: string): string {
 
 function purposeOf(certificate: X509Certificate): string {
   if (certificate.ca) return 'authority';
-  const { ext_key_usage: usages } = certificate.toLegacyObject();
+  // These are the extended usages. `toLegacyObject` crashes Node 24 on a non-NIST curve.
+  const usages = certificate.keyUsage as readonly string[] | undefined;
   if (usages === undefined) return 'any';
   const isClient = usages.includes(KEY_USAGES.clientAuth);
   if (usages.includes(KEY_USAGES.serverAuth)) return isClient ? 'member' : 'server';

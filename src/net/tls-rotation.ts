@@ -10,7 +10,11 @@
  */
 import { createPrivateKey } from 'node:crypto';
 import type { X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
 import { certificatesOf, SPREAD_MILLIS, TrustedAuthorities } from './trusted-authorities.ts';
+
+/** P-256, P-384 and P-521. Node 24 crashes when it describes a certificate on a non-NIST curve. */
+const CURVES: readonly string[] = ['prime256v1', 'secp384r1', 'secp521r1'];
 
 /** Contents in PEM; null when there are none. */
 export interface TlsContents {
@@ -117,6 +121,10 @@ export class TlsRotation {
   /** Refuses a certificate that is worse than the current one. */
   #check({ chain: [certificate] }: KeyPair, nowSeconds: number): void {
     if (certificate === undefined) return;
+    const isValidNow = this.expiresAt > nowSeconds && startOf(this.#shown?.chain[0] ?? certificate) <= nowSeconds;
+    if (isValidNow && startOf(certificate) > nowSeconds) {
+      throw new TlsContentError('certificate', `it is not valid before ${certificate.validFrom}`);
+    }
     const isExpired = endOf(certificate) <= nowSeconds && this.expiresAt > nowSeconds;
     const problem = isExpired ? `it expired on ${certificate.validTo}` : this.#problemOf(certificate);
     if (problem !== null) throw new TlsContentError('certificate', problem);
@@ -138,6 +146,11 @@ export class TlsRotation {
 }
 
 /** In seconds since the epoch. */
+function startOf({ validFrom }: X509Certificate): number {
+  return Date.parse(validFrom) / 1000;
+}
+
+/** In seconds since the epoch. */
 function endOf({ validTo }: X509Certificate): number {
   return Date.parse(validTo) / 1000;
 }
@@ -148,6 +161,14 @@ function pairOf({ certificate, key }: TlsContents): KeyPair | null {
   use('key', () => {
     if (chain[0]?.checkPrivateKey(createPrivateKey(key)) !== true)
       throw new Error('it is not the key of the certificate');
+  });
+  use('certificate', () => {
+    const curve = chain[0]?.publicKey.asymmetricKeyDetails?.namedCurve;
+    if (curve !== undefined && !CURVES.includes(curve)) {
+      throw new Error(`its curve ${curve} is not supported; use P-256, P-384 or P-521`);
+    }
+    // OpenSSL also refuses weak keys, and a chain that is cut off.
+    createSecureContext({ cert: certificate, key });
   });
   return { cert: certificate, key, chain };
 }

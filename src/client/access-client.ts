@@ -15,7 +15,7 @@ import {
   SetUserRequest,
 } from '../wire/gen/graveyar/v1/access.ts';
 import type { Token as TokenMessage } from '../wire/gen/graveyar/v1/access.ts';
-import { checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
+import { checkList, checkObject, checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
@@ -92,7 +92,7 @@ export class AccessClient {
       SetUserRequest.encode({
         name: checkText(name, 'name'),
         password: password === undefined ? undefined : checkSecret(password, 'password'),
-        roles: roles === undefined ? undefined : { names: [...roles] },
+        roles: roles === undefined ? undefined : { names: checkList(roles, 'roles', checkText) },
       }).finish();
     return this.#caller.unary(AccessService.setUser.path, request, ignored, options);
   }
@@ -114,7 +114,7 @@ export class AccessClient {
     const request = (): Uint8Array =>
       SetRoleRequest.encode({
         name: checkText(name, 'name'),
-        grants: grants.map(({ actions, streams }) => ({ actions: [...actions], streams })),
+        grants: checkList(grants, 'grants', grantMessage),
       }).finish();
     return this.#caller.unary(AccessService.setRole.path, request, ignored, options);
   }
@@ -158,6 +158,15 @@ export class AccessClient {
     const decode = (answer: Uint8Array): readonly Token[] => ListTokensResponse.decode(answer).tokens.map(tokenOf);
     return this.#caller.unary(AccessService.listTokens.path, nothing, decode, options);
   }
+}
+
+function grantMessage(grant: unknown, field: string): { actions: string[]; streams: string } {
+  checkObject(grant, field);
+  const { actions, streams } = grant as Grant;
+  return {
+    actions: checkList(actions, `${field}.actions`, checkText),
+    streams: checkText(streams, `${field}.streams`),
+  };
 }
 
 function tokenOf({ id, user, description, expiresAt }: TokenMessage): Token {

@@ -75,6 +75,19 @@ export function checkObject(value: unknown, field: string): void {
   throw invalid(field, `is ${shown(value)}`, 'an object');
 }
 
+/**
+ * An object with no other keys than these. For objects in which a missing key means "all" or "no
+ * limit", so that a misspelt one must not be ignored.
+ */
+export function checkKeys(value: unknown, keys: readonly string[], field: string): void {
+  checkObject(value, field);
+  const kind = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  if (kind !== 'Object') throw invalid(field, `is of type ${kind}`, `an object with ${keys.join(', ')}`);
+  for (const [key, given] of Object.entries(value as object)) {
+    if (given !== undefined && !keys.includes(key)) throw invalid(`${field}.${key}`, 'is unknown', keys.join(', '));
+  }
+}
+
 /** Whether {@link bytesOfBuffer} accepts the value. */
 export function isBuffer(value: unknown): boolean {
   return ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value);

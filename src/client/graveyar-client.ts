@@ -20,7 +20,7 @@ import { AccessClient } from './access-client.ts';
 import { AppendSession } from './append-session.ts';
 import type { SessionOptions } from './append-session.ts';
 import { readAddresses } from './addresses.ts';
-import { checkMillis, checkOptionalWhole, checkText } from './arguments.ts';
+import { checkBoolean, checkMillis, checkOptionalWhole, checkText } from './arguments.ts';
 import { Authorization } from './authorization.ts';
 import { Caller } from './caller.ts';
 import { ClusterClient } from './cluster-client.ts';
@@ -111,6 +111,8 @@ export class GraveyarClient {
     for (const key of ['deadlineMillis', 'connectMillis', 'firstBackoffMillis', 'longestBackoffMillis'] as const) {
       checkMillis(options[key], `options.${key}`);
     }
+    for (const key of ['insecure', 'discover', 'useProxy'] as const)
+      checkBoolean(options[key] ?? false, `options.${key}`);
     const clock = options.clock ?? systemClock;
     const { connectMillis = Infinity, discover = true, useProxy = true, onWarning: warn = emitWarning } = options;
     const tls = options.tls === undefined ? null : openTls(options.tls, { clock, warn });

@@ -9,6 +9,8 @@ import type {
   ReadConsistency as ConsistencyMessage,
 } from '../wire/gen/graveyar/v1/event_store.ts';
 import {
+  checkBoolean,
+  checkKeys,
   checkList,
   checkMillis,
   checkObject,
@@ -101,7 +103,7 @@ export function readAllRequests(options: ReadAllOptions): ReadRequest {
       filter: filterMessage(options.filter),
       consistency: consistencyMessage(options.consistency),
       store: options.store,
-      includeSystem: options.includeSystem ?? false,
+      includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
     }).finish();
   };
 }
@@ -121,6 +123,7 @@ function checkFrom(from: number | ReadTime | undefined): void {
 
 function checkTime(time: ReadTime, field: string): void {
   if (!(time instanceof Date)) {
+    checkObject(time, field);
     checkWhole(time.createdAt, `${field}.createdAt`);
   } else if (Number.isNaN(time.getTime())) {
     throw invalid(field, 'is an invalid date', 'a position from 0 or a time');
@@ -202,7 +205,7 @@ export function queryMessage(query: unknown, field: string): { items: { types: s
   const { items } = query as { items?: unknown };
   return {
     items: checkList(items, `${field}.items`, (item, path) => {
-      checkObject(item, path);
+      checkKeys(item, ['types', 'tags'], path);
       const { types = [], tags = [] } = item as { types?: unknown; tags?: unknown };
       return {
         types: checkList(types, `${path}.types`, checkText),
@@ -223,6 +226,7 @@ export function consistencyMessage(consistency: Consistency | undefined): Consis
       return { kind: { $case: 'local', local: {} } };
     default: {
       if (typeof consistency !== 'object') checkWord(consistency, ['linearizable', 'local'], 'consistency');
+      checkObject(consistency, 'consistency');
       const atLeastPosition = checkWhole(consistency.atLeastPosition, 'consistency.atLeastPosition');
       return { kind: { $case: 'atLeastPosition', atLeastPosition } };
     }

@@ -9,7 +9,7 @@ import {
   SetStreamMetadataRequest,
 } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { Roles, StreamMetadata as MetadataMessage } from '../wire/gen/graveyar/v1/event_store.ts';
-import { checkBoolean, checkOptionalWhole, checkText } from './arguments.ts';
+import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText } from './arguments.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { expectedMessage } from './new-event.ts';
 import type { Expected } from './new-event.ts';
@@ -68,7 +68,7 @@ export function encodeSetMetadata(
 ): Uint8Array {
   return SetStreamMetadataRequest.encode({
     streamId: checkText(streamId, 'streamId'),
-    metadata: toMessage(metadata),
+    metadata: metadataMessage(metadata),
     expectedVersion: expectedMessage(expectedVersion),
     id: checkText(id, 'id'),
   }).finish();
@@ -101,18 +101,23 @@ export function deletionMessage(
   };
 }
 
-function toMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: StreamMetadata): MetadataMessage {
-  const roles = (names: readonly string[] | undefined): Roles | undefined => names && { names: [...names] };
+/** Converts metadata to its message. Throws InvalidArgumentError. */
+export function metadataMessage(metadata: StreamMetadata): MetadataMessage {
+  checkKeys(metadata, ['maxCount', 'maxAgeSeconds', 'truncateBefore', 'acl', 'custom'], 'metadata');
+  const { maxCount, maxAgeSeconds, truncateBefore, acl, custom } = metadata;
+  if (acl !== undefined) checkKeys(acl, ACL_LISTS, 'metadata.acl');
+  const roles = (list: keyof StreamAcl): Roles | undefined =>
+    acl?.[list] === undefined ? undefined : { names: checkList(acl[list], `metadata.acl.${list}`, checkText) };
   return {
     maxCount: checkOptionalWhole(maxCount, 'metadata.maxCount'),
     maxAgeSeconds: checkOptionalWhole(maxAgeSeconds, 'metadata.maxAgeSeconds'),
     truncateBefore: checkOptionalWhole(truncateBefore, 'metadata.truncateBefore'),
     acl: acl && {
-      read: roles(acl.read),
-      write: roles(acl.write),
-      delete: roles(acl.delete),
-      metadataRead: roles(acl.metadataRead),
-      metadataWrite: roles(acl.metadataWrite),
+      read: roles('read'),
+      write: roles('write'),
+      delete: roles('delete'),
+      metadataRead: roles('metadataRead'),
+      metadataWrite: roles('metadataWrite'),
     },
     custom: customText(custom),
   };

@@ -5,7 +5,7 @@ import { BinaryReader } from '@bufbuild/protobuf/wire';
 import type { Filter } from '../domain/filter.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../wire/gen/graveyar/v1/event_store.ts';
-import { checkOptionalWhole, checkText } from './arguments.ts';
+import { checkBoolean, checkKeys, checkOptionalWhole, checkText, invalid } from './arguments.ts';
 import { filterMessage } from './read-requests.ts';
 import { readEvents } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
@@ -66,8 +66,21 @@ export type SubscriptionMessage =
  * Throws InvalidArgumentError.
  */
 export function encodeSubscribe(target: SubscriptionTarget, store: StoreIdentity | null): Uint8Array {
+  checkSource(target, ['after'], 'target');
   if (target.after !== 'end') checkOptionalWhole(target.after, 'after');
   return SubscribeRequest.encode({ target: targetMessage(target), store: store ?? undefined }).finish();
+}
+
+/**
+ * Validates which events a subscription or a consumer group selects. `others` are the further keys
+ * that the object may have. Throws InvalidArgumentError.
+ */
+export function checkSource(source: object, others: readonly string[], field: string): void {
+  checkKeys(source, ['stream', 'filter', 'includeSystem', ...others], field);
+  if ('includeSystem' in source) checkBoolean(source.includeSystem ?? false, 'includeSystem');
+  if ('stream' in source && 'filter' in source && source.filter !== undefined) {
+    throw invalid('filter', 'is set together with stream', 'one of them');
+  }
 }
 
 function targetMessage(target: SubscriptionTarget): SubscribeRequest['target'] {

@@ -14,9 +14,10 @@ import type {
 import type { Filter as FilterMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { filterOf } from '../../wire/filter.ts';
 import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../wire/group-words.ts';
-import { checkObject, checkOptionalWhole, checkText, checkWord, invalid } from '../arguments.ts';
+import { checkKeys, checkOptionalWhole, checkText, checkWord, invalid } from '../arguments.ts';
 import { checkStore, filterMessage, timeMessage } from '../read-requests.ts';
 import type { ReadTime } from '../read-requests.ts';
+import { checkSource } from '../subscription-requests.ts';
 
 /** What a consumer group delivers: one stream, or the whole store with an optional filter. */
 export type GroupSource =
@@ -55,7 +56,7 @@ export interface ConsumerGroup extends GroupStats {
  * Encodes a CreateGroupRequest. Every attempt sends the same id, so a retry creates nothing twice.
  */
 export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
-  checkObject(group, 'group');
+  checkSource(group, ['after', 'store', 'settings'], 'group');
   checkStore(group.store);
   return CreateGroupRequest.encode({
     name: checkText(name, 'name'),
@@ -69,7 +70,7 @@ export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
 
 /** The message of settings. Those that are missing are not set. Throws InvalidArgumentError. */
 export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessage {
-  checkObject(settings, 'settings');
+  checkKeys(settings, ['strategy', 'parkedPolicy', 'tagPrefix', ...GROUP_NUMBERS], 'settings');
   const { strategy, parkedPolicy, tagPrefix } = settings;
   const numbers = GROUP_NUMBERS.map((name) => [name, checkNumber(settings[name], name)] as const);
   return {
@@ -106,9 +107,6 @@ function checkNumber(value: unknown, name: keyof GroupNumbers): number | undefin
 }
 
 function sourceMessage(group: GroupSource): CreateGroupRequest['source'] {
-  if ('stream' in group && 'filter' in group && group.filter !== undefined) {
-    throw invalid('filter', 'is set together with stream', 'one of them');
-  }
   if ('stream' in group) return { kind: { $case: 'streamId', streamId: checkText(group.stream, 'stream') } };
   const { filter, includeSystem = false } = group;
   return { kind: { $case: 'all', all: { filter: filterMessage(filter), includeSystem } } };

@@ -7,7 +7,7 @@ import type {
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { RecordedEvent as RecordedMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { checkList, checkObject, checkWhole } from '../arguments.ts';
+import { checkKeys, checkList, checkWhole } from '../arguments.ts';
 import { timeMessage } from '../read-requests.ts';
 import type { ReadTime } from '../read-requests.ts';
 import { readEvent } from '../recorded-event.ts';
@@ -41,7 +41,7 @@ export function parkedEventOf({ event, parkedAt, ...rest }: ParkedMessage): Park
 
 /** The message of a selection. Throws InvalidArgumentError. */
 export function selectionMessage(selection: ParkedSelection): SelectionMessage {
-  checkObject(selection, 'selection');
+  checkKeys(selection, ['ids', 'before'], 'selection');
   const { ids = [], before } = selection;
   return {
     ids: checkList(ids, 'selection.ids', (id, field) => checkWhole(id, field)),

@@ -5,7 +5,7 @@
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/deadline.ts';
-import { checkWhole } from '../arguments.ts';
+import { checkWhole, invalid } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
 import type { RecordedEvent } from '../recorded-event.ts';
 import { Deliveries } from './deliveries.ts';
@@ -98,6 +98,7 @@ export class Worker {
     signal?.addEventListener('abort', stop, { once: true });
     if (signal?.aborted === true) stop();
     try {
+      if (typeof this.#handler !== 'function') throw invalid('handler', 'is not a function', 'a function');
       checkWhole(this.#concurrency, 'concurrency', 1);
       checkWhole(this.#options.handlerMillisMax ?? 1, 'handlerMillisMax', 1);
       for (;;) {

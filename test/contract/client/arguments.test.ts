@@ -18,8 +18,13 @@ const event = { type: 't' };
 const query = { items: [{ types: ['t'], tags: [] }] };
 
 type Method = 'append' | 'transaction' | 'readStream' | 'readAll' | 'subscribe' | 'listStreams';
+type Calls<Name extends string> = Record<Name, (...args: unknown[]) => Promise<unknown>>;
 /** The client without types, as plain JavaScript sees it. */
-type Untyped = Record<Method, (...args: unknown[]) => Promise<unknown>>;
+interface Untyped extends Calls<Method | 'setStreamMetadata'> {
+  readonly groups: Calls<'create' | 'update' | 'discard'>;
+  readonly access: Calls<'setUser' | 'setRole'>;
+  consume(...args: unknown[]): { readonly finished: Promise<void> };
+}
 
 async function first(items: unknown): Promise<unknown> {
   for await (const item of items as AsyncIterable<unknown>) return item;
@@ -67,6 +72,28 @@ describe('an invalid argument', () => {
     ['store.lineage', (client) => first(client.subscribe({ after: 1 }, { store: { clusterId: 'x' } }))],
     ['prefix', (client) => first(client.listStreams({ prefix: HALF }))],
     ['pageSize', (client) => first(client.listStreams({ pageSize: -1 }))],
+    ['options', (client) => client.append('s', [event], 'no-stream')],
+    ['includeSystem', (client) => first(client.readAll({ includeSystem: 'false' }))],
+    ['from', (client) => first(client.readAll({ from: null }))],
+    ['consistency', (client) => first(client.readAll({ consistency: null }))],
+    [
+      'condition.query.items[0].tag',
+      (client) => client.transaction([], { condition: { query: { items: [{ tag: 'a' }] } } }),
+    ],
+    ['target.streamId', (client) => first(client.subscribe({ streamId: 's', after: 9 }))],
+    ['filter', (client) => first(client.subscribe({ stream: 's', after: 9, filter: { kind: 'query', query } }))],
+    ['metadata.maxAge', (client) => client.setStreamMetadata('s', { maxAge: 60 })],
+    ['metadata.acl.readRoles', (client) => client.setStreamMetadata('s', { acl: { readRoles: ['ann'] } })],
+    ['metadata.acl.read', (client) => client.setStreamMetadata('s', { acl: { read: 'ann' } })],
+    ['metadata.acl.read[0]', (client) => client.setStreamMetadata('s', { acl: { read: [HALF] } })],
+    ['group.streamId', (client) => client.groups.create('g', { streamId: 's' })],
+    ['settings.retries', (client) => client.groups.update('g', { retries: 3 })],
+    ['selection.id', (client) => client.groups.discard('g', { id: 7 })],
+    ['selection', (client) => client.groups.discard('g', new Set([7]))],
+    ['selection', (client) => client.groups.discard('g', new Date(0))],
+    ['handler', (client) => client.consume('g', { concurrency: 1 }).finished],
+    ['roles', (client) => client.access.setUser('ann', { roles: 'admin' })],
+    ['grants[0].streams', (client) => client.access.setRole('r', [{ actions: ['read'], streams: HALF }])],
   ])('is named: %s (%#)', async (field, call) => {
     const client = service.client() as unknown as Untyped;
     const error: unknown = await call(client).catch((reason: unknown) => reason);
@@ -75,6 +102,10 @@ describe('an invalid argument', () => {
     expect(error).toMatchObject({ field });
     expect((error as Error).message).toMatch(new RegExp(`^${field.replace(/[[\]]/g, '\\$&')}: .*; allowed: `));
     expect(await first(service.client().listStreams())).toBeUndefined();
+  });
+
+  it.each(['insecure', 'discover', 'useProxy'])('is rejected as the option %s', (name) => {
+    expect(() => new GraveyarClient('db', { [name]: 'false' })).toThrow(`options.${name}: is "false"`);
   });
 
   it.each(['', 'a b', '::1:4000', 'db:0', 'http://db:4000', 5])('is rejected as an address: %s', (address) => {

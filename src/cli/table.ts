@@ -31,8 +31,13 @@ export function renderTable(columns: readonly Column[], rows: readonly (readonly
  * `\u0000`.
  */
 export function oneLine(text: string, width: number): string {
-  const shown = text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (character) => JSON.stringify(character).slice(1, -1));
+  const shown = text.replace(/[\u0000-\u001f\u007f-\u009f]/g, escaped);
   return shown.length > width ? `${shown.slice(0, width - 1)}…` : shown;
+}
+
+function escaped(control: string): string {
+  // JSON escapes only the characters below the space.
+  return control < ' ' ? JSON.stringify(control).slice(1, -1) : `\\u00${control.charCodeAt(0).toString(16)}`;
 }
 
 /** Groups the digits of a number: `1234567` -> `1,234,567`. */

@@ -42,7 +42,7 @@ export function groupText(group: ConsumerGroup): string {
     ['redelivered', grouped(group.redeliveries)],
     ['parked', grouped(group.parked)],
   ];
-  const facts = lines.map(([title = '', value = '']) => `${title.padEnd(12)} ${value}`).join('\n');
+  const facts = lines.map(([title = '', value = '']) => `${title.padEnd(12)} ${oneLine(value, Infinity)}`).join('\n');
   if (group.consumers.length === 0) return `${facts}\n\nno consumers`;
   const rows = group.consumers.map(({ name, inFlight }, at) => [
     name === '' ? `consumer ${at + 1}` : oneLine(name, 60),

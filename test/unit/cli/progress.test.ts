@@ -76,6 +76,7 @@ describe('tables', () => {
       'longer-than-title       2',
     ]);
     expect(oneLine('a\n\u001b[31mb', 20)).toBe('a\\n\\u001b[31mb');
+    expect(oneLine('\u009b2J\u007f', 20)).toBe('\\u009b2J\\u007f');
     expect(oneLine('abcdef', 4)).toBe('abc…');
     expect(grouped(1_234_567)).toBe('1,234,567');
   });

@@ -10,7 +10,7 @@ import { decodeText } from '../lib/decode-text.ts';
 import { EventLineError, parseEventLine } from './event-line.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
-import { readPayload, refuseBrokenJson } from './payload-argument.ts';
+import { readPayload, refuseBrokenJson, unmarkedJson } from './payload-argument.ts';
 import { addServerFlags, listArgument, withClient } from './server-address.ts';
 import type { ServerFlags } from './server-address.ts';
 import { write, writeJson } from './terminal.ts';
@@ -30,7 +30,7 @@ interface AppendFlags extends ServerFlags {
 
 const HELP = `
 With --type, appends one event. --data is stored as JSON if it is valid JSON, otherwise as text. @path reads the data from a
-file and - from standard input; both may contain any bytes.
+file and - from standard input; both may contain any bytes. JSON is stored without its byte order mark.
 Without --type, reads events from standard input, one JSON object per line, in the format of \`graveyar import --help\`;
 "stream" is optional. The events are appended atomically. An event without an id gets one derived from its line, so it is
 safe to repeat the command after a failure.
@@ -111,8 +111,11 @@ function refuseFlagsOfOneEvent({ data, metadata, id, tag, contentType }: AppendF
 
 async function eventOfFlags(flags: AppendFlags, terminal: Terminal): Promise<NewEvent> {
   if (flags.data !== undefined && flags.contentType === undefined) refuseBrokenJson(flags.data, '--data');
-  const data = flags.data === undefined ? null : await readPayload(flags.data, '--data', terminal);
-  const metadata = flags.metadata === undefined ? null : await readPayload(flags.metadata, '--metadata', terminal);
+  const given = flags.data === undefined ? null : await readPayload(flags.data, '--data', terminal);
+  const mayBeJson = flags.contentType === undefined || flags.contentType === 'application/json';
+  const data = given !== null && mayBeJson ? unmarkedJson(given) : given;
+  const metadata =
+    flags.metadata === undefined ? null : unmarkedJson(await readPayload(flags.metadata, '--metadata', terminal));
   if (metadata !== null && metadata.contentType !== 'application/json') {
     throw new CommandFailure('--metadata: not valid JSON', EXIT.usage);
   }

@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer as readAll } from 'node:stream/consumers';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
+import { withoutMark } from '../lib/decode-text.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The bytes, with the media type detected from them. */
@@ -46,6 +47,13 @@ export function refuseBrokenJson(argument: string, flag: string): void {
       EXIT.usage,
     );
   }
+}
+
+/** JSON without its byte order mark, which parsers reject. Any other payload is unchanged. */
+export function unmarkedJson(payload: Payload): Payload {
+  if (payload.contentType === 'application/json') return payload;
+  const unmarked = typed(withoutMark(payload.bytes));
+  return unmarked.contentType === 'application/json' ? unmarked : payload;
 }
 
 function typed(bytes: Buffer): Payload {

@@ -135,10 +135,32 @@ describe('a file with a byte order mark', () => {
     expect(JSON.parse(printed.out)).toMatchObject({ port: 5000 });
   });
 
+  it.each(['utf8', 'utf16le'] as const)(
+    'is appended as JSON, unless it has another content type: %s',
+    async (encoding) => {
+      const bytes = Buffer.from('\ufeff{"n":1}', encoding);
+      const path = `@${file('marked.json', bytes)}`;
+      expect(await append(encoding, '--data', path, '--metadata', path)).toMatchObject({ code: 0 });
+      await append(encoding, '--data', path, '--content-type', 'application/octet-stream');
+      const [json, raw] = await service.client().readStream(encoding).toArray();
+      expect([json?.contentType, json?.json(), json?.metadataJson()]).toEqual(['application/json', { n: 1 }, { n: 1 }]);
+      expect(Buffer.from(raw?.data ?? [])).toEqual(bytes);
+    },
+  );
+
   it('can be imported', async () => {
     const events = file('events.ndjson', '\ufeff{"stream":"marked","type":"t"}\r\n');
     expect(await graveyar('import', events, '--address', service.address)).toMatchObject({ code: 0 });
     expect(await service.client().readStream('marked').toArray()).toHaveLength(1);
+  });
+});
+
+describe('a line that the server refuses', () => {
+  it('is reported with the repair that would append events twice', async () => {
+    await service.client().deleteStream('gone', { tombstone: true });
+    const events = file('refused.ndjson', '{"stream":"gone","type":"t"}');
+    const { err } = await graveyar('import', events, '--address', service.address);
+    expect(err).toMatch(/line 1: .*to another stream of the file, give it an "id"/s);
   });
 });
 

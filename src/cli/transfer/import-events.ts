@@ -59,6 +59,9 @@ const WINDOW_EVENTS = 200_000;
 const WINDOW_CHARACTERS = 64 * 1024 * 1024;
 const APPENDS_IN_FLIGHT = 256;
 const AGAIN = 'import the file again to continue: no event is appended twice';
+/** Derived ids count the lines of a stream that have no id. One more would change the later ids. */
+const MOVING =
+  'if you move a line to another stream of the file, give it an "id": otherwise later lines of that stream may be appended twice';
 
 /**
  * Imports all lines. Rejects when a line or an append fails. The message names the line and says
@@ -216,7 +219,8 @@ class Import {
     const { lines, exitCode } = describeFailure(refused?.cause ?? error);
     const { events } = this.#done;
     const message = `${refused === null ? '' : `line ${refused.number}: `}${lines.join('\n')}`;
-    return new CommandFailure(`${message}\n${events} events are in the store; ${AGAIN}`, exitCode, { cause: error });
+    const advice = refused === null ? AGAIN : `${AGAIN}\n${MOVING}`;
+    return new CommandFailure(`${message}\n${events} events are in the store; ${advice}`, exitCode, { cause: error });
   }
 }
 

@@ -4,7 +4,8 @@
  *
  * An id is derived from the name of the source, the line's place among the lines of its stream, and
  * its text. Inserting or deleting a line therefore changes only the ids of later lines of its
- * stream, and an import that stopped at that line has sent none of them.
+ * stream, and an import that stopped at that line has sent none of them. If the server refused the
+ * line, later lines of other streams may have been sent.
  */
 import { hash } from 'node:crypto';
 

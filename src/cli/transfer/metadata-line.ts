@@ -7,6 +7,8 @@
  * A truncation is not part of it: the file lacks the removed events, and their stream begins again
  * at revision 0 in the store that imports it.
  */
+import { InvalidArgumentError } from '../../client/index.ts';
+import { metadataMessage } from '../../client/stream-metadata.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { ACL_LISTS, readDocument, writeDocument } from '../../domain/metadata-document.ts';
@@ -59,7 +61,7 @@ export function formatMetadataLine(event: RecordedEvent): string | null {
 }
 
 /**
- * Parses a line, and validates it like the server does. Null: the line is not about metadata.
+ * Parses a line, and validates it like the SDK and the server do. Null: it is not about metadata.
  * Throws {@link EventLineError}.
  */
 export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLine | null {
@@ -78,6 +80,7 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
   const { maxCount = null, maxAgeSeconds = null, acl = null, custom } = metadata;
   try {
     validateUserStreamId(stream, () => '"stream"');
+    metadataMessage(metadata);
     const lists = acl === null ? null : { ...NO_LISTS, ...acl };
     const text = custom === undefined ? '' : JSON.stringify(custom);
     writeDocument({ maxCount, maxAgeSeconds, truncateBefore: null, acl: lists, custom: text });
@@ -85,8 +88,8 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
       id === undefined ? idOfLine(stream, line) : validateEventId(typeof id === 'string' ? id : '', () => '"id"');
     return { stream, id: given, metadata };
   } catch (error) {
-    if (isStoreError(error)) throw new EventLineError(error.message);
-    throw error instanceof TypeError ? new EventLineError('"acl" must have lists of names') : error;
+    if (isStoreError(error) || error instanceof InvalidArgumentError) throw new EventLineError(error.message);
+    throw error;
   }
 }
 

@@ -47,6 +47,10 @@ describe('a line with the metadata of a stream', () => {
       '{"streamMetadata":{}}',
       '{"stream":"s","streamMetadata":{"maxCount":0}}',
       '{"stream":"s","streamMetadata":{"acl":{"read":1}}}',
+      '{"stream":"s","streamMetadata":{"acl":{"raed":["ann"]}}}',
+      '{"stream":"s","streamMetadata":{"acl":true}}',
+      '{"stream":"s","streamMetadata":{"acl":{"read":[1]}}}',
+      '{"stream":"s","streamMetadata":{"maxCount":null}}',
       '{"stream":"s","streamMetadata":{"truncateBefore":1}}',
       '{"stream":"s","streamMetadata":{},"data":1}',
     ]) {

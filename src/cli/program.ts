@@ -12,6 +12,7 @@ import { addEmptyServerCommand } from './bench/empty-server-command.ts';
 import { addCertsCommand } from './certs/certs-command.ts';
 import { addCheckCommand } from './check/check-command.ts';
 import { addClusterCommand } from './cluster/cluster-command.ts';
+import { addCopyCommand } from './copy/copy-command.ts';
 import { addCqlCommand } from './cql/cql-command.ts';
 import { addDevClusterCommand } from './dev-cluster/dev-cluster-command.ts';
 import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../exit/exit-code.ts';
@@ -41,6 +42,7 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addConsumeCommand,
   addImportCommand,
   addExportCommand,
+  addCopyCommand,
   addCertsCommand,
   addUsersCommand,
   addRolesCommand,

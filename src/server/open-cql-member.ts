@@ -13,7 +13,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 
 /** The name of the store in its keyspace. */
-const STORE = 'main';
+export const STORE = 'main';
 /**
  * A silent leader is replaced after this many election timeouts. A database takes longer to answer
  * than a member does, and pauses to collect garbage.

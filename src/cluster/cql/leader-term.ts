@@ -28,7 +28,7 @@ import { IndexWriter } from './index-writer.ts';
  * Smaller runs than on a local disk: a new leader reads the events of up to one run, and they come
  * over the network.
  */
-const SHAPE: IndexShape = { runBits: 14, bucketBits: 6, mergeBits: 2 };
+export const SHAPE: IndexShape = { runBits: 14, bucketBits: 6, mergeBits: 2 };
 
 export interface TermParts {
   readonly tables: CqlTables;

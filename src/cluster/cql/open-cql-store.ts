@@ -2,11 +2,13 @@
  * Opens a store over the tables of a CQL database, and assembles its parts.
  */
 import { randomUUID } from 'node:crypto';
+import { StoreError } from '../../domain/errors.ts';
 import { assert, defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
 import type { CqlTables, NodeRecord } from '../../storage/cql/control-table.ts';
+import { copyNoteIn } from '../../storage/cql/copy-claim.ts';
 import { CqlReader } from '../../storage/cql/cql-reader.ts';
 import { FollowedState } from '../../storage/cql/followed-state.ts';
 import { LogPages } from '../../storage/cql/log-pages.ts';
@@ -55,6 +57,10 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
   const created = await ask(() => tables.control.create(fresh));
   // Reading again is safe: a repeated attempt may have found the record of the first one.
   const record = created.applied ? fresh : defined(await ask(() => tables.control.read()), 'the record of the store');
+  if (copyNoteIn(record) !== null) {
+    const details = { path: 'the keyspace', advice: 'complete it with "graveyar copy"' };
+    throw new StoreError('IDENTITY_CONFLICT', `the keyspace is an incomplete copy: ${details.advice}`, details);
+  }
   const pages = new LogPages(tables.log, ask);
   const reader = new CqlReader({ pages, table: tables.state, ask });
   const followed = await FollowedState.open(reader, await ask(() => readProgress(tables.state)), clock);

@@ -5,7 +5,7 @@
 import { defined } from '../../lib/assert.ts';
 import { corruption } from '../corruption.ts';
 import { groupOfPages } from '../group.ts';
-import type { EncodedGroup } from '../group.ts';
+import type { EncodedGroup, ItemGroup } from '../group.ts';
 import { INLINE_PAGE_BYTES, pagesOf } from '../page.ts';
 import type { RowGroup } from './fenced-log.ts';
 import type { LogChunk, LogRow, LogTable } from './log-table.ts';
@@ -17,7 +17,7 @@ export const CHUNK_BYTES = 256 * KiB;
 const INLINE_BYTES_MAX = 512 * KiB;
 
 /** The rows and chunks of a group. `id`: a new random UUID. The bytes are views into the group. */
-export function rowsOf(group: EncodedGroup, id: string): RowGroup {
+export function rowsOf(group: ItemGroup, id: string): RowGroup {
   const rows: LogRow[] = [];
   const chunks: LogChunk[] = [];
   let inline = 0;

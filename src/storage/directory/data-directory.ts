@@ -17,6 +17,9 @@ import { lockFile } from './file-lock.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from './identity-file.ts';
 import type { Identity } from './identity.ts';
 
+/** Exists while `graveyar copy` is writing the directory. */
+export const COPY_FILE = 'copy.json';
+
 export interface DataDirectoryOptions extends CreationOptions {
   readonly path: string;
   /** Default: the local disk. */
@@ -75,13 +78,16 @@ export class DataDirectory implements DataDirectoryPaths {
   /**
    * Begins a start of the member; call it before the member connects to others. Raises the
    * generation durably and stores the first owner. Throws IDENTITY_CONFLICT if the directory
-   * belongs to another owner or a fork of it was interrupted.
+   * belongs to another owner or is an incomplete fork or copy.
    *
    * @param owner Who runs the member (`--owner`), or null.
    */
   async beginStart(owner: string | null): Promise<void> {
     const { path } = this;
     const { forking, generation, owner: known } = this.#identity;
+    if (forking && (await this.#fileSystem.exists(`${path}/${COPY_FILE}`))) {
+      throw conflict(path, `${path} is an incomplete copy`, 'complete it with "graveyar copy"');
+    }
     if (forking) {
       const reason = `a fork of ${path} was interrupted`;
       throw conflict(path, reason, `run "graveyar cluster fork ${path}" again`);

@@ -12,8 +12,7 @@ import { corruption } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import { largeRecordKey, pageKey, positionOfKey, streamHeadKey } from '../keys.ts';
 import { itemsOfPage } from '../page.ts';
-import { StoredRecord } from '../record.ts';
-import { RemovedRange } from '../removed-records.ts';
+import { decodeItem, RemovedRange } from '../removed-records.ts';
 import type { PageItem } from '../removed-records.ts';
 import type { StoredAppend } from '../stored-append.ts';
 import { decodeHead } from '../values.ts';
@@ -79,7 +78,8 @@ export async function currentItems(view: StateView, position: number, value: Uin
   if (value !== null && value.length > 0) return itemsAt(position, value);
   if (value !== null) {
     const [large = null] = await view.keyValue.getMany([largeRecordKey(position)]);
-    if (large !== null) return checked(position, [new StoredRecord(large)]);
+    // A CQL log keeps every large page this way, also that of a stub.
+    if (large !== null) return checked(position, [decodeItem(large)]);
   }
   const [now = null] = await view.keyValue.getMany([pageKey(position)]);
   if (now !== null && now.length > 0) return itemsAt(position, now);

@@ -14,6 +14,7 @@ import type { KeyRange } from '../../../src/storage/keys.ts';
 import type { WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { Reclaimer } from '../../../src/storage/reclaim/reclaimer.ts';
+import type { Store } from '../../../src/storage/store.ts';
 import type { StoredAppend } from '../../../src/storage/stored-append.ts';
 import { proposed } from '../events.ts';
 import { ManualClock } from '../manual-clock.ts';
@@ -229,8 +230,12 @@ async function eventsOf(chunks: AsyncIterable<readonly StoredAppend[]>): Promise
   return events;
 }
 
+interface AnsweringState extends Pick<EventState, 'loadForDecision'> {
+  readonly reads: Pick<Store, 'listStreams' | 'readAll' | 'readStream' | 'readQuery' | 'metadata' | 'positionOf'>;
+}
+
 /** Everything that users can learn from a state. */
-export async function answersOf(state: EventState, ids: readonly RecordedEvent[]): Promise<unknown> {
+export async function answersOf(state: AnsweringState, ids: readonly RecordedEvent[]): Promise<unknown> {
   const { reads } = state;
   const answers: unknown[] = [await reads.listStreams('', null, 100)];
   for (const direction of ['forwards', 'backwards'] as const) {

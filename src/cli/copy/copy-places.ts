@@ -1,0 +1,67 @@
+/**
+ * Opens the engines of both ends of a copy, and runs it.
+ */
+import { copyStore } from '../../cluster/copy/copy-store.ts';
+import type { CopyOptions, CopyReport } from '../../cluster/copy/copy-store.ts';
+import { openCqlSource } from '../../cluster/copy/cql-source.ts';
+import { openCqlTarget } from '../../cluster/copy/cql-target.ts';
+import { openDirectorySource } from '../../cluster/copy/directory-source.ts';
+import { openDirectoryTarget } from '../../cluster/copy/directory-target.ts';
+import { CopyRefused } from '../../cluster/copy/ports.ts';
+import type { CopySource } from '../../cluster/copy/ports.ts';
+import type { Settings } from '../../config/settings.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { randomFraction } from '../../lib/random.ts';
+import { useDatabase } from '../../server/connect-database.ts';
+import { STORE } from '../../server/open-cql-member.ts';
+import type { CqlTables } from '../../storage/cql/control-table.ts';
+import { checkDatabase } from '../../storage/cql/driver/check-database.ts';
+import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
+import { askWithin } from '../../storage/cql/until-answered.ts';
+import type { StorePlace } from './store-place.ts';
+
+/** How long a database may be away. No client waits for a copy, so it is longer than in servers. */
+const ANSWER_MILLIS = 120_000;
+
+/** Rejects with errors that `describeFailure` can explain, and with the signal's reason. */
+export async function copyPlaces(
+  from: StorePlace,
+  to: StorePlace,
+  clock: Clock,
+  options: CopyOptions,
+): Promise<CopyReport> {
+  const retries = { clock, random: randomFraction };
+  // Ends reads that were begun ahead of time, which would keep the process alive.
+  const ended = new AbortController();
+  const end = (): void => {
+    ended.abort();
+  };
+  options.signal.addEventListener('abort', end, { once: true });
+  const ask = askWithin(retries, ended.signal, ANSWER_MILLIS);
+  const copy = (source: CopySource): Promise<CopyReport> =>
+    (to.kind === 'directory'
+      ? copyStore(source, (purpose) => openDirectoryTarget(to.path, purpose), options)
+      : useTables(to.settings, (tables) =>
+          copyStore(source, (purpose) => openCqlTarget(tables, { ask, retries }, purpose), options),
+        )
+    ).finally(() => source.close());
+  try {
+    if (from.kind === 'directory') return await copy(await openDirectorySource(from.path));
+    return await useTables(from.settings, async (tables) => copy(await openCqlSource(tables, ask)));
+  } catch (error) {
+    options.signal.throwIfAborted();
+    throw error instanceof CopyRefused ? new CommandFailure(error.message, EXIT.conflict, { cause: error }) : error;
+  } finally {
+    options.signal.removeEventListener('abort', end);
+    end();
+  }
+}
+
+function useTables<T>(settings: Settings, work: (tables: CqlTables) => Promise<T>): Promise<T> {
+  return useDatabase(settings, undefined, async (session) => {
+    await checkDatabase(session);
+    return work(databaseTables(session, STORE));
+  });
+}

@@ -15,6 +15,14 @@ storage:
   # storageClassName: fast
   whenDeleted: Retain
   whenQuarantined: Replace
+  # A ScyllaDB or Cassandra database instead of volumes:
+  # cql: { contactPoints: ['cassandra.db.svc:9042'], datacenter: dc1, keyspace: graveyar }
+
+autoscaling:
+  enabled: false
+  minReplicas: 2
+  maxReplicas: 10
+  cpuPercent: 80
 
 # bootstrap: { fromVolumes: [copy-of-data-shop-1-0] }
 

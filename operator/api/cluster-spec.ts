@@ -6,11 +6,13 @@
  * the API server needs to estimate the cost of the rule.
  */
 import { z } from 'zod';
+import { CQL_SERVERS_MAX, cqlStorage } from './cql-storage.ts';
 import {
   affinity,
   labelMap,
   quantityText,
   resources,
+  secretName,
   textMap,
   toleration,
   topologySpreadConstraint,
@@ -20,12 +22,6 @@ import { security, TLS_RULE } from './security.ts';
 
 /** An even number of voters tolerates no more failures than the odd number below it. */
 export const CLUSTER_SIZES = [1, 3, 5] as const;
-
-const secretName = z
-  .string()
-  .min(1)
-  .max(253)
-  .regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/);
 
 /** Keys that only the operator sets. */
 const OWN_KEYS = "key.startsWith('graveyar.dev/') || key.startsWith('app.kubernetes.io/')";
@@ -57,8 +53,10 @@ const storage = z
         }),
       })
       .describe(
-        "Size of each member's volume. Volumes grow where the storage class can expand them, and never shrink: the size can only be lowered to status.volumeSize, which a volume has reached.",
-      ),
+        "Size of each member's volume; not with cql. Volumes grow where the storage class can expand them, and never shrink: the size can only be lowered to status.volumeSize, which a volume has reached.",
+      )
+      .exactOptional(),
+    cql: cqlStorage.exactOptional(),
     storageClassName: z
       .string()
       .max(253)
@@ -78,10 +76,24 @@ const storage = z
       ),
   })
   .meta(
-    rules({
-      rule: 'has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)',
-      message: 'storageClassName is immutable',
-    }),
+    rules(
+      {
+        rule: 'has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)',
+        message: 'storageClassName is immutable',
+      },
+      {
+        rule: 'has(self.size) != has(self.cql)',
+        message: 'must have either size, for volumes, or cql, for a database',
+      },
+      {
+        rule: '!has(self.cql) || !has(self.storageClassName)',
+        message: 'storageClassName cannot be combined with cql',
+      },
+      {
+        rule: 'has(self.cql) == has(oldSelf.cql)',
+        message: 'the engine cannot be changed: move the data with "graveyar copy", and create another GraveyarCluster',
+      },
+    ),
   );
 
 const tls = z
@@ -185,17 +197,13 @@ export const clusterSpec = z
     replicas: z
       .int()
       .min(1)
-      .max(5)
+      .max(CQL_SERVERS_MAX)
       .default(3)
-      .meta(
-        rules({
-          rule: `self in [${CLUSTER_SIZES.join(', ')}]`,
-          message: 'must be 1, 3 or 5',
-        }),
-      )
-      .describe('Number of voting members: 1, 3 or 5. Scaling adds or removes one member at a time.'),
+      .describe(
+        `Number of voting members: 1, 3 or 5. Scaling adds or removes one member at a time. With storage.cql, the number of servers: 1 to ${CQL_SERVERS_MAX}.`,
+      ),
     image: image.describe('Image of the members.'),
-    storage: storage.describe('Volumes of the members.'),
+    storage: storage.describe('Volumes of the members, or a database.'),
     bootstrap: bootstrap.exactOptional(),
     resources: resources.default({}).describe('Resources of each member.'),
     security: security.prefault({}).describe('Encryption of connections, and authentication of clients.'),
@@ -212,6 +220,15 @@ export const clusterSpec = z
         message: 'bootstrap is immutable: to create a cluster from volumes, create another GraveyarCluster',
       },
       TLS_RULE,
+      {
+        rule: `has(self.storage.cql) || self.replicas in [${CLUSTER_SIZES.join(', ')}]`,
+        fieldPath: '.replicas',
+        message: 'must be 1, 3 or 5',
+      },
+      {
+        rule: '!has(self.storage.cql) || !has(self.bootstrap)',
+        message: 'bootstrap cannot be combined with storage.cql',
+      },
     ),
   )
   .describe('Desired state of the cluster.');

@@ -106,7 +106,7 @@ export const clusterStatus = z
       .array(member)
       .max(16)
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['id'] })
-      .describe('Members, by id.')
+      .describe('Members, by id. With storage.cql, up to 16 of the servers; they are listed as voters.')
       .exactOptional(),
     conditions: z
       .array(condition)

@@ -42,7 +42,7 @@ const OBJECT_RULES = [
   MODE_RULE,
   ...['clusterId', 'bootstrapMember', 'formed'].map(immutableStatus),
   {
-    rule: 'self.spec.storage.size == oldSelf.spec.storage.size || !has(self.status) || !has(self.status.volumeSize) || !isQuantity(self.spec.storage.size) || !isQuantity(self.status.volumeSize) || quantity(self.spec.storage.size).compareTo(quantity(self.status.volumeSize)) >= 0',
+    rule: '!has(self.spec.storage.size) || !has(oldSelf.spec.storage.size) || self.spec.storage.size == oldSelf.spec.storage.size || !has(self.status) || !has(self.status.volumeSize) || !isQuantity(self.spec.storage.size) || !isQuantity(self.status.volumeSize) || quantity(self.spec.storage.size).compareTo(quantity(self.status.volumeSize)) >= 0',
     messageExpression:
       "'spec.storage.size cannot become ' + self.spec.storage.size + ': a volume has reached ' + self.status.volumeSize + ', and volumes never shrink'",
   },

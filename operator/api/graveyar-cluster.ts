@@ -34,7 +34,10 @@ const graveyarCluster = z.object({
   apiVersion: z.literal(API_GROUP_VERSION),
   kind: z.literal(KIND),
   metadata,
-  spec: clusterSpec,
+  spec: clusterSpec.refine(({ storage }) => (storage.size === undefined) !== (storage.cql === undefined), {
+    path: ['storage'],
+    message: 'must have either size or cql',
+  }),
   status: clusterStatus.exactOptional(),
 });
 
@@ -58,6 +61,11 @@ export function parseGraveyarCluster(object: unknown): GraveyarCluster {
   if (result.success) return result.data;
   const problems = result.error.issues.map(({ path, message }) => `${path.map(String).join('.')}: ${message}`);
   throw new InvalidCluster(`not a valid ${KIND} of ${API_GROUP_VERSION}: ${problems.join('; ')}`);
+}
+
+/** The size of each member's volume. A cluster over a database has none. */
+export function volumeSizeOf({ spec }: GraveyarCluster): string {
+  return spec.storage.size ?? '0';
 }
 
 /** Whether the user has paused the operator for this cluster. */

@@ -31,6 +31,13 @@ export const resources = z.object({
   limits: quantities('Maximum resources.').exactOptional(),
 });
 
+/** The name of a Secret. */
+export const secretName = z
+  .string()
+  .min(1)
+  .max(253)
+  .regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/);
+
 /** Labels or annotations. */
 export const textMap = z.record(z.string(), z.string());
 

@@ -7,6 +7,8 @@ import { z } from 'zod';
 /** A CEL rule of the API server. */
 export interface Rule {
   readonly rule: string;
+  /** The field that a failure names, relative to the object of the rule. */
+  readonly fieldPath?: string;
   readonly message?: string;
   readonly messageExpression?: string;
 }

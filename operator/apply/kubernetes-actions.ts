@@ -2,6 +2,7 @@
  * The actions that change Kubernetes objects. All are idempotent. An object that was deleted or
  * replaced since it was observed is left alone.
  */
+import { volumeSizeOf } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { isApiError } from '../kubernetes/api-error.ts';
 import type { Kind } from '../kubernetes/kind.ts';
@@ -119,7 +120,7 @@ export async function resizeClaim(
 ): Promise<void> {
   const { namespace } = cluster.metadata;
   // Keeps the user's notation if it has the same value.
-  const { size } = cluster.spec.storage;
+  const size = volumeSizeOf(cluster);
   const storage = bytesOf(size) === bytes ? size : String(bytes);
   const patch = { metadata: { uid: claimUid }, spec: { resources: { requests: { storage } } } };
   const claim = await unlessGone(

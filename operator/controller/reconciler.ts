@@ -32,7 +32,9 @@ import type { MemberPool, MemberTarget } from '../observe/member-pool.ts';
 import type { MemberTlsSource } from '../observe/member-tls.ts';
 import type { MissingPods } from '../observe/missing-pods.ts';
 import { observeCluster } from '../observe/observe-cluster.ts';
+import { observeCql } from '../observe/observe-cql.ts';
 import type { Plan, Step, Upkeep } from '../plan/action.ts';
+import { planCql } from '../plan/cql-plan.ts';
 import { planForInvalid } from '../plan/invalid-object.ts';
 import type { ObservedFailure } from '../plan/observed.ts';
 import { plan } from '../plan/plan.ts';
@@ -150,7 +152,9 @@ export class Reconciler {
       podErrors: await missingPods.errors(key, cluster, objects, { signal }),
       lastFailures: this.#failures.get(key) ?? [],
     });
-    return { cluster, objects, members: statuses.targets, plan: plan(observed) };
+    const { cql } = cluster.spec.storage;
+    const planned = cql === undefined ? plan(observed) : planCql(observeCql(cluster, cql, objects, observed));
+    return { cluster, objects, members: statuses.targets, plan: planned };
   }
 
   async #carryOut(key: string, look: Look, signals: ReconcileSignals): Promise<Outcome> {

@@ -32,6 +32,7 @@ export async function findUnlabelled(
   known: ClusterObjects,
   limits: CallLimits,
 ): Promise<Unlabelled> {
+  if (cluster.spec.storage.cql !== undefined) return { objects: known, unlabelled: [], strayClaims: [] };
   const { statefulSets, pods } = known;
   const all = isFormed(cluster.status ?? {}) ? null : await findClaims(api, cluster, statefulSets, limits);
   const without = (labelled: readonly KubernetesObject[]): string[] => {

@@ -33,6 +33,16 @@ interface Condition {
   readonly lastTransitionTime?: string;
 }
 
+/** A Deployment. */
+export interface Deployment extends KubernetesObject {
+  readonly status?: {
+    readonly observedGeneration?: number;
+    readonly replicas?: number;
+    readonly updatedReplicas?: number;
+    readonly conditions?: readonly Condition[];
+  };
+}
+
 interface Ended {
   readonly exitCode?: number;
   readonly reason?: string;
@@ -91,6 +101,7 @@ export interface Secret extends KubernetesObject {
 
 export const clusterKind = namespacedKind(API_GROUP_VERSION, KIND, PLURAL);
 export const statefulSetKind = namespacedKind<StatefulSet>('apps/v1', 'StatefulSet', 'statefulsets');
+export const deploymentKind = namespacedKind('apps/v1', 'Deployment', 'deployments');
 export const podKind = namespacedKind<Pod>('v1', 'Pod', 'pods');
 export const claimKind = namespacedKind<Claim>('v1', 'PersistentVolumeClaim', 'persistentvolumeclaims');
 export const secretKind = namespacedKind<Secret>('v1', 'Secret', 'secrets');
@@ -102,6 +113,7 @@ export const sharedKinds: readonly Kind[] = [
   namespacedKind('rbac.authorization.k8s.io/v1', 'Role', 'roles'),
   namespacedKind('rbac.authorization.k8s.io/v1', 'RoleBinding', 'rolebindings'),
   namespacedKind('policy/v1', 'PodDisruptionBudget', 'poddisruptionbudgets'),
+  deploymentKind,
 ];
 
 /** The uid of the controlling owner; null: none. */

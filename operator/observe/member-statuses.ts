@@ -9,6 +9,7 @@ import { queryMembers, targetOf, usesTls } from './query-members.ts';
 import type { PodAddress } from './query-members.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import type { MemberPool, MemberTarget } from './member-pool.ts';
+import { serverPods } from './observe-cql.ts';
 import { SecretUnreadable } from './read-secret.ts';
 import { secretNames } from '../resources/security.ts';
 import type { MemberTls, MemberTlsSource } from './member-tls.ts';
@@ -43,17 +44,20 @@ export async function fetchMemberStatuses(
   const targets = new Map<string, MemberTarget | null>(
     ownStatefulSets(cluster, statefulSets).map((set) => [memberOf(set), null]),
   );
-  const own = memberPods(pods);
-  for (const pod of own) targets.set(memberOf(pod), null);
+  const own =
+    cluster.spec.storage.cql === undefined
+      ? memberPods(pods).map((pod) => [memberOf(pod), pod] as const)
+      : serverPods(pods);
+  for (const [name] of own) targets.set(name, null);
   // Members that were started before TLS was turned on do not need the Secrets.
-  const read = !own.some(usesTls) ? null : await readTls(tls, cluster, { signal });
+  const read = !own.some(([, pod]) => usesTls(pod)) ? null : await readTls(tls, cluster, { signal });
   if (read instanceof SecretUnreadable) {
     pool.retain(clusterKey, new Set());
     const answer = { kind: 'unreachable', reason: read.message } as const;
     const answers = new Map([...targets.keys()].map((member) => [member, answer] as const));
     return { targets, answers, secretError: read.message };
   }
-  for (const pod of own) targets.set(memberOf(pod), targetOf(cluster, pod, read, addressOf));
+  for (const [name, pod] of own) targets.set(name, targetOf(cluster, pod, read, addressOf));
   pool.retain(clusterKey, new Set([...targets.values()].flatMap((target) => target?.podUid ?? [])));
   const refusals: string[] = [];
   const limits = { signal, deadlineMillis: statusMillis };

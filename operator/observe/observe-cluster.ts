@@ -2,7 +2,7 @@
  * Translates Kubernetes objects and member statuses into the input of the plan. Pure.
  */
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
-import { isPaused } from '../api/graveyar-cluster.ts';
+import { isPaused, volumeSizeOf } from '../api/graveyar-cluster.ts';
 import { editsOfOthers } from '../kubernetes/field-ownership.ts';
 import type { KubernetesObject } from '../kubernetes/object.ts';
 import { refOf } from '../kubernetes/object.ts';
@@ -14,7 +14,8 @@ import { certificateHosts, isSecured, issuesCertificates } from '../resources/se
 import { templateHash } from '../resources/pod-template.ts';
 import { sharedObjects } from '../resources/shared-objects.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
-import { includes } from './includes.ts';
+import { includes, isPresent } from './includes.ts';
+import { deploymentKind } from './kinds.ts';
 import { extraClaims, memberClaims, memberOf, memberPods, ownStatefulSets } from './member-objects.ts';
 import { observeClaim } from './observe-claim.ts';
 import { observePod, observeStatefulSet } from './observe-stateful-set.ts';
@@ -66,8 +67,8 @@ export function observeCluster(
       deleting: metadata.deletionTimestamp !== undefined,
       paused: isPaused(cluster),
       replicas: spec.replicas,
-      storageBytes: bytesOf(spec.storage.size),
-      storageSize: spec.storage.size,
+      storageBytes: bytesOf(volumeSizeOf(cluster)),
+      storageSize: volumeSizeOf(cluster),
       reachedBytes: status.volumeSize === undefined ? null : bytesOf(status.volumeSize),
       whenDeleted: spec.storage.whenDeleted,
       whenQuarantined: spec.storage.whenQuarantined,
@@ -111,13 +112,19 @@ function copiesOf({ metadata: { name }, spec: { bootstrap } }: GraveyarCluster):
   return memberNames(name).filter((member) => bootstrap?.fromVolumes.includes(claimName(member)) === true);
 }
 
+/** The API server normalizes the values of a pod template. Its managers reveal edits of them. */
+function withoutTemplate(wanted: KubernetesObject): KubernetesObject {
+  return { ...wanted, spec: { ...(wanted.spec as object), template: undefined } };
+}
+
 function areCurrent(cluster: GraveyarCluster, actual: readonly KubernetesObject[]): boolean {
   return sharedObjects(cluster).every((wanted) =>
     actual.some(
       (object) =>
         object.kind === wanted.kind &&
         refOf(object).name === wanted.metadata.name &&
-        includes(object, wanted) &&
+        includes(object, wanted.kind === deploymentKind.kind ? withoutTemplate(wanted) : wanted) &&
+        includes(object, wanted, isPresent) &&
         editsOfOthers(object, FIELD_MANAGER).length === 0,
     ),
   );

@@ -36,7 +36,8 @@ export function targetOf(
   addressOf: PodAddress,
 ): MemberTarget | null {
   const address = addressOf(pod);
-  const member = pod.metadata?.labels?.[LABEL.member];
+  // The certificate of servers over a database is valid for any name under their Service.
+  const member = cluster.spec.storage.cql === undefined ? pod.metadata?.labels?.[LABEL.member] : cluster.metadata.name;
   if (address === null || member === undefined) return null;
   const { name, namespace } = cluster.metadata;
   const serverName = memberHost(name, namespace, member);

@@ -26,7 +26,10 @@ export type Upkeep =
    * online. A request that the volume has not reached can also be lowered.
    */
   | { readonly kind: 'resize-claim'; readonly member: string; readonly claimUid: string; readonly bytes: number }
-  /** Server-side apply of Services, ServiceAccount, Role, RoleBinding and PodDisruptionBudget. */
+  /**
+   * Server-side apply of Services, ServiceAccount, Role, RoleBinding and PodDisruptionBudget, and
+   * of the Deployment of a cluster over a database.
+   */
   | { readonly kind: 'apply-shared-objects' }
   /**
    * Writes the Secrets that the operator manages, if still necessary: certificates,

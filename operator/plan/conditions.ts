@@ -14,7 +14,8 @@ import type { Intent, Situation } from './concern.ts';
 import type { Problem } from './problem.ts';
 
 type ConditionType = (typeof CONDITION_TYPES)[number];
-type Verdict = Pick<ClusterCondition, 'status' | 'reason' | 'message'>;
+export type Verdict = Pick<ClusterCondition, 'status' | 'reason' | 'message'>;
+export type Verdicts = readonly (readonly [ConditionType, Verdict])[];
 
 /** The limit of the API server. */
 const MESSAGE_LENGTH_MAX = 32_768;
@@ -26,12 +27,18 @@ export function conditionsOf(
   intent: Intent | null,
   problems: readonly Problem[],
 ): ClusterCondition[] {
-  const { now, resource } = situation.observed;
-  const verdicts: readonly (readonly [ConditionType, Verdict])[] = [
+  return datedConditions(situation.observed, [
     ['Available', available(situation, view)],
     ['Progressing', progressing(situation, view, intent)],
     ['Degraded', degraded(view, problems)],
-  ];
+  ]);
+}
+
+/** The conditions for these verdicts, each with the time since which it has its status. */
+export function datedConditions(
+  { now, resource }: Pick<Situation['observed'], 'now' | 'resource'>,
+  verdicts: Verdicts,
+): ClusterCondition[] {
   return verdicts.map(([type, verdict]) => {
     const before = (resource.status.conditions ?? []).find((one) => one.type === type);
     const lastTransitionTime = before?.status === verdict.status ? before.lastTransitionTime : now;

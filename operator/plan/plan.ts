@@ -44,7 +44,7 @@ const CONCERNS: readonly Concern[] = [
 ];
 
 /** How often members are queried while something is in progress, and otherwise. */
-const BUSY_MILLIS = 2_000;
+export const BUSY_MILLIS = 2_000;
 export const SETTLED_MILLIS = 15_000;
 
 /** `rules` are replaced in tests only. */

@@ -46,7 +46,13 @@ export function problemsOf(
   return found.filter((problem) => problem !== null);
 }
 
-function secretUnreadable({ observed: { secretError } }: Situation): Problem | null {
+/** What is known of failures, with either engine. */
+interface Failures {
+  readonly observed: Pick<Situation['observed'], 'secretError' | 'lastFailures'>;
+}
+
+/** Null: the operator has the Secrets that it needs to query members. */
+export function secretUnreadable({ observed: { secretError } }: Failures): Problem | null {
   if (secretError === null) return null;
   return { reason: 'SecretUnreadable', message: `the operator cannot query the members: ${secretError}` };
 }
@@ -139,7 +145,8 @@ const UPKEEP: Readonly<Record<Upkeep['kind'], string | null>> = {
   'resize-claim': null,
 };
 
-function failedUpkeep({ observed: { lastFailures } }: Situation, upkeep: readonly Upkeep[]): Problem | null {
+/** Null: none of this upkeep failed the last time. */
+export function failedUpkeep({ observed: { lastFailures } }: Failures, upkeep: readonly Upkeep[]): Problem | null {
   const kinds = [...new Set(upkeep.map(({ kind }) => kind))];
   const failed = kinds.flatMap((kind) => {
     const what = UPKEEP[kind];

@@ -14,7 +14,7 @@ import type { Problem } from './problem.ts';
 import { reachedSize } from './volume-size.ts';
 
 /** The limit of the schema. */
-const MEMBERS_MAX = 16;
+export const MEMBERS_MAX = 16;
 
 /** The complete status. `decided` is added to it. */
 export function statusOf(

@@ -3,7 +3,7 @@
  *
  * This includes the only member of a cluster: a budget of zero would block every drain of its node
  * forever. Pods that are not ready can only be evicted while the budget is met (IfHealthyBudget),
- * as they still have a vote.
+ * as they still have a vote. Servers over a database have none.
  */
 import type { V1PodDisruptionBudget } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
@@ -21,7 +21,7 @@ export function disruptionBudget(cluster: GraveyarCluster): Built<V1PodDisruptio
     spec: {
       maxUnavailable: 1,
       selector: { matchLabels: clusterSelector(name) },
-      unhealthyPodEvictionPolicy: 'IfHealthyBudget',
+      unhealthyPodEvictionPolicy: cluster.spec.storage.cql === undefined ? 'IfHealthyBudget' : 'AlwaysAllow',
     },
   };
 }

@@ -4,7 +4,7 @@
  * Readiness means that the member serves, liveness that the process works. Neither depends on a
  * quorum, so losing it restarts no pod.
  */
-import type { V1Container, V1EnvVar, V1Probe } from '@kubernetes/client-node';
+import type { V1Container, V1ContainerPort, V1EnvVar, V1Probe } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { Plain } from './built-object.ts';
 import { isSecured, secretNames, tlsOf } from './security.ts';
@@ -31,7 +31,7 @@ export const MOUNT = {
 } as const;
 
 /** All addresses of the pod, IPv4 and IPv6. */
-const EVERYWHERE = '::';
+export const EVERYWHERE = '::';
 
 /** What the restricted Pod Security Standard requires of a container. */
 export const RESTRICTED = {
@@ -42,19 +42,36 @@ export const RESTRICTED = {
   runAsNonRoot: true,
 };
 
+/** A flag and its value; null: it has none. */
+export type Flag = [string, string | number | null];
+
 /** The container of this member. */
 export function memberContainer(cluster: GraveyarCluster, member: string): Plain<V1Container> {
+  const container = serverContainer(cluster, flags(cluster, member));
+  return {
+    ...container,
+    ports: [...(container.ports ?? []), containerPort('peers')],
+    volumeMounts: [{ name: DATA_VOLUME, mountPath: MOUNT.data }, ...mounts(cluster)],
+  };
+}
+
+function containerPort(name: keyof typeof PORTS): Plain<V1ContainerPort> {
+  return { name, containerPort: PORTS[name], protocol: 'TCP' };
+}
+
+/** What the containers of both engines have in common. */
+export function serverContainer(cluster: GraveyarCluster, given: readonly Flag[]): Plain<V1Container> {
   const { image, resources } = cluster.spec;
   return {
     name: CONTAINER,
     image: image.reference,
     imagePullPolicy: image.pullPolicy,
-    args: ['serve', ...flags(cluster, member).map(([name, value]) => (value === null ? name : `${name}=${value}`))],
+    args: ['serve', ...given.map(([name, value]) => (value === null ? name : `${name}=${value}`))],
     env: [
       { name: 'POD_NAME', valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: 'metadata.name' } } },
       ...clientVariables(cluster),
     ],
-    ports: Object.entries(PORTS).map(([name, containerPort]) => ({ name, containerPort, protocol: 'TCP' })),
+    ports: [containerPort('grpc'), containerPort('metrics')],
     ...probes(),
     ...(Object.keys(resources).length === 0 ? {} : { resources: textResources(resources) }),
     securityContext: RESTRICTED,
@@ -71,8 +88,7 @@ export function ownerOf({ metadata: { name, namespace } }: GraveyarCluster): str
   return `${namespace}/${name}`;
 }
 
-/** Null: a flag without a value. */
-function flags(cluster: GraveyarCluster, member: string): [string, string | number | null][] {
+function flags(cluster: GraveyarCluster, member: string): Flag[] {
   const { name, namespace } = cluster.metadata;
   const { settings } = cluster.spec;
   return [
@@ -109,7 +125,7 @@ function sizeFlag(flag: string, quantity: string): [string, string] {
 }
 
 /** Only the spec can allow a member to run without TLS or authentication. */
-function securityFlags(cluster: GraveyarCluster): [string, string | null][] {
+export function securityFlags(cluster: GraveyarCluster): [string, string | null][] {
   if (!isSecured(cluster)) return [['--insecure', null]];
   const switches = cluster.spec.security.mode === 'Preferred' ? ['--tls-optional', '--insecure'] : ['--authentication'];
   return [
@@ -129,7 +145,8 @@ function clientVariables(cluster: GraveyarCluster): Plain<V1EnvVar>[] {
   ];
 }
 
-function tlsFlags(cluster: GraveyarCluster): [string, string][] {
+/** The flags for the mounted certificates. */
+export function tlsFlags(cluster: GraveyarCluster): [string, string][] {
   const tls = tlsOf(cluster);
   const client: [string, string][] = [
     ['--tls-certificate', `${MOUNT.clientTls}/tls.crt`],
@@ -157,7 +174,6 @@ function mounts(cluster: GraveyarCluster): Mounts {
   const secret = (name: Exclude<keyof typeof VOLUME, 'scratch'>, isMounted: boolean): Mounts =>
     isMounted ? [{ name: VOLUME[name], mountPath: MOUNT[name], readOnly: true }] : [];
   return [
-    { name: DATA_VOLUME, mountPath: MOUNT.data },
     { name: VOLUME.scratch, mountPath: MOUNT.scratch },
     ...secret('clientTls', client !== undefined),
     ...secret('clientAuthority', client?.clientAuthoritySecretName !== undefined),

@@ -6,6 +6,7 @@
  * StatefulSet never deletes the volume.
  */
 import type { V1StatefulSet } from '@kubernetes/client-node';
+import { volumeSizeOf } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built } from './built-object.ts';
@@ -56,7 +57,7 @@ export function memberStatefulSet(
           metadata: { name: DATA_VOLUME, labels: selector },
           spec: {
             accessModes: ['ReadWriteOnce'],
-            resources: { requests: { storage: claimSize ?? storage.size } },
+            resources: { requests: { storage: claimSize ?? volumeSizeOf(cluster) } },
             volumeMode: 'Filesystem',
             ...(storage.storageClassName === undefined ? {} : { storageClassName: storage.storageClassName }),
           },

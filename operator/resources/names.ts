@@ -98,9 +98,14 @@ export function accountName(cluster: string): string {
   return `${cluster}-members`;
 }
 
+/** The DNS name of the headless Service, under which each pod has its own. */
+export function peersDomain(cluster: string, namespace: string): string {
+  return `${peersServiceName(cluster)}.${namespace}.svc`;
+}
+
 /** The DNS name of a member within the Kubernetes cluster. */
 export function memberHost(cluster: string, namespace: string, member: string): string {
-  return `${podName(member)}.${peersServiceName(cluster)}.${namespace}.svc`;
+  return `${podName(member)}.${peersDomain(cluster, namespace)}`;
 }
 
 /** `host:port` for other members. */

@@ -3,7 +3,7 @@
  * (kubernetes.io/docs/concepts/security/pod-security-standards) and spreads members over nodes and
  * zones.
  */
-import type { V1PodSpec, V1Volume } from '@kubernetes/client-node';
+import type { V1Container, V1PodSpec, V1Volume } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { Plain } from './built-object.ts';
 import { copiedVolumes, forkContainer, isForking } from './fork-container.ts';
@@ -28,7 +28,7 @@ const USER_ID = 65_532;
 const SHUTDOWN_MARGIN_SECONDS = 10;
 
 /** Readable only by the group of the container. */
-const SECRET_MODE = 0o440;
+export const SECRET_MODE = 0o440;
 
 /** The template of this member's pod. */
 export function podTemplate(cluster: GraveyarCluster, member: string): PodTemplate {
@@ -54,11 +54,18 @@ function unhashedTemplate(cluster: GraveyarCluster, member: string): PodTemplate
 }
 
 function podSpec(cluster: GraveyarCluster, member: string): Plain<V1PodSpec> {
-  const { image, scheduling, settings } = cluster.spec;
   return {
     automountServiceAccountToken: true,
     ...(isForking(cluster) ? { initContainers: [forkContainer(cluster, member)] } : {}),
-    containers: [memberContainer(cluster, member)],
+    ...serverPodSpec(cluster, memberContainer(cluster, member)),
+  };
+}
+
+/** What the pods of both engines have in common. */
+export function serverPodSpec(cluster: GraveyarCluster, container: Plain<V1Container>): Plain<V1PodSpec> {
+  const { image, scheduling, settings } = cluster.spec;
+  return {
+    containers: [container],
     // The variables for Services are not used.
     enableServiceLinks: false,
     ...(image.pullSecrets.length === 0 ? {} : { imagePullSecrets: image.pullSecrets }),

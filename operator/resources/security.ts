@@ -36,12 +36,19 @@ export function isSecured({ spec: { security } }: GraveyarCluster): boolean {
 
 /** Whether the operator issues certificates, because the spec does not name all of them. */
 export function issuesCertificates(cluster: GraveyarCluster): boolean {
-  const { tls } = cluster.spec;
-  return isSecured(cluster) && (tls?.client === undefined || tls.peers === undefined);
+  const { tls, storage } = cluster.spec;
+  return isSecured(cluster) && (tls?.client === undefined || (tls.peers === undefined && storage.cql === undefined));
 }
 
 /** The Secrets with the certificates that members use. A missing part: they use no TLS there. */
 export function tlsOf(cluster: GraveyarCluster): Tls {
+  const tls = wantedTls(cluster);
+  if (cluster.spec.storage.cql === undefined) return tls;
+  // Servers over a database have no peer port.
+  return tls.client === undefined ? {} : { client: tls.client };
+}
+
+function wantedTls(cluster: GraveyarCluster): Tls {
   const { tls = {} } = cluster.spec;
   if (!isSecured(cluster)) return tls;
   const own = { secretName: secretNames(cluster.metadata.name).certificate };

@@ -17,10 +17,14 @@ import {
 } from './names.ts';
 import { tlsOf } from './security.ts';
 
-/** `<cluster>-rw` selects the pod with the leader's label. */
+/**
+ * `<cluster>-rw` selects the pod with the leader's label. Over a database, no pod has it: the
+ * Service selects all ready servers, which forward appends.
+ */
 export function readWriteService(cluster: GraveyarCluster): Built<V1Service> {
   const { name } = cluster.metadata;
-  const selector = { ...clusterSelector(name), [LABEL.role]: LEADER_ROLE };
+  const role = cluster.spec.storage.cql === undefined ? { [LABEL.role]: LEADER_ROLE } : {};
+  const selector = { ...clusterSelector(name), ...role };
   return clientService(cluster, readWriteServiceName(name), 'rw', selector);
 }
 
@@ -49,7 +53,7 @@ export function peersService(cluster: GraveyarCluster): Built<V1Service> {
         grpcPort(cluster),
         port('metrics'),
         // A service mesh must not parse the protocol between members.
-        { ...port('peers'), appProtocol: 'tcp' },
+        ...(cluster.spec.storage.cql === undefined ? [{ ...port('peers'), appProtocol: 'tcp' }] : []),
       ],
     },
   };

@@ -8,6 +8,7 @@
  */
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { BuiltObject } from './built-object.ts';
+import { cqlDeployment } from './cql-deployment.ts';
 import { disruptionBudget } from './disruption-budget.ts';
 import { memberRole, memberRoleBinding, memberServiceAccount } from './member-account.ts';
 import { OBJECT_HASH_ANNOTATION } from './names.ts';
@@ -16,14 +17,15 @@ import { hashOf } from './template-hash.ts';
 
 /** All shared objects. */
 export function sharedObjects(cluster: GraveyarCluster): BuiltObject[] {
+  const { cql } = cluster.spec.storage;
   return [
     memberServiceAccount,
-    memberRole,
-    memberRoleBinding,
+    ...(cql === undefined ? [memberRole, memberRoleBinding] : []),
     peersService,
     readService,
     readWriteService,
     disruptionBudget,
+    ...(cql === undefined ? [] : [() => cqlDeployment(cluster, cql)]),
   ].map((build) => hashed(build(cluster)));
 }
 

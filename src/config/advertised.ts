@@ -2,6 +2,7 @@
  * Where others reach a member of a cluster, as its settings say.
  */
 import { isEverywhere, parseHostPort, printHostPort } from '../net/host-port.ts';
+import { podHost } from '../net/pod-host.ts';
 import type { Settings } from './settings.ts';
 
 const DEFAULT_PEER_PORT = 4002;
@@ -41,8 +42,10 @@ export function peerAddressOf(settings: Settings): string {
  * the host where the other members reach it.
  */
 export function clientAddressOf(settings: Settings): string {
-  const { advertiseClient, host, port } = settings;
-  if (advertiseClient !== null) return advertiseClient;
+  const { advertiseClient, kubernetesPodIp, host, port } = settings;
+  if (advertiseClient !== null) {
+    return kubernetesPodIp === null ? advertiseClient : podHost(kubernetesPodIp, advertiseClient);
+  }
   const peerHost = parseHostPort(peerAddressOf(settings))?.host ?? host;
   return printHostPort({ host: isEverywhere(host) ? peerHost : host, port });
 }

@@ -156,6 +156,9 @@ function checkRelations(settings: Settings, problems: string[]): void {
   if (settings.port !== 0 && settings.port === settings.metricsPort && settings.host === settings.metricsHost) {
     problems.push(`--port and --metrics-port: both are ${settings.port} on ${settings.host}; they must differ`);
   }
+  if (settings.kubernetesPodIp !== null && settings.advertiseClient === null) {
+    problems.push('--kubernetes-pod-ip: needs --advertise-client with the name of a headless Service');
+  }
   checkCluster(settings, problems);
   checkStorage(settings, problems);
   const exposure = exposureProblem(settings);

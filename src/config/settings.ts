@@ -233,8 +233,12 @@ export const settings = {
     'name of the pod that this server runs in; the server labels it graveyar.dev/role=leader while it leads',
     '<name>',
   ),
+  kubernetesPodIp: optionalTextSetting(
+    'IP address of a pod without a stable name; --advertise-client then names its headless Service, and the server advertises itself under it, like 10-1-2-3.service.namespace.svc',
+    '<address>',
+  ),
   kubernetesCredentials: textSetting(
-    'directory with the namespace, the token and the API server CA of that pod',
+    'directory with the namespace, the token and the API server CA of the pod',
     '<path>',
     '/var/run/secrets/kubernetes.io/serviceaccount',
   ),

@@ -9,6 +9,7 @@ import type { Clock } from '../lib/clock.ts';
 import { withDeadline } from '../lib/deadline.ts';
 import { parseHostPort, printHostPort } from '../net/host-port.ts';
 import type { HostPort } from '../net/host-port.ts';
+import { podAddressIn } from '../net/pod-host.ts';
 import type { TlsSource } from '../net/tls-source.ts';
 import type { CallFacts } from '../wire/call-facts.ts';
 import { AUTHORIZATION, CLIENT, FORWARDED } from '../wire/headers.ts';
@@ -85,9 +86,7 @@ export class LeaderConnections {
 
   #connection(place: HostPort, tls: TlsSource | null): Connection {
     const key = `${printHostPort(place)} ${tls === null ? 'without' : 'with'} TLS`;
-    const connection =
-      this.#connections.get(key) ??
-      new Connection(place, { tls, clock: this.#clock, channel: channelOptions, proxy: null });
+    const connection = this.#connections.get(key) ?? this.#create(place, tls);
     this.#connections.delete(key);
     this.#connections.set(key, connection);
     for (const [oldest, old] of this.#connections) {
@@ -96,6 +95,18 @@ export class LeaderConnections {
       old.release();
     }
     return connection;
+  }
+
+  /** A pod whose name has its address is reached without DNS. */
+  #create({ host, port }: HostPort, source: TlsSource | null): Connection {
+    const tls = source && {
+      serverName: host,
+      get current() {
+        return source.current;
+      },
+    };
+    const place = { host: podAddressIn(host) ?? host, port };
+    return new Connection(place, { tls, clock: this.#clock, channel: channelOptions, proxy: null });
   }
 }
 

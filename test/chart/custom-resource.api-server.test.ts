@@ -5,7 +5,7 @@ import { customResourceDefinition } from '../../operator/api/custom-resource-def
 import { parseGraveyarCluster } from '../../operator/api/graveyar-cluster.ts';
 import { clusterSelectorText } from '../../operator/resources/names.ts';
 import { FULL_SPEC } from '../tooling/charts/chart-values.ts';
-import { clusterWith, MINIMAL_SPEC } from '../support/operator/cluster-specs.ts';
+import { clusterWith, MINIMAL_CQL, MINIMAL_SPEC } from '../support/operator/cluster-specs.ts';
 import { startControlPlane } from '../tooling/kubernetes/control-plane.ts';
 import type { ControlPlane } from '../tooling/kubernetes/control-plane.ts';
 
@@ -50,6 +50,8 @@ async function change(before: object, after: object): Promise<void> {
 
 const minimal = (spec: object): object => ({ ...MINIMAL_SPEC, ...spec });
 const withStorage = (storage: object): object => minimal({ storage: { size: '1Gi', ...storage } });
+const withCql = (cql: object = {}, spec: object = {}): object =>
+  minimal({ storage: { cql: { ...MINIMAL_CQL, ...cql } }, ...spec });
 const withSettings = (settings: object): object => minimal({ settings });
 const labels = (count: number) =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`example.com/l${at}`, 'x']));
@@ -61,6 +63,7 @@ describe('a new cluster', () => {
     ['with 1 member', minimal({ replicas: 1 })],
     ['with 3 members', minimal({ replicas: 3 })],
     ['with 5 members', minimal({ replicas: 5 })],
+    ['with 64 servers over a database', withCql({}, { replicas: 64 })],
     ['with a name of 40 characters', MINIMAL_SPEC, 'a'.repeat(40)],
     ['with digits and dashes in its name', MINIMAL_SPEC, 'a-1-b2'],
     ['with a fractional storage size', withStorage({ size: '1.5Gi' })],
@@ -88,7 +91,12 @@ describe('a new cluster', () => {
     ['with 2 members', minimal({ replicas: 2 }), /spec\.replicas.*must be 1, 3 or 5/],
     ['with 4 members', minimal({ replicas: 4 }), /spec\.replicas.*must be 1, 3 or 5/],
     ['with 0 members', minimal({ replicas: 0 }), /spec\.replicas.*greater than or equal to 1/],
-    ['with 7 members', minimal({ replicas: 7 }), /spec\.replicas.*less than or equal to 5/],
+    ['with 7 members', minimal({ replicas: 7 }), /spec\.replicas.*must be 1, 3 or 5/],
+    ['with 65 servers over a database', withCql({}, { replicas: 65 }), /less than or equal to 64/],
+    ['with volumes and a database', withStorage({ cql: MINIMAL_CQL }), /must have either size/],
+    ['with neither volumes nor a database', minimal({ storage: {} }), /must have either size/],
+    ['with a database and copied volumes', withCql({}, { bootstrap: { fromVolumes: ['a'] } }), /cannot be combined/],
+    ['with a contact point without a port', withCql({ contactPoints: ['db'] }), /contactPoints.*should match/],
     ['without an image', { storage: { size: '1Gi' } }, /spec\.image: Required value/],
     ['without storage', { image: MINIMAL_SPEC.image }, /spec\.storage: Required value/],
     ['with a name of 41 characters', MINIMAL_SPEC, /metadata\.name must have at most 40 characters/, 'a'.repeat(41)],
@@ -174,6 +182,7 @@ describe('a change', () => {
     ['to another notation of the same storage size', withStorage({}), withStorage({ size: '1024Mi' })],
     ['of whenDeleted', withStorage({}), withStorage({ whenDeleted: 'Delete' })],
     ['that keeps the storage class', fast, withStorage({ storageClassName: 'fast', size: '2Gi' })],
+    ['of the way to a database', withCql(), withCql({ contactPoints: ['[::1]:9142'], datacenter: 'dc2' })],
     ['of settings', withSettings({}), withSettings({ logLevel: 'debug' })],
     ['of the name of a Secret', tls({ client: { secretName: 'a' } }), tls({ client: { secretName: 'b' } })],
     ['that begins to turn on security', MINIMAL_SPEC, mode('Preferred')],
@@ -190,6 +199,16 @@ describe('a change', () => {
   });
 
   it.each<[what: string, before: object, after: object, message: RegExp]>([
+    ['from volumes to a database', MINIMAL_SPEC, withCql(), /engine cannot be changed/],
+    ['from a database to volumes', withCql(), MINIMAL_SPEC, /engine cannot be changed/],
+    ['to another keyspace', withCql(), withCql({ keyspace: 'other' }), /keyspace is immutable/],
+    ['to a local majority', withCql(), withCql({ consistency: 'LocalQuorum' }), /different majorities/],
+    [
+      'to the majority of another data centre',
+      withCql({ consistency: 'LocalQuorum' }),
+      withCql({ consistency: 'LocalQuorum', datacenter: 'dc2' }),
+      /different majorities/,
+    ],
     ['to another storage class', fast, withStorage({ storageClassName: 'slow' }), /storageClassName is immutable/],
     ['that adds a storage class', withStorage({}), fast, /storageClassName is immutable/],
     ['that removes the storage class', fast, withStorage({}), /storageClassName is immutable/],

@@ -48,6 +48,7 @@ const RIGHTS = [
   'graveyar.dev/graveyarclusters/status update',
   ...['create', 'delete', 'get', 'list', 'patch', 'watch'].map((verb) => `apps/statefulsets ${verb}`),
   ...[
+    'apps/deployments',
     '/services',
     '/serviceaccounts',
     'policy/poddisruptionbudgets',

@@ -8,7 +8,7 @@ import { certificateHosts } from '../../operator/resources/security.ts';
 import { memberStatefulSet } from '../../operator/resources/member-stateful-set.ts';
 import { FULL_CLUSTER_VALUES, FULL_SPEC } from '../tooling/charts/chart-values.ts';
 import { CHART, Helm } from '../tooling/charts/helm.ts';
-import { clusterWith } from '../support/operator/cluster-specs.ts';
+import { clusterWith, MINIMAL_CQL } from '../support/operator/cluster-specs.ts';
 import { kinds, one } from '../support/operator/rendered-objects.ts';
 
 /** The first run also builds Helm. */
@@ -52,6 +52,17 @@ describe('the cluster', () => {
     const defaults = clusterWith().spec;
     for (const [part, value] of Object.entries(rest))
       expect([part, value]).toEqual([part, defaults[part as keyof typeof defaults]]);
+  });
+
+  it('can have any number of servers over a database, or leave the number to an autoscaler', async () => {
+    const values = { replicas: 4, storage: { cql: { ...MINIMAL_CQL, credentialsSecretName: 'database' } } };
+    const fixed = one(await helm.template(CHART.cluster, values), 'GraveyarCluster');
+    expect(fixed['spec']).toMatchObject({ ...values, security: { mode: 'Required' } });
+    expect(fixed).not.toHaveProperty('spec.storage.size');
+    const scaled = await helm.template(CHART.cluster, { ...values, autoscaling: { enabled: true } });
+    expect(one(scaled, 'GraveyarCluster')).not.toHaveProperty('spec.replicas');
+    const scaleTargetRef = { apiVersion: fixed.apiVersion, kind: fixed.kind, name: fixed.metadata.name };
+    expect(one(scaled, 'HorizontalPodAutoscaler')['spec']).toMatchObject({ scaleTargetRef });
   });
 
   it('has the spec from the values', async () => {
@@ -165,6 +176,8 @@ describe('the cluster', () => {
   });
 
   it.each([
+    ['an autoscaler for volumes', { autoscaling: { enabled: true } }, /requires storage.cql/],
+    ['a database without a keyspace', { storage: { cql: { ...MINIMAL_CQL, keyspace: undefined } } }, /keyspace/],
     ['an even number of members', { replicas: 2 }, /replicas.*value must be one of 1, 3, 5/s],
     ['an unknown value', { replica: 3 }, /additional properties 'replica' not allowed/],
     ['an unknown nested value', { settings: { logLevels: 'info' } }, /settings.*'logLevels' not allowed/s],

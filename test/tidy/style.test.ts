@@ -5,7 +5,7 @@ import { findAll, productSources, sources } from './sources.ts';
 
 /** `max…` names that Kubernetes, RocksDB, Node, the public API or the flags define. */
 const FOREIGN_NAMES = new Set([
-  ...['maxAge', 'maxAgeSeconds', 'maxClockStep', 'maxCount', 'maxSkew', 'maxUnavailable'],
+  ...['maxAge', 'maxAgeSeconds', 'maxClockStep', 'maxCount', 'maxSkew', 'maxSurge', 'maxUnavailable'],
   ...['maxBackgroundJobs', 'maxConnections', 'maxOpenFiles', 'maxWriteBufferNumber'],
   ...['maxAppendSize', 'maxCheckpointCount', 'maxCheckPointCount', 'maxRetryCount', 'maxSubscriberCount'],
   ...['maxLength', 'maxProperties', 'maxSessionMemory', 'MAX_SAFE_INTEGER'],

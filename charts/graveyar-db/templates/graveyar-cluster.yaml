@@ -14,7 +14,12 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
+  {{- if not (or .Values.storage.cql (has (int .Values.replicas) (list 1 3 5))) }}
+  {{- fail "replicas: value must be one of 1, 3, 5, unless storage.cql is set" }}
+  {{- end }}
+  {{- if not (.Values.autoscaling).enabled }}
   replicas: {{ .Values.replicas }}
+  {{- end }}
   image:
     reference: {{ include "graveyar-db.image" . | quote }}
     pullPolicy: {{ .Values.image.pullPolicy }}
@@ -23,7 +28,12 @@ spec:
       {{- toYaml . | nindent 6 }}
     {{- end }}
   storage:
-    size: {{ .Values.storage.size | quote }}
+    {{- with .Values.storage.cql }}
+    cql:
+      {{- toYaml . | nindent 6 }}
+    {{- else }}
+    size: {{ required "storage.size is required without storage.cql" .Values.storage.size | quote }}
+    {{- end }}
     whenDeleted: {{ .Values.storage.whenDeleted }}
     whenQuarantined: {{ .Values.storage.whenQuarantined }}
     {{- with .Values.storage.storageClassName }}

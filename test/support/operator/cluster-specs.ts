@@ -11,6 +11,9 @@ import type { GraveyarCluster } from '../../../operator/api/graveyar-cluster.ts'
 /** The smallest valid spec. */
 export const MINIMAL_SPEC: ClusterSpecInput = { image: { reference: 'graveyar_db:1' }, storage: { size: '1Gi' } };
 
+/** The smallest valid `storage.cql`. */
+export const MINIMAL_CQL = { contactPoints: ['db.example:9042'], datacenter: 'dc1', keyspace: 'shop' };
+
 /** A cluster with this spec, as the API server returns it. */
 export function clusterWith(
   spec: Partial<ClusterSpecInput> = {},

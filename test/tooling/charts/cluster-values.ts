@@ -4,11 +4,13 @@
  * generated from this.
  */
 import { z } from 'zod';
-import { CLUSTER_SIZES, clusterSpec } from '../../../operator/api/cluster-spec.ts';
+import { clusterSpec } from '../../../operator/api/cluster-spec.ts';
+import { CQL_SERVERS_MAX } from '../../../operator/api/cql-storage.ts';
 import { CLUSTER_NAME_MAX } from '../../../operator/api/custom-resource-definition.ts';
 import { annotations, image, labels, networkPolicyPeers, secretName, serviceName } from './shared-values.ts';
 
 const spec = clusterSpec.shape;
+const servers = z.int().min(1).max(CQL_SERVERS_MAX);
 
 /** The chart's values. */
 export const clusterValues = z
@@ -16,9 +18,19 @@ export const clusterValues = z
     fullnameOverride: serviceName(CLUSTER_NAME_MAX).describe(
       'Name of the GraveyarCluster and prefix of its Services. Default: the name of the release.',
     ),
-    replicas: z.literal(CLUSTER_SIZES).describe('Number of voting members: 1, 3 or 5.'),
+    replicas: servers.describe(`Number of voting members: 1, 3 or 5. With storage.cql: 1 to ${CQL_SERVERS_MAX}.`),
     image: image('Repository of the server image.', 'Image of the members.'),
     storage: spec.storage,
+    autoscaling: z
+      .object({
+        enabled: z.boolean().describe('Create a HorizontalPodAutoscaler, and ignore replicas. Requires storage.cql.'),
+        minReplicas: servers.describe('Smallest number of servers.'),
+        maxReplicas: servers.describe('Largest number of servers.'),
+        cpuPercent: z.int().min(1).describe('Average CPU usage to aim for, in percent of resources.requests.cpu.'),
+      })
+      .describe('Scaling by load.')
+      // `helm upgrade --reuse-values` of an earlier release lacks it.
+      .exactOptional(),
     bootstrap: spec.bootstrap,
     resources: spec.resources,
     security: spec.security,

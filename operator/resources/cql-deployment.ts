@@ -1,0 +1,122 @@
+/**
+ * The Deployment of a cluster over a CQL database. Its servers have no data and no votes, so
+ * Kubernetes scales and updates them by itself. A new pod is ready before an old one stops.
+ */
+import type { V1Container, V1Deployment, V1EnvVar } from '@kubernetes/client-node';
+import type { CqlStorage } from '../api/cql-storage.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import { ownedMetadata } from './built-object.ts';
+import type { Built, Plain } from './built-object.ts';
+import { EVERYWHERE, securityFlags, serverContainer, tlsFlags } from './member-container.ts';
+import type { Flag } from './member-container.ts';
+import { clusterLabels, clusterSelector, peersDomain, PORTS, TEMPLATE_HASH_ANNOTATION } from './names.ts';
+import { SECRET_MODE, serverPodSpec } from './pod-template.ts';
+import type { PodTemplate } from './pod-template.ts';
+import { hashOf } from './template-hash.ts';
+
+/** How long Kubernetes nodes may still send new connections to a pod that is terminating. */
+const ENDPOINT_LAG_SECONDS = 3;
+const SECRETS = '/etc/graveyar';
+
+/** The Deployment, with the name of the cluster. */
+export function cqlDeployment(cluster: GraveyarCluster, cql: CqlStorage): Built<V1Deployment> {
+  const { name } = cluster.metadata;
+  const { metadata, spec } = unhashedTemplate(cluster, cql);
+  const annotations = { ...metadata.annotations, [TEMPLATE_HASH_ANNOTATION]: cqlTemplateHash(cluster, cql) };
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: ownedMetadata(cluster.metadata, name),
+    spec: {
+      replicas: cluster.spec.replicas,
+      selector: { matchLabels: clusterSelector(name) },
+      revisionHistoryLimit: 1,
+      strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
+      template: { metadata: { ...metadata, annotations }, spec },
+    },
+  };
+}
+
+/** The template hash for the current spec. */
+export function cqlTemplateHash(cluster: GraveyarCluster, cql: CqlStorage): string {
+  return hashOf(unhashedTemplate(cluster, cql));
+}
+
+function unhashedTemplate(cluster: GraveyarCluster, cql: CqlStorage): PodTemplate {
+  const { labels, annotations } = cluster.spec.pod;
+  const { volumes = [], terminationGracePeriodSeconds = 0, ...spec } = serverPodSpec(cluster, container(cluster, cql));
+  // Only these keys: the Secret of the database's authority often has its private key, too.
+  const secrets = secretFiles(cql).map(({ name, secretName, key }) => ({
+    name,
+    secret: { secretName, defaultMode: SECRET_MODE, items: [{ key, path: key }] },
+  }));
+  return {
+    metadata: { labels: { ...labels, ...clusterLabels(cluster.metadata.name) }, annotations },
+    spec: {
+      ...spec,
+      automountServiceAccountToken: false,
+      terminationGracePeriodSeconds: terminationGracePeriodSeconds + ENDPOINT_LAG_SECONDS,
+      volumes: [...volumes, ...secrets],
+    },
+  };
+}
+
+function container(cluster: GraveyarCluster, cql: CqlStorage): Plain<V1Container> {
+  const { env = [], volumeMounts = [], ...common } = serverContainer(cluster, flags(cluster, cql));
+  const { credentialsSecretName: name } = cql;
+  const user: Plain<V1EnvVar>[] =
+    name === undefined
+      ? []
+      : [{ name: 'GRAVEYAR_CQL_USERNAME', valueFrom: { secretKeyRef: { name, key: 'username' } } }];
+  const mounts = secretFiles(cql).map((file) => ({
+    name: file.name,
+    mountPath: `${SECRETS}/${file.name}`,
+    readOnly: true,
+  }));
+  return {
+    ...common,
+    env: [
+      ...env,
+      { name: 'POD_IP', valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: 'status.podIP' } } },
+      ...user,
+    ],
+    lifecycle: { preStop: { sleep: { seconds: ENDPOINT_LAG_SECONDS } } },
+    volumeMounts: [...volumeMounts, ...mounts],
+  };
+}
+
+function flags(cluster: GraveyarCluster, cql: CqlStorage): Flag[] {
+  const { name, namespace } = cluster.metadata;
+  const { settings } = cluster.spec;
+  const timeout: Flag[] = cql.timeoutMillis === undefined ? [] : [['--cql-timeout', `${cql.timeoutMillis}ms`]];
+  return [
+    ['--name', '$(POD_NAME)'],
+    ['--storage', 'cql'],
+    ['--cql-contact-points', cql.contactPoints.join(',')],
+    ['--cql-datacenter', cql.datacenter],
+    ['--cql-keyspace', cql.keyspace],
+    ['--cql-consistency', cql.consistency === 'Quorum' ? 'quorum' : 'local-quorum'],
+    ...timeout,
+    ...secretFiles(cql).map((file): Flag => [file.flag, `${SECRETS}/${file.name}/${file.key}`]),
+    ['--host', EVERYWHERE],
+    ['--port', PORTS.grpc],
+    ['--metrics-host', EVERYWHERE],
+    ['--metrics-port', PORTS.metrics],
+    ['--advertise-client', `${peersDomain(name, namespace)}:${PORTS.grpc}`],
+    ['--kubernetes-pod-ip', '$(POD_IP)'],
+    ['--election-timeout', `${settings.electionTimeoutMillis}ms`],
+    ['--heartbeat-interval', `${settings.heartbeatIntervalMillis}ms`],
+    ['--log-level', settings.logLevel],
+    ['--log-format', 'json'],
+    ['--grace-period', `${settings.gracePeriodSeconds}s`],
+    ...tlsFlags(cluster),
+    ...securityFlags(cluster),
+  ];
+}
+
+function secretFiles(cql: CqlStorage): Record<'name' | 'secretName' | 'key' | 'flag', string>[] {
+  return [
+    { name: 'cql-credentials', secretName: cql.credentialsSecretName, key: 'password', flag: '--cql-password-file' },
+    { name: 'cql-authority', secretName: cql.authoritySecretName, key: 'ca.crt', flag: '--cql-tls-authority' },
+  ].flatMap(({ secretName, ...file }) => (secretName === undefined ? [] : [{ ...file, secretName }]));
+}

@@ -1,0 +1,64 @@
+// The Deployment of a cluster over a CQL database, as a server reads it.
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { cqlDeployment, cqlTemplateHash } from '../../../../operator/resources/cql-deployment.ts';
+import { memberStatefulSet } from '../../../../operator/resources/member-stateful-set.ts';
+import { certificateHosts } from '../../../../operator/resources/security.ts';
+import { sharedObjects } from '../../../../operator/resources/shared-objects.ts';
+import { hashOf } from '../../../../operator/resources/template-hash.ts';
+import { clientAddressOf } from '../../../../src/config/advertised.ts';
+import { loadSettings } from '../../../../src/config/load-settings.ts';
+import { podAddressIn, podHost } from '../../../../src/net/pod-host.ts';
+import { anyCluster, clusterWith, MINIMAL_CQL } from '../../../support/operator/cluster-specs.ts';
+import { runs } from '../../../support/runs.ts';
+
+const secrets = { credentialsSecretName: 'user', authoritySecretName: 'authority' };
+const cql = { ...MINIMAL_CQL, ...secrets, consistency: 'LocalQuorum', timeoutMillis: 700 } as const;
+
+it('has valid settings, mounts their files, and advertises a name in its certificate', () => {
+  const property = fc.property(anyCluster, ({ spec }) => {
+    const cluster = clusterWith({ ...spec, storage: { cql } });
+    const { containers = [], volumes = [] } = cqlDeployment(cluster, cql).spec?.template.spec ?? {};
+    const { args = [], volumeMounts = [] } = containers[0] ?? {};
+    // As variables, because unknown ones are refused.
+    const variables = args.slice(1).map((arg) => {
+      const [flag = '', value = 'true'] = arg.replace('$(POD_IP)', '10.1.2.3').split('=');
+      return [`GRAVEYAR_${flag.slice(2).replaceAll('-', '_').toUpperCase()}`, value] as const;
+    });
+    const settings = loadSettings({ flags: {}, environment: Object.fromEntries(variables), file: null });
+    expect(settings).toMatchObject({
+      storage: 'cql',
+      cqlConsistency: 'local-quorum',
+      cqlTimeout: 700,
+      peerTlsKey: null,
+    });
+    expect(settings.authentication).toBe(spec.security.mode === 'Required');
+    expect(volumeMounts.map(({ name }) => name)).toEqual(volumes.map(({ name }) => name));
+    for (const [, file] of variables.filter(([, value]) => value.startsWith('/'))) {
+      expect(volumeMounts.map(({ mountPath }) => mountPath)).toContain(file.replace(/\/[^/]+$/, ''));
+    }
+    expect(clientAddressOf(settings)).toBe('10-1-2-3.orders-peers.shop.svc:4000');
+    expect(certificateHosts(cluster)).toContain('*.orders-peers.shop.svc');
+  });
+  fc.assert(property, { numRuns: runs(50) });
+});
+
+it('names pods by their addresses, and takes no other name for one', () => {
+  expect(podAddressIn(podHost('10.1.2.3', 'a.b.svc'))).toBe('10.1.2.3');
+  expect(podHost('fd00:1::', 'a.b.svc')).toBe('fd00-1--0.a.b.svc');
+  expect(['a-1-2-3-0.a.b.svc', '10-1-2-3.a.example.com'].map(podAddressIn)).toEqual([null, null]);
+});
+
+it('restarts no pod to scale', () => {
+  const hashFor = (replicas: number): string => cqlTemplateHash(clusterWith({ replicas, storage: { cql } }), cql);
+  expect(hashFor(2)).toBe(hashFor(8));
+});
+
+// Both engines share builders. Another hash may mean that a new operator restarts all members.
+it.each([
+  ['Disabled', '84aa63223e88e7cd'],
+  ['Required', '01e1f1fbf898b57e'],
+] as const)('leaves the objects of clusters with volumes as they were (%s)', (mode, hash) => {
+  const cluster = clusterWith({ security: { mode } });
+  expect(hashOf([memberStatefulSet(cluster, 'orders-1'), sharedObjects(cluster)])).toBe(hash);
+});

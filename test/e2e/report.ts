@@ -15,7 +15,7 @@ export interface PhaseReport {
 }
 
 export interface Report {
-  readonly form: 'short' | 'full';
+  readonly form: 'short' | 'full' | 'cql';
   readonly kubernetes: string;
   readonly startSeconds: number;
   readonly imageBytes: number;

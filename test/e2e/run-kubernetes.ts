@@ -3,7 +3,8 @@
  * that appends through the Service without pause while pods are killed and the store is scaled,
  * upgraded and reinstalled. `--short` runs fewer phases; `--only TEXT` runs the first three and
  * those with this text in their names; `--report FILE` also writes the report as JSON. Exits with 1
- * if a phase fails, or if an acknowledged event is lost or duplicated.
+ * if a phase fails, or if an acknowledged event is lost or duplicated. `--cql` runs the phases of
+ * a store over Cassandra instead.
  *
  * Everything is downloaded and built first. The node then runs in an isolated machine
  * (`machine.ts`) without an external network.
@@ -18,7 +19,9 @@ import { buildImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
+import { cassandraJars } from '../support/cql/cassandra-files.ts';
 import { loadCompatibleSdk } from './compatible-client.ts';
+import { cqlPhases } from './cql-phases.ts';
 import { phases } from './phases.ts';
 import type { Phase } from './phases.ts';
 import { formatReport, isGood } from './report.ts';
@@ -29,7 +32,7 @@ import type { Image } from './test-cluster.ts';
 
 /** What the process outside the machine prepares for the one inside. */
 interface Inside {
-  readonly form: 'short' | 'full';
+  readonly form: Report['form'];
   /** Texts in the names of the phases to run; empty: all. */
   readonly only: readonly string[];
   readonly report: string;
@@ -43,7 +46,7 @@ interface Inside {
 }
 
 const VARIABLE = 'GRAVEYAR_E2E';
-const RUN_MILLIS = { short: 30 * 60_000, full: 90 * 60_000 };
+const RUN_MILLIS = { short: 30 * 60_000, cql: 30 * 60_000, full: 90 * 60_000 };
 const REPOSITORY = 'docker.io/library/graveyar-db';
 const IMAGES: readonly [Image, Image] = [
   { repository: REPOSITORY, tag: 'test' },
@@ -53,15 +56,17 @@ const IMAGES: readonly [Image, Image] = [
 async function outside(): Promise<number> {
   const options = {
     short: { type: 'boolean', default: false },
+    cql: { type: 'boolean', default: false },
     only: { type: 'string', multiple: true },
     report: { type: 'string' },
   } as const;
   const { values } = parseArgs({ options });
-  const form = values.short ? 'short' : 'full';
+  const form = values.cql ? 'cql' : values.short ? 'short' : 'full';
   const obstacle = machineObstacle();
   if (obstacle !== null) throw new Error(`real pods cannot be run here: ${obstacle}`);
   await prepareNode();
   if (form === 'full') await loadCompatibleSdk();
+  if (form === 'cql') await cassandraJars();
   const helm = await helmProgram();
   const { archive, bytes: imageBytes } = await buildImage(IMAGES[0].tag);
   const scratch = mkdtempSync(join(tmpdir(), 'graveyar-e2e-'));
@@ -87,7 +92,8 @@ async function inside({ form, only, report: file, diagnoses, helm, archive, imag
   const cluster = new TestCluster(node, helm);
   const startSeconds = (performance.now() - started) / 1000;
   console.log(`the Kubernetes ${kubernetesVersion()} node is ready after ${startSeconds.toFixed(0)} s`);
-  const client = new AppendingClient(cluster.address);
+  // The pause leaves processor time for the database.
+  const client = new AppendingClient(cluster.address, form === 'cql' ? 50 : 0);
   const notes: string[] = [];
   const scene: Scene = {
     cluster,
@@ -104,7 +110,7 @@ async function inside({ form, only, report: file, diagnoses, helm, archive, imag
   // The first phases create the store that the others need.
   const isWanted = ({ name }: Phase, at: number): boolean =>
     at < 3 || only.length === 0 || only.some((text) => name.includes(text));
-  for (const phase of phases(form).filter(isWanted)) {
+  for (const phase of (form === 'cql' ? cqlPhases() : phases(form)).filter(isWanted)) {
     const phaseReport = { ...(await runPhase(phase, scene, client)), notes: notes.splice(0) };
     for (const line of phaseReport.notes) console.log(`   ${line}`);
     reports.push(phaseReport);

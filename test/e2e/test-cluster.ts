@@ -34,7 +34,7 @@ const POLL_MILLIS = 250;
 const SETTLE_MILLIS = 240_000;
 const TOO_MANY_REQUESTS = 429;
 const STORE_PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
-const MEMBER_PODS = `${STORE_PODS}?labelSelector=graveyar.dev/member`;
+const MEMBER_PODS = `${STORE_PODS}?labelSelector=graveyar.dev/cluster`;
 const execute = promisify(execFile);
 
 /** The cluster of an end-to-end run. */

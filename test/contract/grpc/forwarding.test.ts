@@ -263,3 +263,11 @@ describe('a session at a follower', () => {
     expect(held.map(({ append: { streams } }) => streams[0]?.streamId)).toEqual(['x', 'y', 'x', 'y']);
   });
 });
+
+it('forwards to a pod whose name has its address, although no DNS server knows the name', async () => {
+  const [leader, follower] = [await server(), await server()];
+  elect(leader, follower);
+  follower.hint = { ...follower.hint, endpoint: leader.address.replace(/^.*:/, '127-0-0-1.store-peers.shop.svc:') };
+  expect(await appendWith(follower.raw(), {}, 60_000)).toBeInstanceOf(Buffer);
+  expect(leader.appends).toBe(1);
+});

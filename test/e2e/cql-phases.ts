@@ -24,7 +24,12 @@ const REST_MILLIS = 50;
 export function cqlPhases(): readonly Phase[] {
   let database: CqlDatabase | null = null;
   return [
-    { name: 'install over Cassandra', run: async (scene) => void (database = await install(scene)) },
+    {
+      name: 'install over Cassandra',
+      run: async (scene) => {
+        database = await install(scene);
+      },
+    },
     {
       name: 'helm test',
       run: async ({ cluster }) => void (await cluster.helm('test', STORE, '--namespace', NAMESPACE)),

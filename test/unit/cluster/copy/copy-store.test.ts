@@ -196,7 +196,9 @@ describe('a copy is not completed', () => {
 
   it('by a run that a later one has displaced', async () => {
     const [source, tables] = [sourceOf(await play([append('a')])), memoryTables()];
-    const assertStopped = async (): Promise<void> => void (await copy(source, tables, { partial: true }));
+    const assertStopped = async (): Promise<void> => {
+      await copy(source, tables, { partial: true });
+    };
     await expect(copy({ ...source, assertStopped }, tables)).rejects.toThrow('one copy at a time');
   });
 

@@ -6,13 +6,11 @@ import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { ObservedCql } from '../plan/cql-observed.ts';
 import type { Observed } from '../plan/observed.ts';
 import { cqlTemplateHash } from '../resources/cql-deployment.ts';
-import { CONTAINER, LABEL, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
+import { LABEL, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import { controllerUid, deploymentKind } from './kinds.ts';
 import type { Deployment, Pod } from './kinds.ts';
 import { podStateOf } from './pod-state.ts';
-
-const LAST_LINE_LENGTH_MAX = 500;
 
 /** The pods of the Deployment, by name. Kubernetes keeps evicted pods; they are left out. */
 export function serverPods(pods: readonly Pod[]): (readonly [name: string, pod: Pod])[] {
@@ -44,20 +42,11 @@ export function observeCql(
     servers: serverPods(objects.pods).map(([name, pod]) => ({
       name,
       deleting: pod.metadata?.deletionTimestamp !== undefined,
-      ...stateOf(pod),
+      ...podStateOf(pod),
       current: pod.metadata?.annotations?.[TEMPLATE_HASH_ANNOTATION] === hash,
       answer: common.answers.get(name) ?? { kind: 'unreachable', reason: 'it was not queried' },
     })),
     rolledOut: observedGeneration === deployment?.metadata?.generation && updatedReplicas === replicas,
     rolloutError: stuck?.message ?? null,
   };
-}
-
-/** The last line of a server that cannot start says what is wrong with the database. */
-function stateOf(pod: Pod): ReturnType<typeof podStateOf> {
-  const found = podStateOf(pod);
-  const { state, lastState } = pod.status?.containerStatuses?.find(({ name }) => name === CONTAINER) ?? {};
-  const line = (state?.terminated ?? lastState?.terminated)?.message?.trim().split('\n').at(-1) ?? '';
-  if (found.state !== 'failing' || line === '') return found;
-  return { ...found, error: `ended after: ${line.slice(0, LAST_LINE_LENGTH_MAX)}` };
 }

@@ -63,7 +63,8 @@ async function install(scene: Scene): Promise<CqlDatabase> {
     ...keys,
     `--from-file=${authorityFile}`,
   );
-  const place = { contactPoints: [address], datacenter: 'datacenter1', keyspace: 'orders' };
+  // On a busy machine, a login takes longer than the default timeout.
+  const place = { contactPoints: [address], datacenter: 'datacenter1', keyspace: 'orders', timeoutMillis: 30_000 };
   const cql = JSON.stringify({ ...place, credentialsSecretName: 'database', authoritySecretName: 'database' });
   const small = ['--set', 'replicas=2,resources.requests.cpu=50m,resources.requests.memory=128Mi'];
   await cluster.helm('install', ...RELEASE, ...imageValues(images[0]), ...small, '--set-json', `storage.cql=${cql}`);

@@ -15,7 +15,7 @@ import { Backoff } from '../lib/backoff.ts';
 import { oncePerTurn } from '../lib/clock.ts';
 import type { CancelTimer } from '../lib/clock.ts';
 import { messagesOf } from './append-messages.ts';
-import { checkObject, checkWhole } from './arguments.ts';
+import { checkOptions, checkWhole } from './arguments.ts';
 import type { Caller, DuplexCall, OpenedCall } from './caller.ts';
 import { errorFromFailure } from './error-from-status.ts';
 import { DeadlineExceededError, GraveyarError, OverloadedError, UnavailableError } from './errors.ts';
@@ -95,7 +95,7 @@ export class AppendSession {
       return Promise.reject(new OverloadedError(message, { queue: 'session', limit: this.#queue.size }));
     }
     return new Promise((resolve, reject) => {
-      checkObject(options, 'options');
+      checkOptions(options, 'options');
       const { expectedVersion, createdAt } = options;
       if (createdAt !== undefined) checkWhole(createdAt, 'createdAt');
       const message = encodeAppend({ ...appendMessage(streamId, events, expectedVersion), createdAt });

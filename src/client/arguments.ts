@@ -88,6 +88,18 @@ export function checkKeys(value: unknown, keys: readonly string[], field: string
   }
 }
 
+/**
+ * Options, which may have unknown keys. Refuses other names for `expectedVersion`, because no
+ * version would be checked.
+ */
+export function checkOptions(value: unknown, field: string): void {
+  checkObject(value, field);
+  for (const key in value as object) {
+    const isMisspelt = key !== 'expectedVersion' && /^(expect|streamState$)/i.test(key);
+    if (isMisspelt) throw invalid(`${field}.${key}`, 'is unknown', 'expectedVersion');
+  }
+}
+
 /** Whether {@link bytesOfBuffer} accepts the value. */
 export function isBuffer(value: unknown): boolean {
   return ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value);

@@ -10,7 +10,7 @@ import { ClusterService, ListMembersResponse } from '../wire/gen/graveyar/v1/clu
 import type { AppendResult } from '../domain/append.ts';
 import type { CallOptions, ClientSettings } from './client-options.ts';
 import type { Endpoints, Purpose } from './endpoints.ts';
-import { checkMillis, checkObject } from './arguments.ts';
+import { checkMillis, checkOptions } from './arguments.ts';
 import { callMetadata } from './call-metadata.ts';
 import { connectFailure, deadlinePassed } from './connect-failure.ts';
 import { errorFromCall } from './error-from-status.ts';
@@ -91,7 +91,7 @@ export class Caller {
     purpose: Purpose,
     attempt: (client: Client, request: Uint8Array, deadline: number, authorization: string | null) => Promise<T>,
   ): Promise<T> {
-    checkObject(options, 'options');
+    checkOptions(options, 'options');
     const { signal, deadlineMillis = this.settings.deadlineMillis } = options;
     checkMillis(deadlineMillis, 'deadlineMillis');
     const request = encode();

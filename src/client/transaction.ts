@@ -3,7 +3,7 @@
  */
 import type { Query } from '../domain/query.ts';
 import type { AppendTransactionRequest } from '../wire/gen/graveyar/v1/event_store.ts';
-import { checkList, checkObject, checkOptionalWhole } from './arguments.ts';
+import { checkList, checkOptions, checkOptionalWhole } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { appendMessage } from './new-event.ts';
 import type { Expected, NewEvent } from './new-event.ts';
@@ -36,7 +36,7 @@ export function transactionMessage(
 ): AppendTransactionRequest {
   return {
     appends: checkList(parts, 'parts', (part, field) => {
-      checkObject(part, field);
+      checkOptions(part, field);
       const { streamId, events, expectedVersion } = part as TransactionPart;
       return appendMessage(streamId, events, expectedVersion, `${field}.`);
     }),
@@ -45,7 +45,7 @@ export function transactionMessage(
       afterPosition: checkOptionalWhole(condition.afterPosition, 'condition.afterPosition'),
     },
     deletions: checkList(deletions, 'deletions', (deletion, field) => {
-      checkObject(deletion, field);
+      checkOptions(deletion, field);
       return deletionMessage(deletion as StreamDeletion, `${field}.`);
     }),
   };

@@ -5,6 +5,7 @@
  */
 import { isatty } from 'node:tty';
 import { EXIT } from './exit/exit-code.ts';
+import { exitDespiteLeaks } from './exit/leaked-handles.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
 import { restartWithSettings } from './server/start-settings.ts';
 
@@ -60,3 +61,4 @@ process.exitCode = await runProgram(process.argv.slice(2), {
   },
 });
 release();
+exitDespiteLeaks(systemClock);

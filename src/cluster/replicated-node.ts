@@ -93,6 +93,8 @@ export interface OpenReplicatedStoreOptions {
 export interface ReplicatedNode {
   readonly store: Store;
   readonly admin: ClusterAdmin;
+  /** The size up to which the store commits groups efficiently. Default: that of the pipeline. */
+  readonly groupBytesMax?: number;
   /**
    * Resolves when this member was told to discard its data. The process should then close the
    * member and open it again.

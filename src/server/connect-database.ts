@@ -2,9 +2,12 @@
  * Connects to the CQL database that the settings name.
  */
 import { readFileSync } from 'node:fs';
+import { checkServerIdentity } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import type { Settings } from '../config/settings.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
+import { expectLeakedHandles } from '../exit/leaked-handles.ts';
 import { parseHostPort } from '../net/host-port.ts';
 import { explainConnectFailure, UnfitDatabase } from '../storage/cql/driver/check-database.ts';
 import { CqlSession } from '../storage/cql/driver/cql-session.ts';
@@ -15,7 +18,8 @@ export async function connectDatabase(settings: Settings, keyspace = settings.cq
   const { cqlContactPoints, cqlDatacenter, cqlConsistency, cqlTimeout, cqlTlsAuthority } = settings;
   const contactPoints = cqlContactPoints ?? [];
   const { port } = parseHostPort(contactPoints[0] ?? '') ?? { port: 0 };
-  const tls = cqlTlsAuthority === null ? undefined : { ca: readFile('--cql-tls-authority', cqlTlsAuthority) };
+  const tls = cqlTlsAuthority === null ? undefined : tlsFor(cqlTlsAuthority, contactPoints);
+  expectLeakedHandles();
   try {
     return await CqlSession.connect({
       contactPoints,
@@ -59,6 +63,21 @@ export function asCommandFailure(error: unknown): unknown {
   if (error instanceof UnfitDatabase) return new CommandFailure(error.message, EXIT.failed, { cause: error });
   if (!(error instanceof CqlFailure)) return error;
   return new CommandFailure(`the database does not answer: ${error.message}`, EXIT.unavailable, { cause: error });
+}
+
+/**
+ * The driver dials IP addresses, which often change and are then in no certificate. So a
+ * certificate may name the host of a contact point instead.
+ */
+function tlsFor(authorityFile: string, contactPoints: readonly string[]): ConnectionOptions {
+  const names = contactPoints.map((point) => parseHostPort(point)?.host ?? '');
+  return {
+    ca: readFile('--cql-tls-authority', authorityFile),
+    checkServerIdentity: (host, certificate) => {
+      const isNamed = names.some((name) => checkServerIdentity(name, certificate) === undefined);
+      return isNamed ? undefined : checkServerIdentity(host, certificate);
+    },
+  };
 }
 
 function credentialsIn(settings: Settings): { readonly username: string; readonly password: string } | undefined {

@@ -5,6 +5,7 @@ import { openCqlNode } from '../cluster/cql/open-cql-node.ts';
 import type { ReplicatedNode } from '../cluster/replicated-node.ts';
 import { clientAddressOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
+import { agreeOnConsistency } from '../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase } from '../storage/cql/driver/check-database.ts';
 import { databaseTables } from '../storage/cql/driver/database-tables.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
@@ -33,6 +34,7 @@ export async function openCqlMember(settings: Settings, context: NodeContext): P
   const session = await connectDatabase(settings);
   try {
     await checkDatabase(session);
+    await agreeOnConsistency(session);
     return await openCqlNode(databaseTables(session, STORE), {
       name: settings.name,
       clientAddress: clientAddressOf(settings),

@@ -132,7 +132,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
       failed: node.store.failed,
       removed: node.removed,
       discarded: node.discarded,
-      hasOtherVoters: () => hasOtherVoters(node),
+      hasOtherVoters: () => hasOtherVoters(settings, node),
       reload: () => tls.reload(),
       stop: () => {
         readiness.stop('stopping');
@@ -158,7 +158,9 @@ function describeServing(
   return { tls: tlsCertificate !== null, ...metrics, dataDirectory, events: store.appliedEnd };
 }
 
-function hasOtherVoters({ admin }: ReplicatedNode): boolean {
+function hasOtherVoters({ storage }: Settings, { admin }: ReplicatedNode): boolean {
+  // Servers over one database have no copies from which to repair it.
+  if (storage === 'cql') return false;
   const { memberId, members } = admin.status();
   return members.some(({ id, role }) => id !== memberId && role !== 'learner');
 }
@@ -174,6 +176,7 @@ interface PipelineParts {
 /** Creates the pipeline on the member's store, within the memory plan. */
 function openPipeline(settings: Settings, { clock, logger }: ServerContext, parts: PipelineParts): ComposedPipeline {
   const { node, contact, registry, memory, accounts } = parts;
+  const { group } = DEFAULT_APPEND_OPTIONS;
   return createPipeline(meterReads(node.store, accounts.responses, clock), {
     clock,
     contact,
@@ -182,6 +185,7 @@ function openPipeline(settings: Settings, { clock, logger }: ServerContext, part
       logger,
       clockStepMillisMax: settings.maxClockStep,
       admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends },
+      group: { ...group, bytesMax: node.groupBytesMax ?? group.bytesMax },
       unappliedBytesMax: memory.replication,
     },
     subscribe: { observer: createSubscriptionMetrics(registry), settings: { windowBytesMax: memory.subscriptions } },

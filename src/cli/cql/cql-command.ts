@@ -12,7 +12,10 @@ import { countArgument } from '../server-address.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 
-type CqlFlags = Partial<Record<SettingKey, string | true>> & { readonly createKeyspace?: number };
+type CqlFlags = Partial<Record<SettingKey, string | true>> & {
+  readonly createKeyspace?: number;
+  readonly resetConsistency?: true;
+};
 
 const HELP = `
 Examples:
@@ -28,6 +31,7 @@ export function addCqlCommand(program: Command, terminal: Terminal): void {
   const init = cql.command('init').description('create the tables of a store in a keyspace; run it once');
   addSettings(init);
   init.option('--create-keyspace <replicas>', 'create the keyspace too, with this many replicas', countArgument);
+  init.option('--reset-consistency', 'let the next server choose --cql-consistency anew; stop all servers first');
   init.action((flags: CqlFlags) => initialise(flags, terminal));
   const check = cql.command('check').description('check that servers can use the database');
   addSettings(check);
@@ -58,7 +62,11 @@ async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
       return createKeyspace(system, cqlKeyspace ?? '', cqlDatacenter ?? '', replicas);
     });
   }
-  await useDatabase(settings, undefined, createTables);
+  const { forgetConsistency } = await import('../../storage/cql/driver/agreed-consistency.ts');
+  await useDatabase(settings, undefined, async (session) => {
+    await createTables(session);
+    if (flags.resetConsistency === true) await forgetConsistency(session);
+  });
   await write(terminal.stdout, `the keyspace ${cqlKeyspace ?? ''} has the tables of a store\n`);
 }
 
@@ -66,6 +74,10 @@ async function checkTables(flags: CqlFlags, terminal: Terminal): Promise<void> {
   const settings = settingsOf(flags, terminal);
   const { useDatabase } = await import('../../server/connect-database.ts');
   const { checkDatabase } = await import('../../storage/cql/driver/check-database.ts');
-  await useDatabase(settings, undefined, checkDatabase);
+  const { checkConsistency } = await import('../../storage/cql/driver/agreed-consistency.ts');
+  await useDatabase(settings, undefined, async (session) => {
+    await checkDatabase(session);
+    await checkConsistency(session);
+  });
   await write(terminal.stdout, `servers can use the keyspace ${settings.cqlKeyspace ?? ''}\n`);
 }

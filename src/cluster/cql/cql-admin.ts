@@ -31,7 +31,7 @@ export class CqlAdmin implements ClusterAdmin {
     const { clusterId, lineage, epoch } = election.record;
     const { leaderId } = this.leader();
     const end = store.appliedEnd;
-    const members = election.nodes.map((node) => memberOf(node, leaderId));
+    const members = election.nodes.map((node) => memberOf(node, leaderId, election.isAlive(node.id)));
     return {
       clusterId,
       lineage,
@@ -102,7 +102,7 @@ export class CqlAdmin implements ClusterAdmin {
   }
 
   erasure(): Promise<never> {
-    return refused('unable to erase events yet');
+    return refused('unable to erase events');
   }
 
   watch(signal: AbortSignal): AsyncIterable<ClusterStatus> {
@@ -110,7 +110,7 @@ export class CqlAdmin implements ClusterAdmin {
   }
 }
 
-function memberOf({ id, name, endpoint }: NodeRecord, leaderId: number | null): MemberStatus {
+function memberOf({ id, name, endpoint }: NodeRecord, leaderId: number | null, isAlive: boolean): MemberStatus {
   return {
     id,
     name,
@@ -118,11 +118,11 @@ function memberOf({ id, name, endpoint }: NodeRecord, leaderId: number | null): 
     clientAddress: endpoint,
     role: id === leaderId ? 'leader' : 'voter',
     outgoing: false,
-    active: true,
+    active: isAlive,
     matchIndex: null,
     snapshotting: null,
     caughtUp: null,
-    healthy: true,
+    healthy: isAlive,
     quarantine: null,
     disk: null,
   };

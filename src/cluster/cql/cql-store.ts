@@ -11,7 +11,6 @@ import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { assert } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
 import { unlessAborted, withAnySignal, withDeadline } from '../../lib/deadline.ts';
-import { newestTail } from '../../storage/cql/buckets.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
 import type { FollowedState } from '../../storage/cql/followed-state.ts';
 import type { LogPages } from '../../storage/cql/log-pages.ts';
@@ -19,9 +18,9 @@ import type { Ask, Retries } from '../../storage/cql/until-answered.ts';
 import type { EncodedGroup } from '../../storage/group.ts';
 import { StateReads } from '../../storage/state-reads.ts';
 import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from '../../storage/store.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { LeaderHint } from '../cluster-admin.ts';
+import { CqlLeadership, isCorruption } from './cql-leadership.ts';
 import type { Election } from './election.ts';
 import { LeaderTerm } from './leader-term.ts';
 import type { TermParts } from './leader-term.ts';
@@ -56,9 +55,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   readonly #closed = new AbortController();
   #rejectFailed!: (error: unknown) => void;
   #close: Promise<void> | null = null;
-  /** The newest term of this node, which may be over. */
-  #term: LeaderTerm | null = null;
-  #leading: Promise<void> | null = null;
+  readonly #leadership: CqlLeadership;
   #caughtUp = false;
   readonly #loops: Promise<unknown>;
 
@@ -71,12 +68,19 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     });
     // The rejection must not count as unhandled when there is no listener.
     this.failed.catch(() => undefined);
+    this.#leadership = new CqlLeadership({
+      ...parts,
+      follower: this.#follower,
+      closing: this.#closing.signal,
+      closed: this.#closed.signal,
+      failed: this.#rejectFailed,
+    });
     const follow = async (): Promise<void> => {
       if (!this.leads) await this.#follower.follow();
     };
     this.#loops = Promise.all([
-      this.#every(parts.lookMillis, () => this.#look()),
-      this.#every(parts.followMillis, follow),
+      this.#every(parts.lookMillis, 'look up the leader', () => this.#leadership.look()),
+      this.#every(parts.followMillis, 'follow the log', follow),
     ]);
   }
 
@@ -96,7 +100,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
 
   /** Whether this node may decide appends. */
   get leads(): boolean {
-    return this.#term?.isOver === false;
+    return this.#leadership.leads;
   }
 
   async grant(signal: AbortSignal): Promise<DecisionGrant> {
@@ -110,7 +114,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
         either,
         () => expired,
         (own) => {
-          return election.until(() => (this.leads ? this.#term : this.#otherLeader()), own);
+          return election.until(() => (this.leads ? this.#leadership.term : this.#otherLeader()), own);
         },
       );
     });
@@ -121,15 +125,9 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
 
   async confirm(epoch: number): Promise<CommitOutcome> {
     this.#assertServing();
-    const term = this.#term;
+    const { term } = this.#leadership;
     if (term?.epoch !== epoch || term.isOver) return 'lost-race';
-    try {
-      const newest = await this.#parts.ask(() => newestTail(this.#parts.tables.log, this.#follower.known));
-      if (newest?.epoch === epoch) return 'committed';
-    } catch {
-      this.#assertServing();
-    }
-    return 'lost-race';
+    return (await this.#leadership.holds(epoch)) ? 'committed' : 'lost-race';
   }
 
   refusalAtLevel(): null {
@@ -138,9 +136,18 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
 
   async loadForDecision(need: DecisionNeed): Promise<DecisionFacts> {
     this.#assertServing();
-    const term = this.#term;
+    const { term } = this.#leadership;
+    // Readers on any node ask for the head of a deleted stream in this way.
+    const needsNoIds = !this.leads && [...need.streams.values()].every((ids) => ids.length === 0);
+    if (needsNoIds) return this.state.factsOf([...need.streams.keys()]);
     if (term === null) throw notLeader(this.#parts.election.hint);
-    return term.state.loadForDecision(need);
+    try {
+      return await term.state.loadForDecision(need);
+    } catch (error) {
+      // A later leader deletes rows that this one looks for. That is no damage.
+      const isDeposed = term.isOver || (isCorruption(error) && !(await this.#leadership.holds(term.epoch)));
+      throw isDeposed ? notLeader(this.#parts.election.hint) : error;
+    }
   }
 
   /** The disks are the database's. */
@@ -149,17 +156,19 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   refuseErasure(): StoreError {
-    const message = 'events cannot be erased in a store on a CQL database yet: delete the stream instead';
+    const message =
+      'events cannot be erased in a store on a CQL database; deleting the stream hides them, but they stay in the database';
     return new StoreError('INVALID_ARGUMENT', message, { field: 'ranges' });
   }
 
   async commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome> {
     this.#assertServing();
-    const term = this.#term;
+    const { term } = this.#leadership;
     const first = group.appends[0];
     assert(first !== undefined, 'a group has at least one append');
-    if (term?.epoch !== epoch || term.isOver || first.firstPosition !== term.tail.nextPosition) {
-      term?.end(null);
+    if (term?.epoch !== epoch || term.isOver) return 'lost-race';
+    if (first.firstPosition !== term.tail.nextPosition) {
+      term.end(null);
       return 'lost-race';
     }
     return term.commit(group);
@@ -169,7 +178,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     signal.throwIfAborted();
     this.#assertServing();
     const end = await unlessAborted(signal, () => this.#follower.readEnd());
-    await this.state.waitFor(end, signal);
+    await this.waitForApplied(end, signal);
     this.#caughtUp = true;
   }
 
@@ -178,6 +187,8 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   waitForApplied(end: number, signal: AbortSignal): Promise<void> {
+    // The regular look comes later, and reports failures.
+    if (end > this.appliedEnd && !this.leads) this.#follower.follow().catch(() => undefined);
     return this.state.waitFor(end, signal);
   }
 
@@ -204,62 +215,12 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   async #end(): Promise<void> {
-    const { election, retries, leaderWaitMillis } = this.#parts;
     this.#closing.abort(notServing(CLOSED));
-    await this.#leading;
-    if (this.#term !== null) {
-      await this.#term.close();
-      const expired = (): Error => new Error('the database does not answer');
-      const { signal } = new AbortController();
-      await withDeadline(retries.clock, leaderWaitMillis, signal, expired, (own) => election.resign(own)).catch(
-        () => undefined,
-      );
-    }
+    await this.#leadership.resign(this.#parts.leaderWaitMillis);
     const reason = notServing(CLOSED);
     this.#closed.abort(reason);
     this.state.fail(reason);
-    await this.#loops;
-    await this.#parts.disconnect();
-  }
-
-  /** Looks up the leader, and takes over if there is none. */
-  async #look(): Promise<void> {
-    const { election } = this.#parts;
-    await election.look(this.#closed.signal);
-    if (this.leads && election.record.epoch > (this.#term?.epoch ?? 0)) this.#term?.end(null);
-    if (!this.leads && election.isLeaderless && !this.#closing.signal.aborted) this.#leading ??= this.#lead();
-  }
-
-  async #lead(): Promise<void> {
-    const { election, logger } = this.#parts;
-    const { signal } = this.#closing;
-    try {
-      const epoch = await election.claim(signal);
-      if (epoch === null) return;
-      const parts = {
-        ...this.#parts,
-        showUpTo: (end: number) => this.#follower.showUpTo(end),
-        show: (appends: readonly StoredAppend[]) => {
-          this.#follower.show(appends);
-        },
-      };
-      const term = await LeaderTerm.begin(parts, epoch, this.#follower.known, signal);
-      if (term === null) return;
-      this.#term = term;
-      logger.info('this node leads', { epoch, events: term.tail.nextPosition });
-      term.over.addEventListener('abort', () => {
-        logger.info('this node no longer leads', { epoch, reason: String(term.over.reason) });
-        election.changed();
-        // It leads again at once if no other node does.
-        if (!signal.aborted) void this.#look().catch(() => undefined);
-      });
-    } catch (error) {
-      if (error instanceof StoreError && error.is('STORAGE_CORRUPT')) this.#rejectFailed(error);
-      if (!signal.aborted) logger.warn('this node could not begin to lead', { error });
-    } finally {
-      this.#leading = null;
-      election.changed();
-    }
+    await Promise.all([this.#loops, this.#parts.disconnect()]);
   }
 
   /** Null: none is known, or this node is about to lead. */
@@ -269,12 +230,20 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   /** Runs `work` again and again until the store is closed. A failure only delays it. */
-  async #every(millis: number, work: () => Promise<void>): Promise<void> {
+  async #every(millis: number, task: string, work: () => Promise<void>): Promise<void> {
     const { signal } = this.#closed;
+    const { logger } = this.#parts;
+    let isFailing = false;
     while (!signal.aborted) {
-      await work().catch((error: unknown) => {
-        if (!signal.aborted) this.#parts.logger.debug('a look at the database failed', { error });
-      });
+      try {
+        await work();
+        if (isFailing) logger.info('the database works again', { task });
+        isFailing = false;
+      } catch (error) {
+        const isNews = !isFailing && !this.#closing.signal.aborted;
+        if (isNews) logger.warn('cannot use the database; retrying', { task, reason: String(error) });
+        isFailing = true;
+      }
       await delay(this.#parts.retries.clock, millis, signal).catch(() => undefined);
     }
   }

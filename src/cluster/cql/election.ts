@@ -25,6 +25,8 @@ export class Election {
   readonly #listeners = new Set<() => void>();
   #record: StoreRecord;
   #nodes: readonly NodeRecord[] = [];
+  /** When the beat of each listed node changed last. */
+  #beats = new Map<number, { readonly beat: number; readonly at: number }>();
   #beat = 0;
   /** When the database answered last. */
   #contactAt: number;
@@ -45,6 +47,11 @@ export class Election {
   /** The nodes that were alive lately. */
   get nodes(): readonly NodeRecord[] {
     return this.#nodes;
+  }
+
+  /** Whether the beat of a listed node has changed within the last lease. */
+  isAlive(id: number): boolean {
+    return this.#now - (this.#beats.get(id)?.at ?? -Infinity) < this.#parts.leaseMillis;
   }
 
   /** Whether the database answers. */
@@ -82,6 +89,12 @@ export class Election {
     const wasBlind = this.#now - this.#contactAt > leaseMillis / 2;
     this.#contactAt = this.#now;
     this.#nodes = nodes;
+    this.#beats = new Map(
+      nodes.map(({ id, beat }) => {
+        const known = this.#beats.get(id);
+        return [id, known?.beat === beat ? known : { beat, at: this.#now }];
+      }),
+    );
     if (record !== null) this.#adopt(record);
     const { epoch, leader } = this.#record;
     const beat = nodes.find(({ id }) => id === leader)?.beat ?? -1;

@@ -12,8 +12,11 @@ import type { EventState } from '../../storage/event-state/event-state.ts';
 import type { EncodedGroup } from '../../storage/group.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 
-/** Groups that are written together, at most. */
-const GROUPS_AT_ONCE = 16;
+/**
+ * Commits wait while so much is waiting for its indexes. This bounds how long a linearizable read
+ * waits, and how much the next leader must write again.
+ */
+const BACKLOG_MAX = { appends: 1024, bytes: 2 * 1024 * 1024 };
 
 export interface IndexWriterParts {
   readonly state: EventState;
@@ -22,11 +25,16 @@ export interface IndexWriterParts {
   readonly epoch: number;
   /** Makes appends visible on this node. */
   readonly show: (appends: readonly StoredAppend[]) => void;
+  /** Called if indexes or the progress cannot be written. */
+  readonly failed: (error: unknown) => void;
 }
 
 export class IndexWriter {
   readonly #parts: IndexWriterParts;
   readonly #backlog: EncodedGroup[] = [];
+  #waiting = { appends: 0, bytes: 0 };
+  /** Resolves when the backlog is taken. */
+  #taken = Promise.withResolvers<undefined>();
   #running: Promise<void> | null = null;
   #recording: Promise<void> | null = null;
 
@@ -34,11 +42,22 @@ export class IndexWriter {
     this.#parts = parts;
   }
 
-  /** Takes the next group of the log. `failed` is called if its indexes cannot be written. */
-  add(group: EncodedGroup, failed: (error: unknown) => void): void {
+  /** Takes the next group of the log. */
+  add(group: EncodedGroup): void {
     this.#backlog.push(group);
+    this.#waiting.appends += group.appends.length;
+    this.#waiting.bytes += group.bytes.length;
     // After a failure it stays set, so that nothing more is written.
-    this.#running ??= this.#run().catch(failed);
+    this.#running ??= this.#run().catch((error: unknown) => {
+      this.#parts.failed(error);
+      this.#taken.resolve(undefined);
+    });
+  }
+
+  /** Resolves when the backlog has room for another group, or writing has failed. */
+  async room(): Promise<void> {
+    const { appends, bytes } = this.#waiting;
+    if (appends >= BACKLOG_MAX.appends || bytes >= BACKLOG_MAX.bytes) await this.#taken.promise;
   }
 
   /** Resolves when everything is shown, or has failed. */
@@ -50,7 +69,10 @@ export class IndexWriter {
   async #run(): Promise<void> {
     const { state, show, epoch } = this.#parts;
     while (this.#backlog.length > 0) {
-      const groups = this.#backlog.splice(0, GROUPS_AT_ONCE);
+      const groups = this.#backlog.splice(0);
+      this.#waiting = { appends: 0, bytes: 0 };
+      this.#taken.resolve(undefined);
+      this.#taken = Promise.withResolvers();
       const { appliedIndex } = state;
       show(await state.apply(groups.map((group, i) => ({ index: appliedIndex + 1 + i, term: epoch, group }))));
       this.#recording ??= this.#record();
@@ -67,8 +89,9 @@ export class IndexWriter {
       const tail = state.tail();
       try {
         await ask(() => writeProgress(table, tail));
-      } catch {
-        // The next leader records it.
+      } catch (error) {
+        // The term ends, and the next one records it.
+        this.#parts.failed(error);
         break;
       }
       recorded = tail.nextPosition;

@@ -8,13 +8,15 @@
 import { randomUUID } from 'node:crypto';
 import { notServing } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { unlessAborted } from '../../lib/deadline.ts';
 import { CqlKeyValue } from '../../storage/cql/cql-key-value.ts';
 import type { CqlReader } from '../../storage/cql/cql-reader.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
-import { FencedLog } from '../../storage/cql/fenced-log.ts';
+import { CHUNKS_AT_ONCE, FencedLog } from '../../storage/cql/fenced-log.ts';
 import { rowsOf } from '../../storage/cql/group-rows.ts';
 import { readGroups } from '../../storage/cql/log-groups.ts';
 import type { LogPages } from '../../storage/cql/log-pages.ts';
+import { writeProgress } from '../../storage/cql/progress.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
 import type { Retries } from '../../storage/cql/until-answered.ts';
 import { EventState } from '../../storage/event-state/event-state.ts';
@@ -37,6 +39,8 @@ export interface TermParts {
   readonly retries: Retries;
   readonly clock: Clock;
   readonly idFilterBytes?: number | undefined;
+  /** Of the event id index of a new store. Tests make it small, so that runs are merged soon. */
+  readonly idShape?: IndexShape | undefined;
   /** How long the database may take to answer a commit, and to take the indexes of a group. */
   readonly answerMillis: number;
   /** After this time without appends, the next leader is spared the indexes of the last groups. */
@@ -79,25 +83,15 @@ export class LeaderTerm {
    * @param known Number of events that the log is known to have.
    */
   static async begin(parts: TermParts, epoch: number, known: number, signal: AbortSignal): Promise<LeaderTerm | null> {
-    const { tables, retries, pages, reader, clock, idFilterBytes } = parts;
-    const log = await FencedLog.takeOver(tables.log, retries, epoch, Math.max(0, known - 1), signal);
+    const log = await FencedLog.takeOver(parts.tables.log, parts.retries, epoch, Math.max(0, known - 1), signal);
     if (log === null) return null;
     const over = new AbortController();
-    const ask = askWithin(retries, over.signal, parts.answerMillis);
-    const keyValue = new CqlKeyValue({ reader, table: tables.state, ask }, log.mark);
-    const state = await EventState.open(keyValue, 'the event state', SHAPE, { clock, idFilterBytes });
-    const indexes = new IndexWriter({ state, table: tables.state, ask, epoch, show: parts.show });
-    const term = new LeaderTerm(parts, { log, keyValue, state, indexes, over });
-    await parts.showUpTo(state.appliedEnd);
-    for await (const group of readGroups({ pages, table: tables.log, ask }, state.appliedEnd, log.next)) {
-      indexes.add(group, (error) => {
-        term.end(error);
-      });
-      await indexes.drain();
-      over.signal.throwIfAborted();
+    try {
+      return new LeaderTerm(parts, await unlessAborted(signal, () => recover(parts, log, over)));
+    } catch (error) {
+      over.abort(endedBy(error));
+      throw error;
     }
-    term.#tail = state.tail();
-    return term;
   }
 
   get epoch(): number {
@@ -133,7 +127,7 @@ export class LeaderTerm {
   /** Ends the term: nothing more is committed in it. */
   end(cause: unknown): void {
     this.#cancelSave();
-    if (!this.isOver) this.#opened.over.abort(cause instanceof Error ? cause : notServing('another node leads'));
+    if (!this.isOver) this.#opened.over.abort(endedBy(cause));
   }
 
   /** Waits until everything in flight is committed and visible, and ends the term. */
@@ -163,13 +157,16 @@ export class LeaderTerm {
   async #commit(group: EncodedGroup): Promise<CommitOutcome> {
     const { log, keyValue, indexes } = this.#opened;
     this.#cancelSave();
+    await indexes.room();
+    if (this.isOver) return 'lost-race';
     const mark = keyValue.mark();
-    const outcome = await this.#within((signal) => log.commit(rowsOf(group, randomUUID()), mark.bytes, signal));
+    const rows = rowsOf(group, randomUUID());
+    const rounds = 1 + Math.floor(rows.chunks.length / CHUNKS_AT_ONCE);
+    const outcome = await this.#within((signal) => log.commit(rows, mark.bytes, signal), rounds);
     if (outcome !== 'committed') return outcome;
     void mark.saved();
-    indexes.add(group, (error) => {
-      this.end(error);
-    });
+    this.#parts.pages.recent.add(rows.rows, log.next);
+    indexes.add(group);
     this.#cancelSave = this.#parts.clock.setTimer(this.#parts.idleMillis, () => {
       void this.#next(() => this.#saveMark()).catch(() => undefined);
     });
@@ -188,16 +185,44 @@ export class LeaderTerm {
     return outcome;
   }
 
-  async #within(write: (signal: AbortSignal) => Promise<CommitOutcome>): Promise<CommitOutcome> {
+  async #within(write: (signal: AbortSignal) => Promise<CommitOutcome>, rounds = 1): Promise<CommitOutcome> {
     const controller = new AbortController();
     const abort = (): void => {
       controller.abort(new Error('the database took too long'));
     };
-    const cancel = this.#parts.clock.setTimer(this.#parts.answerMillis, abort);
+    const cancel = this.#parts.clock.setTimer(rounds * this.#parts.answerMillis, abort);
     try {
       return await write(controller.signal);
     } finally {
       cancel();
     }
   }
+}
+
+/** Opens the event state at the mark, and brings it to the end of the log. */
+async function recover(parts: TermParts, log: FencedLog, over: AbortController): Promise<OpenedTerm> {
+  const { tables, retries, pages, reader, clock, idFilterBytes, idShape = SHAPE, show } = parts;
+  const ask = askWithin(retries, over.signal, parts.answerMillis);
+  const keyValue = new CqlKeyValue({ reader, table: tables.state, ask }, log.mark);
+  const state = await EventState.open(keyValue, 'the event state', idShape, { clock, idFilterBytes });
+  const failed = (error: unknown): void => {
+    over.abort(endedBy(error));
+  };
+  const indexes = new IndexWriter({ state, table: tables.state, ask, epoch: log.epoch, show, failed });
+  // The earlier leader may have saved its last mark, but not its last progress.
+  await ask(() => writeProgress(tables.state, state.tail()));
+  await parts.showUpTo(state.appliedEnd);
+  for await (const group of readGroups({ pages, table: tables.log, ask }, state.appliedEnd, log.next)) {
+    await indexes.room();
+    over.signal.throwIfAborted();
+    indexes.add(group);
+  }
+  await indexes.drain();
+  over.signal.throwIfAborted();
+  return { log, keyValue, state, indexes, over };
+}
+
+/** Why a term has ended. Null: a later one has begun. */
+function endedBy(cause: unknown): Error {
+  return cause instanceof Error ? cause : notServing('another node leads');
 }

@@ -22,6 +22,8 @@ export interface FollowerParts {
 export class LogFollower {
   readonly #parts: FollowerParts;
   readonly #listeners = new Set<AppliedListener>();
+  /** Concurrent callers share one look at the progress. */
+  #following: Promise<void> | null = null;
   /** One task at a time reads groups. */
   #reading: Promise<void> = Promise.resolve();
   /** The read of the log's end that begins next, which all callers since the last one share. */
@@ -44,7 +46,11 @@ export class LogFollower {
   }
 
   /** Shows everything whose indexes the leader has written, as far as it has recorded that. */
-  async follow(): Promise<void> {
+  follow(): Promise<void> {
+    return (this.#following ??= this.#follow().finally(() => (this.#following = null)));
+  }
+
+  async #follow(): Promise<void> {
     const { nextPosition } = await this.#parts.ask(() => readProgress(this.#parts.tables.state));
     if (nextPosition > this.#parts.followed.end) await this.showUpTo(nextPosition);
   }

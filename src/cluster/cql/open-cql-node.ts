@@ -4,6 +4,7 @@
 import { randomInt } from 'node:crypto';
 import { systemClock } from '../../lib/clock.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
+import { INLINE_BYTES_MAX } from '../../storage/cql/group-rows.ts';
 import type { ReplicatedNode } from '../replicated-node.ts';
 import { CqlAdmin } from './cql-admin.ts';
 import { openCqlStore } from './open-cql-store.ts';
@@ -28,6 +29,8 @@ export async function openCqlNode(tables: CqlTables, options: CqlNodeOptions): P
   return {
     store,
     admin: new CqlAdmin({ store, election, clock, id }),
+    // Beyond this size, each further page of a group costs a conditional write of its own.
+    groupBytesMax: INLINE_BYTES_MAX,
     // A node has no data that it could discard, and belongs to no configuration.
     discarded: never,
     removed: never,

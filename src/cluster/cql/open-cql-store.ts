@@ -2,6 +2,7 @@
  * Opens a store over the tables of a CQL database, and assembles its parts.
  */
 import { randomUUID } from 'node:crypto';
+import { StoreError } from '../../domain/errors.ts';
 import { assert, defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { systemClock } from '../../lib/clock.ts';
@@ -12,10 +13,13 @@ import { FollowedState } from '../../storage/cql/followed-state.ts';
 import { LogPages } from '../../storage/cql/log-pages.ts';
 import { readProgress } from '../../storage/cql/progress.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
+import type { IndexShape } from '../../storage/event-id-index/index-shape.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { CqlStore } from './cql-store.ts';
 import { Election } from './election.ts';
+
+const RECENT_BYTES = 4 * 1024 * 1024;
 
 export interface CqlStoreOptions {
   readonly node: Omit<NodeRecord, 'beat'>;
@@ -24,6 +28,10 @@ export interface CqlStoreOptions {
   readonly random?: () => number;
   readonly logger?: Logger;
   readonly idFilterBytes?: number | undefined;
+  /** Memory for the newest pages of the log. */
+  readonly recentBytes?: number;
+  /** See `TermParts`. */
+  readonly idShape?: IndexShape;
   /** A leader that shows no sign of life for so long is replaced. */
   readonly leaseMillis?: number;
   /** How long the database may take to answer. */
@@ -46,7 +54,7 @@ export interface OpenedCqlStore {
  */
 export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions): Promise<OpenedCqlStore> {
   const { clock = systemClock, random = randomFraction, logger = silentLogger, leaseMillis = 4000 } = options;
-  const { answerMillis = 10_000, followMillis = 20, disconnect = () => Promise.resolve() } = options;
+  const { answerMillis = 10_000, followMillis = 50, disconnect = () => Promise.resolve() } = options;
   assert(options.node.id > 0, 'a node has an id above 0');
   const retries = { clock, random };
   const closed = new AbortController();
@@ -55,7 +63,7 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
   const created = await ask(() => tables.control.create(fresh));
   // Reading again is safe: a repeated attempt may have found the record of the first one.
   const record = created.applied ? fresh : defined(await ask(() => tables.control.read()), 'the record of the store');
-  const pages = new LogPages(tables.log, ask);
+  const pages = new LogPages(tables.log, ask, options.recentBytes ?? RECENT_BYTES);
   const reader = new CqlReader({ pages, table: tables.state, ask });
   const followed = await FollowedState.open(reader, await ask(() => readProgress(tables.state)), clock);
   const election = new Election({ control: tables.control, retries, node: options.node, leaseMillis }, record);
@@ -70,13 +78,14 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
     ask,
     logger,
     idFilterBytes: options.idFilterBytes,
+    idShape: options.idShape,
     answerMillis,
     idleMillis: 1000,
     followMillis,
     lookMillis: leaseMillis / 4,
     leaderWaitMillis: 2 * leaseMillis,
     disconnect: async () => {
-      closed.abort(new Error('the store is closed'));
+      closed.abort(new StoreError('NOT_SERVING', 'the store is closed', { reason: 'the store is closed' }));
       await disconnect();
     },
   });

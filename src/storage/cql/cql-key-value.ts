@@ -25,6 +25,7 @@ import { placeOf } from './layout.ts';
 import { decodeMark, encodeMark, isMeta } from './mark.ts';
 import type { RowChange, RowPlace, StateTable } from './state-table.ts';
 import type { Ask } from './until-answered.ts';
+import { writeRows } from './write-rows.ts';
 
 /** A mark to save, and what may be done once it is saved. */
 export interface PendingMark {
@@ -89,7 +90,7 @@ export class CqlKeyValue implements KeyValue {
     const stamp = decodeApplied(applied).nextPosition;
     const puts = all.filter(([key, value]) => value !== null && !isMeta(key));
     const rows = puts.map(([key, value]): RowChange => ({ ...placeOf(key), value }));
-    if (rows.length > 0) await this.#parts.ask(() => this.#parts.table.write(rows, stamp));
+    await writeRows(this.#parts, rows, stamp);
     for (const [key, value] of all) {
       if (value === null) this.#deletes.push({ place: placeOf(key), stamp });
     }
@@ -125,7 +126,7 @@ export class CqlKeyValue implements KeyValue {
     for (const [stamp, some] of Map.groupBy(deletes, (one) => one.stamp)) {
       const rows = some.map(({ place }) => ({ ...place, value: null }));
       // What is left over takes space, but is never read.
-      await this.#parts.ask(() => this.#parts.table.write(rows, stamp)).catch(() => undefined);
+      await writeRows(this.#parts, rows, stamp).catch(() => undefined);
     }
   }
 }

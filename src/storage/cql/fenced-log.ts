@@ -36,7 +36,7 @@ export interface RowGroup {
 }
 
 /** Chunks written at once. */
-const CHUNKS_AT_ONCE = 4;
+export const CHUNKS_AT_ONCE = 16;
 
 export class FencedLog {
   /** This leader's epoch. */
@@ -69,8 +69,10 @@ export class FencedLog {
     known: number,
     signal: AbortSignal,
   ): Promise<FencedLog | null> {
+    // A full bucket gets no further write, which would complete the last one of the earlier leader.
+    const settled = { tail: (bucket: number) => table.settledTail(bucket) };
     for (;;) {
-      const found = await untilAnswered(retries, signal, () => newestTail(table, known));
+      const found = await untilAnswered(retries, signal, () => newestTail(settled, known));
       if (found !== null && found.epoch > epoch) return null;
       const { next, mark } = found ?? { next: 0, mark: null };
       const isFull = found === null || next >= bucketEnd(found.start);
@@ -167,8 +169,7 @@ export class FencedLog {
   async #has(bucket: number, position: number, id: string, signal: AbortSignal): Promise<boolean> {
     try {
       const [row] = await untilAnswered(this.#retries, signal, async () => {
-        // Reading the end of the log lets every later read see it, as an answered write does.
-        await this.#table.tail(bucket);
+        await this.#table.settledTail(bucket);
         return this.#table.rowsAt(bucket, [position]);
       });
       if (row === undefined) throw corruption(`position ${position} of the log`, 'it is missing');

@@ -6,16 +6,23 @@
  * The indexes in the database may be ahead of what this node shows. A read that finds a later event
  * waits until the node has reached it.
  */
+import type { DecisionFacts } from '../../domain/append.ts';
+import { notServing } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { withDeadline } from '../../lib/deadline.ts';
 import { ThresholdWaiters } from '../../lib/threshold-waiters.ts';
 import { Erasures, erasuresIn } from '../event-state/erasures.ts';
 import { EventReads } from '../event-state/event-reads.ts';
 import { Retentions, retentionsIn } from '../event-state/retentions.ts';
+import { readHeads } from '../event-state/state-view.ts';
 import type { StateView } from '../event-state/state-view.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import type { StoreTail } from '../store.ts';
 import type { StoredAppend } from '../stored-append.ts';
+
+/** How long a read waits for an event that it has found in an index. */
+const VISIBLE_MILLIS = 30_000;
 
 export class FollowedState {
   /** See `StateReads`: this state is always consistent. */
@@ -26,6 +33,7 @@ export class FollowedState {
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
   readonly #end: ThresholdWaiters;
+  readonly #clock: Clock;
   #lastCreatedAt: number;
 
   private constructor(
@@ -35,6 +43,7 @@ export class FollowedState {
     clock: Clock,
   ) {
     this.#reader = reader;
+    this.#clock = clock;
     this.#retentions = retentions;
     this.#erasures = erasures;
     this.#end = new ThresholdWaiters(nextPosition);
@@ -42,7 +51,7 @@ export class FollowedState {
     const applied = {
       view: () => this.#view(),
       lastCreatedAt: () => this.#lastCreatedAt,
-      untilVisible: (position: number) => this.#end.wait(position + 1),
+      untilVisible: (position: number) => this.#untilVisible(position),
     };
     this.reads = new EventReads(applied, retentions, erasures, clock);
   }
@@ -75,6 +84,17 @@ export class FollowedState {
     this.#end.advance(last.firstPosition + last.count);
   }
 
+  /** The heads and retentions of streams. Only the leader knows event ids. */
+  async factsOf(streamIds: readonly string[]): Promise<DecisionFacts> {
+    const byStream = <T>(values: readonly (T | null)[]): Map<string, T> => {
+      return new Map(values.flatMap((value, i) => (value === null ? [] : [[streamIds[i] ?? '', value] as const])));
+    };
+    const heads = await readHeads(this.#reader, streamIds);
+    await this.#untilVisible(Math.max(-1, ...heads.map((head) => head?.lastPosition ?? -1)));
+    const retentions = byStream(await this.#retentions.of(streamIds));
+    return { heads: byStream(heads), retentions, documents: new Map(), revisions: new Map() };
+  }
+
   /** Resolves when `end` events are visible. Rejects like `Store.waitForApplied`. */
   waitFor(end: number, signal: AbortSignal): Promise<void> {
     return this.#end.wait(end, signal);
@@ -83,6 +103,13 @@ export class FollowedState {
   /** Nothing more will become visible. */
   fail(error: Error): void {
     this.#end.fail(error);
+  }
+
+  async #untilVisible(position: number): Promise<void> {
+    if (position < this.end) return;
+    const expired = (): Error => notServing(`no leader has completed the indexes of position ${position}`);
+    const { signal } = new AbortController();
+    await withDeadline(this.#clock, VISIBLE_MILLIS, signal, expired, (own) => this.#end.wait(position + 1, own));
   }
 
   #view(): StateView {

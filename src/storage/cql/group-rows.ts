@@ -14,7 +14,7 @@ const KiB = 1024;
 /** Part of the format. The databases take 16 MiB in one request, and smaller ones sooner. */
 export const CHUNK_BYTES = 256 * KiB;
 /** Pages in the rows of one write, in bytes. Beyond, consensus takes longer than more writes. */
-const INLINE_BYTES_MAX = 512 * KiB;
+export const INLINE_BYTES_MAX = 512 * KiB;
 
 /** The rows and chunks of a group. `id`: a new random UUID. The bytes are views into the group. */
 export function rowsOf(group: EncodedGroup, id: string): RowGroup {
@@ -62,8 +62,7 @@ export async function* groupsOf(
     const id = rows[at]?.group;
     let end = at;
     while (end < rows.length && rows[end]?.group === id) end += 1;
-    const pages: Uint8Array[] = [];
-    for (const row of rows.slice(at, end)) pages.push(await pageBytes(table, row));
+    const pages = await Promise.all(rows.slice(at, end).map((row) => pageBytes(table, row)));
     yield groupOfPages(pages);
     at = end;
   }

@@ -38,6 +38,7 @@ export async function* readGroups(
       next = (end?.firstPosition ?? 0) + (end?.count ?? 0);
       yield group;
     }
+    pages.recent.add(held.slice(0, cut), next);
     held = held.slice(cut);
   }
   if (next !== to) throw hole(next);

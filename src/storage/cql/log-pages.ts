@@ -5,6 +5,7 @@
 import { bucketOf } from './buckets.ts';
 import { pageBytes } from './group-rows.ts';
 import type { LogRow, LogTable } from './log-table.ts';
+import { RecentRows } from './recent-rows.ts';
 import type { Ask } from './until-answered.ts';
 
 /** Buckets whose first position is remembered. */
@@ -19,34 +20,41 @@ export interface PageScan {
 }
 
 export class LogPages {
+  /** Filled by those who commit or follow groups. */
+  readonly recent: RecentRows;
   readonly #table: LogTable;
   readonly #ask: Ask;
   /** Position of the first event of buckets that exist. It never changes. */
   readonly #starts = new Map<number, number>();
 
-  constructor(table: LogTable, ask: Ask) {
+  /** @param recentBytes Memory for the newest rows. */
+  constructor(table: LogTable, ask: Ask, recentBytes = 0) {
+    this.recent = new RecentRows(recentBytes);
     this.#table = table;
     this.#ask = ask;
   }
 
   /** The rows of pages. `to` must not be beyond the end of the log. */
-  scan(scan: PageScan): Promise<readonly LogRow[]> {
-    return this.#scan(scan, (bucket, range) => this.#table.rows(bucket, range));
+  async scan(scan: PageScan): Promise<readonly LogRow[]> {
+    return this.recent.scan(scan) ?? this.#scan(scan, (bucket, range) => this.#table.rows(bucket, range));
   }
 
   /** The positions of pages. `to` must not be beyond the end of the log. */
-  positions(scan: PageScan): Promise<readonly number[]> {
-    return this.#scan(scan, (bucket, range) => this.#table.positions(bucket, range));
+  async positions(scan: PageScan): Promise<readonly number[]> {
+    const known = this.recent.scan(scan)?.map(({ position }) => position);
+    return known ?? this.#scan(scan, (bucket, range) => this.#table.positions(bucket, range));
   }
 
   /** The rows of the pages that begin at these positions, by position. */
   async rowsAt(positions: readonly number[]): Promise<ReadonlyMap<number, LogRow>> {
-    const buckets = await Promise.all(positions.map((position) => this.#bucketWith(position)));
-    const wanted = Map.groupBy(positions, (_, i) => buckets[i] ?? 0);
+    const known = positions.flatMap((position) => this.recent.at(position) ?? []);
+    const others = positions.filter((position) => this.recent.at(position) === undefined);
+    const buckets = await Promise.all(others.map((position) => this.#bucketWith(position)));
+    const wanted = Map.groupBy(others, (_, i) => buckets[i] ?? 0);
     const rows = await Promise.all(
       [...wanted].map(([bucket, some]) => this.#ask(() => this.#table.rowsAt(bucket, some))),
     );
-    return new Map(rows.flat().map((row) => [row.position, row]));
+    return new Map([known, ...rows].flat().map((row) => [row.position, row]));
   }
 
   /** The bytes of a page. Throws STORAGE_CORRUPT. */

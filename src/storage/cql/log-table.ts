@@ -58,11 +58,18 @@ export interface RowRange {
 
 /**
  * All calls reject with a {@link CqlFailure} when the database gave no answer. A read sees every
- * write that was answered before it began, and everything that an earlier read has seen.
+ * write that was answered before it began, and everything that an earlier read has seen. Of a write
+ * without an answer it may see a part: the shared fields without the rows.
  */
 export interface LogTable {
   /** The shared fields of a bucket; null if it does not exist. */
   tail(bucket: number): Promise<LogTail | null>;
+
+  /**
+   * Like {@link tail}, but first completes a write that the database has decided and only some
+   * replicas have. All later reads see the rows up to the returned end. Costs a round of consensus.
+   */
+  settledTail(bucket: number): Promise<LogTail | null>;
 
   /** Atomically sets the shared fields and adds rows, if the condition holds. */
   swap(

@@ -84,13 +84,18 @@ export type Ask = <T>(ask: () => Promise<T>) => Promise<T>;
  */
 export function askWithin(retries: Retries, signal: AbortSignal, millis: number): Ask {
   return async (ask) => {
+    let last = '';
+    const noted = (error: unknown): never => {
+      if (error instanceof CqlFailure) last = ` (${error.message})`;
+      throw error;
+    };
     try {
       return await withDeadline(
         retries.clock,
         millis,
         signal,
-        () => new Unanswered(true, new Error(`there was no answer for ${millis} ms`)),
-        (own) => untilAnswered(retries, own, ask),
+        () => new Unanswered(true, new Error(`there was no answer for ${millis} ms${last}`)),
+        (own) => untilAnswered(retries, own, () => ask().catch(noted)),
       );
     } catch (error) {
       throw error instanceof Unanswered ? notServing(`the database does not answer: ${error.message}`) : error;

@@ -28,6 +28,10 @@ export class MemoryLogTable implements LogTable {
     return Promise.resolve(this.#buckets.get(bucket)?.tail ?? null);
   }
 
+  settledTail(bucket: number): Promise<LogTail | null> {
+    return this.tail(bucket);
+  }
+
   swap(
     bucket: number,
     condition: LogCondition,
@@ -38,7 +42,7 @@ export class MemoryLogTable implements LogTable {
     const holds =
       condition === null || found === null
         ? condition === found
-        : found.tail.epoch === condition.epoch && found.tail.next === condition.next;
+        : Object.entries(condition).every(([column, value]) => found.tail[column as keyof LogTail] === value);
     if (!holds) return Promise.resolve({ applied: false, found: found?.tail ?? null });
     const target = found ?? { tail: { epoch: 0, start: 0, next: 0, mark: null }, rows: new Map<number, LogRow>() };
     target.tail = { ...target.tail, ...change };

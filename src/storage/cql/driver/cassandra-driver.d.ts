@@ -9,6 +9,14 @@ declare module 'cassandra-driver' {
     namespace retry {
       const FallthroughRetryPolicy: new () => object;
     }
+    namespace speculativeExecution {
+      const ConstantSpeculativeExecutionPolicy: new (delay: number, most: number) => object;
+    }
+    namespace loadBalancing {
+      class DefaultLoadBalancingPolicy {
+        init(client: unknown, hosts: unknown, done: (error?: Error) => void): void;
+      }
+    }
     namespace reconnection {
       const ExponentialReconnectionPolicy: new (first: number, longest: number, startsAtOnce: boolean) => object;
     }
@@ -33,6 +41,7 @@ declare module 'cassandra-driver' {
     readonly pageState?: string;
     readonly logged?: boolean;
     readonly readTimeout?: number;
+    readonly host?: Host;
   }
 
   interface ClientOptions {
@@ -45,7 +54,14 @@ declare module 'cassandra-driver' {
     readonly encoding: { readonly useBigIntAsLong: boolean };
     readonly queryOptions: QueryOptions;
     readonly socketOptions: { readonly readTimeout: number; readonly connectTimeout: number };
-    readonly policies: { readonly retry: object; readonly reconnection: object };
+    readonly policies: {
+      readonly loadBalancing: object;
+      readonly retry: object;
+      readonly reconnection: object;
+      readonly speculativeExecution: object;
+    };
+    readonly prepareOnAllHosts: boolean;
+    readonly pooling: { readonly heartBeatInterval: number };
   }
 
   interface Host {
@@ -56,6 +72,7 @@ declare module 'cassandra-driver' {
 
   class Client {
     constructor(options: ClientOptions);
+    readonly hosts: { values(): readonly Host[] } | null;
     connect(): Promise<void>;
     execute(query: string, parameters: readonly unknown[], options?: QueryOptions): Promise<types.ResultSet>;
     batch(

@@ -1,10 +1,27 @@
 /**
  * Checks a database before a server uses it, and explains what is wrong in terms of the settings.
  */
-import { StoreError } from '../../../domain/errors.ts';
+import { randomUUID } from 'node:crypto';
+import { isStoreError } from '../../../domain/errors.ts';
 import type { CqlSession } from './cql-session.ts';
-import { SCHEMA_VERSION, schemaVersion } from './schema.ts';
+import { schemaVersion } from './schema.ts';
 import { textIn } from './columns.ts';
+
+/** What the checks use of a session. */
+export type CheckedSession = Pick<CqlSession, 'keyspace' | 'read' | 'readEach' | 'swap' | 'write'>;
+
+/** Rows that do not exist, by table. Deleting them changes nothing, but needs all permissions. */
+const PROBES = [
+  { table: 'control', key: '', isConditional: true },
+  { table: 'log', key: ' AND bucket = 0 AND pos = 0', isConditional: true },
+  {
+    table: 'chunks',
+    key: ' AND pos = 0 AND grp = 00000000-0000-4000-8000-000000000000 AND n = 0',
+    isConditional: true,
+  },
+  { table: 'state', key: ' AND part = 0x00', isConditional: false },
+  { table: 'nodes', key: '', isConditional: false },
+];
 
 /**
  * The keyspace and its database cannot be used as they are. The message says why, and what to do.
@@ -29,29 +46,62 @@ export function explainConnectFailure(error: unknown): string {
  * Resolves if this version can use the tables, and the database keeps what it has acknowledged.
  * Rejects with UnfitDatabase and STORAGE_FORMAT_TOO_NEW.
  */
-export async function checkDatabase(session: CqlSession): Promise<void> {
+export async function checkDatabase(session: CheckedSession): Promise<void> {
   const { keyspace } = session;
-  const found = await schemaVersion(session);
-  if (found === null) throw new UnfitDatabase(`the keyspace ${keyspace} has no tables: run graveyar cql init`);
-  if (found > SCHEMA_VERSION) {
-    const message = `the tables in the keyspace ${keyspace} have version ${found}, but this version of graveyar uses only up to ${SCHEMA_VERSION}: start the newer version that made them`;
-    throw new StoreError('STORAGE_FORMAT_TOO_NEW', message, { path: keyspace, found, supported: SCHEMA_VERSION });
+  const grants = `GRANT SELECT and GRANT MODIFY ON KEYSPACE ${keyspace}`;
+  if ((await needing(grants, schemaVersion(session))) === null) {
+    throw new UnfitDatabase(`the keyspace ${keyspace} has no tables: run graveyar cql init`);
   }
-  if ((await commitLogSync(session)) === 'periodic') {
+  const own = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'system' AND table_name = ?";
+  const isScylla = (await session.read(own, ['scylla_local'])).length > 0;
+  // ScyllaDB reports the version of the Cassandra that it imitates. The probes show what it can do.
+  if (!isScylla) await checkVersions(session);
+  await checkCommitLogs(session, isScylla);
+  await needing(grants, Promise.all(PROBES.map((one) => probe(session, one))));
+}
+
+async function checkVersions(session: CheckedSession): Promise<void> {
+  for (const [server, row] of await session.readEach('SELECT release_version FROM system.local')) {
+    const version = textIn(row, 'release_version');
+    const [major = 0, minor = 0] = version.split('.').map((part) => Number.parseInt(part, 10));
+    if (major > 4 || (major === 4 && minor >= 1)) continue;
+    throw new UnfitDatabase(`the database server ${server} runs Cassandra ${version}: upgrade it to 4.1 or later`);
+  }
+}
+
+/** ScyllaDB always syncs conditional writes. That is not enough: the indexes are plain writes. */
+async function checkCommitLogs(session: CheckedSession, isScylla: boolean): Promise<void> {
+  const table = isScylla ? 'system.config' : 'system_views.settings';
+  const reading = session.readEach(`SELECT value FROM ${table} WHERE name = 'commitlog_sync'`);
+  for (const [server, row] of await needing(`GRANT SELECT ON ${table}`, reading)) {
+    if (/batch|group/.test(String(row['value']))) continue;
+    const wanted = isScylla ? 'batch in scylla.yaml' : 'group or batch in cassandra.yaml';
     throw new UnfitDatabase(
-      'the database acknowledges writes before they are on disk, and would lose events in a power failure: set commitlog_sync to group or batch in cassandra.yaml',
+      `the database server ${server} acknowledges writes before they are on disk, and would lose data in a power failure: set commitlog_sync to ${wanted}`,
     );
   }
 }
 
-/**
- * When Cassandra syncs its commit log. Null for ScyllaDB, which syncs it for every conditional
- * write.
- */
-async function commitLogSync(session: CqlSession): Promise<string | null> {
-  const tables = "SELECT table_name FROM system_virtual_schema.tables WHERE keyspace_name = 'system_views'";
-  const rows = await session.read(tables, []).catch(() => []);
-  if (!rows.some((row) => row['table_name'] === 'settings')) return null;
-  const [row] = await session.read("SELECT value FROM system_views.settings WHERE name = 'commitlog_sync'", []);
-  return row === undefined ? null : textIn(row, 'value');
+async function probe(session: CheckedSession, { table, key, isConditional }: (typeof PROBES)[number]): Promise<void> {
+  // Servers that start together must not contend for one partition.
+  const params = [`probe-${randomUUID()}`];
+  const rows = `FROM ${table} WHERE store = ?${key}`;
+  await session.read(`SELECT store ${rows}`, params);
+  if (isConditional) await session.swap([{ query: `DELETE ${rows} IF EXISTS`, params }]);
+  else await session.write([{ query: `DELETE ${rows}`, params }]);
+}
+
+/** Turns a rejected statement into advice. `grants`: the permissions that `work` needs. */
+async function needing<T>(grants: string, work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    if (!isStoreError(error) || !error.is('STORAGE_IO')) throw error;
+    let advice = '';
+    if (/permission/i.test(error.message)) advice = `; the user needs ${grants}`;
+    else if (/tablets/i.test(error.message)) {
+      advice = "; use ScyllaDB 2025.4 or later, or a keyspace with tablets = {'enabled': false}";
+    }
+    throw new UnfitDatabase(`${error.message}${advice}`, { cause: error });
+  }
 }

@@ -2,16 +2,18 @@
  * A connection to a CQL database (ScyllaDB, Cassandra). The only file that imports the driver, so
  * that another one can replace it.
  *
- * The driver repeats nothing by itself: only our own code knows which statements may be repeated.
+ * The driver sends a conditional write once, and repeats nothing after a failure: only our own code
+ * can tell what an earlier attempt did. It sends a slow read or plain write to a second server too,
+ * so that one frozen server does not stall the store. Plain writes must therefore be idempotent.
  */
 import { Client, policies, types } from 'cassandra-driver';
 import type { ClientOptions, QueryOptions } from 'cassandra-driver';
 import type { ConnectionOptions } from 'node:tls';
-import { StoreError } from '../../../domain/errors.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/concurrency-limit.ts';
 import { withDeadline } from '../../../lib/deadline.ts';
 import { CqlFailure } from '../log-table.ts';
+import { asFailure } from './driver-failure.ts';
 
 /** How many replicas must answer: a majority of all, or of the data centre of this process. */
 export type CqlConsistency = 'quorum' | 'local-quorum';
@@ -42,44 +44,73 @@ export interface Applied {
   readonly row: Row | null;
 }
 
-/** Statements at once. The database serves more of them later, not sooner. */
-const STATEMENTS_AT_ONCE = 256;
+/** Values in one `IN` list. ScyllaDB rejects more by default. */
+export const IN_VALUES_MAX = 100;
+
+/** Statements of one kind at once. The database serves more of them later, not sooner. */
+const STATEMENTS_AT_ONCE = 128;
+/** The share of the timeout after which a second server is asked. */
+const SLOW_SHARE = 0.1;
 const PAGE_ROWS_MAX = 5000;
 const DEFINITION_MILLIS = 60_000;
 /** Connecting takes several exchanges. */
 const CONNECT_TIMEOUTS = 4;
 
-/** Error codes of the protocol after which a statement was certainly not begun. */
-const NOT_BEGUN = new Set([0x1000, 0x1002]);
-/** The statement itself is wrong, or not allowed: repeating it does not help. */
-const REJECTED_FROM = 0x2000;
-const BAD_CREDENTIALS = 0x0100;
+type Kind = 'read' | 'write' | 'swap';
+
+/** The driver's own policy. It finds a wrong data centre, but the driver then never answers. */
+class Balancing extends policies.loadBalancing.DefaultLoadBalancingPolicy {
+  readonly failure = new AbortController();
+
+  override init(client: unknown, hosts: unknown, done: (error?: Error) => void): void {
+    super.init(client, hosts, (error) => {
+      if (error !== undefined) this.failure.abort(error);
+      done(error);
+    });
+  }
+}
 
 export class CqlSession {
   readonly keyspace: string;
+  readonly datacenter: string;
+  readonly consistency: CqlConsistency;
   readonly #client: Client;
-  readonly #limit = new ConcurrencyLimit(STATEMENTS_AT_ONCE);
+  readonly #options: CqlSessionOptions;
+  /** A commit must not wait behind the reads of clients, or the indexes of earlier groups. */
+  readonly #limits: Readonly<Record<Kind, ConcurrencyLimit>> = {
+    read: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
+    write: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
+    swap: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
+  };
 
-  private constructor(client: Client, keyspace: string) {
+  private constructor(client: Client, options: CqlSessionOptions) {
     this.#client = client;
-    this.keyspace = keyspace;
+    this.#options = options;
+    this.keyspace = options.keyspace;
+    this.datacenter = options.datacenter;
+    this.consistency = options.consistency;
   }
 
   /** Rejects with the driver's error. */
   static async connect(options: CqlSessionOptions): Promise<CqlSession> {
-    const client = new Client(clientOptions(options));
+    const balancing = new Balancing();
+    const client = new Client(clientOptions(options, balancing));
     try {
-      const { timeoutMillis, datacenter } = options;
-      // With a wrong data centre, the driver never answers.
-      const expired = (): Error => new Error(`there was no answer; is "${datacenter}" the data centre?`);
-      const { signal } = new AbortController();
-      await withDeadline(systemClock, CONNECT_TIMEOUTS * timeoutMillis, signal, expired, () => client.connect());
-      return new CqlSession(client, options.keyspace);
+      const millis = CONNECT_TIMEOUTS * options.timeoutMillis;
+      const expired = (): Error => new Error(`there was no answer for ${millis} ms`);
+      const { signal } = balancing.failure;
+      await withDeadline(systemClock, millis, signal, expired, () => client.connect());
+      return new CqlSession(client, options);
     } catch (error) {
       // Not awaited: the driver may wait for a connection that it never gets.
       client.shutdown().catch(() => undefined);
       throw error;
     }
+  }
+
+  /** A session on the same connections whose statements do not queue behind those of this one. */
+  withOwnQueues(): CqlSession {
+    return new CqlSession(this.#client, this.#options);
   }
 
   /** The rows of a query, at most `limit`. */
@@ -88,45 +119,85 @@ export class CqlSession {
     let pageState: string | null | undefined;
     do {
       const fetchSize = Math.min(limit - rows.length, PAGE_ROWS_MAX);
-      const options = { prepare: true, fetchSize, ...(typeof pageState === 'string' ? { pageState } : {}) };
-      const result = await this.#run(() => this.#client.execute(query, params, options));
+      const options = {
+        prepare: true,
+        isIdempotent: true,
+        fetchSize,
+        ...(typeof pageState === 'string' ? { pageState } : {}),
+      };
+      const result = await this.#run('read', () => this.#client.execute(query, params, options));
       rows.push(...(result.rows ?? []));
       ({ pageState } = result);
     } while (typeof pageState === 'string' && rows.length < limit);
     return rows;
   }
 
+  /** The first page of a query of one partition, after completing its conditional writes. */
+  async readSerial(query: string, params: readonly unknown[]): Promise<readonly Row[]> {
+    const { serial, localSerial } = types.consistencies;
+    const options = { prepare: true, consistency: this.consistency === 'quorum' ? serial : localSerial };
+    return (await this.#run('swap', () => this.#client.execute(query, params, options))).rows ?? [];
+  }
+
+  /**
+   * The first row of a query from each server of the data centre, by address. Leaves out servers
+   * that do not answer, but rejects if none does.
+   */
+  async readEach(query: string): Promise<ReadonlyMap<string, Row>> {
+    const hosts = (this.#client.hosts?.values() ?? []).filter(({ datacenter }) => datacenter === this.datacenter);
+    const found = new Map<string, Row>();
+    await Promise.all(
+      hosts.map(async (host) => {
+        try {
+          const { rows } = await this.#run('read', () => this.#client.execute(query, [], { host }));
+          found.set(host.address, rows?.[0] ?? {});
+        } catch (error) {
+          if (!(error instanceof CqlFailure)) throw error;
+        }
+      }),
+    );
+    if (found.size === 0) throw new CqlFailure('nothing-done', 'no server has answered');
+    return found;
+  }
+
   /** Executes statements without conditions. Several must be of one partition. */
   async write(statements: readonly Statement[]): Promise<void> {
-    await this.#send(statements, { prepare: true, logged: false });
+    await this.#send('write', statements, { prepare: true, isIdempotent: true, logged: false });
   }
 
   /** Executes statements of one partition of which one has a condition: all of them or none. */
   async swap(statements: readonly Statement[]): Promise<Applied> {
-    const result = await this.#send(statements, { prepare: true });
-    const applied = result.wasApplied();
-    return { applied, row: applied ? null : (result.rows?.[0] ?? null) };
+    return appliedIn(await this.#send('swap', statements, { prepare: true }));
+  }
+
+  /** Like {@link swap}, but decided by a majority of the replicas in all data centres. */
+  async swapEverywhere(statement: Statement): Promise<Applied> {
+    const options = { prepare: true, serialConsistency: types.consistencies.serial };
+    return appliedIn(await this.#send('swap', [statement], options));
   }
 
   /** Executes a statement that defines a table, which all servers must agree on. */
   async define(query: string): Promise<void> {
-    await this.#run(() => this.#client.execute(query, [], { prepare: false, readTimeout: DEFINITION_MILLIS }));
+    await this.#run('write', () => this.#client.execute(query, [], { prepare: false, readTimeout: DEFINITION_MILLIS }));
   }
 
   close(): Promise<void> {
     return this.#client.shutdown();
   }
 
-  #send(statements: readonly Statement[], options: QueryOptions): Promise<types.ResultSet> {
+  #send(kind: Kind, statements: readonly Statement[], options: QueryOptions): Promise<types.ResultSet> {
     const [only] = statements;
-    return this.#run(() => {
+    return this.#run(kind, () => {
       if (statements.length === 1 && only !== undefined) return this.#client.execute(only.query, only.params, options);
       return this.#client.batch(statements, options);
     });
   }
 
-  #run(statement: () => Promise<types.ResultSet>): Promise<types.ResultSet> {
-    return this.#limit.run(async () => {
+  #run(kind: Kind, statement: () => Promise<types.ResultSet>): Promise<types.ResultSet> {
+    const latest = systemClock.monotonicMillis() + this.#options.timeoutMillis;
+    return this.#limits[kind].run(async () => {
+      // This bounds the queue: callers give up, and their statements would pile up.
+      if (systemClock.monotonicMillis() > latest) throw new CqlFailure('nothing-done', 'too many statements wait');
       try {
         return await statement();
       } catch (error) {
@@ -136,7 +207,12 @@ export class CqlSession {
   }
 }
 
-function clientOptions(options: CqlSessionOptions): ClientOptions {
+function appliedIn(result: types.ResultSet): Applied {
+  const applied = result.wasApplied();
+  return { applied, row: applied ? null : (result.rows?.[0] ?? null) };
+}
+
+function clientOptions(options: CqlSessionOptions, loadBalancing: Balancing): ClientOptions {
   const { contactPoints, port, datacenter, keyspace, consistency, credentials, tls, timeoutMillis } = options;
   const { quorum, localQuorum, serial, localSerial } = types.consistencies;
   const isLocal = consistency === 'local-quorum';
@@ -145,7 +221,8 @@ function clientOptions(options: CqlSessionOptions): ClientOptions {
     localDataCenter: datacenter,
     keyspace,
     ...(credentials === undefined ? {} : { credentials }),
-    ...(tls === undefined ? {} : { sslOptions: tls }),
+    // By default, the driver accepts any certificate.
+    ...(tls === undefined ? {} : { sslOptions: { ...tls, rejectUnauthorized: true } }),
     // Without it, the driver dials the other servers on the default port.
     protocolOptions: { port },
     encoding: { useBigIntAsLong: true },
@@ -155,27 +232,17 @@ function clientOptions(options: CqlSessionOptions): ClientOptions {
       isIdempotent: false,
     },
     socketOptions: { readTimeout: timeoutMillis, connectTimeout: timeoutMillis },
+    // Otherwise the first use of a statement waits for the slowest server.
+    prepareOnAllHosts: false,
+    pooling: { heartBeatInterval: timeoutMillis },
     policies: {
+      loadBalancing,
+      speculativeExecution: new policies.speculativeExecution.ConstantSpeculativeExecutionPolicy(
+        SLOW_SHARE * timeoutMillis,
+        1,
+      ),
       retry: new policies.retry.FallthroughRetryPolicy(),
-      reconnection: new policies.reconnection.ExponentialReconnectionPolicy(100, 5000, false),
+      reconnection: new policies.reconnection.ExponentialReconnectionPolicy(100, 2000, false),
     },
   };
-}
-
-/**
- * Tells what a failed statement may have done. STORAGE_IO: the database rejected the statement, and
- * would do so again.
- */
-function asFailure(error: unknown): unknown {
-  if (!(error instanceof Error)) return error;
-  const { name, message } = error;
-  const code = 'code' in error && typeof error.code === 'number' ? error.code : null;
-  if (code !== null && (code === BAD_CREDENTIALS || code >= REJECTED_FROM)) {
-    const details = { path: 'the database', reason: message };
-    return new StoreError('STORAGE_IO', `the database rejected a statement: ${message}`, details, { cause: error });
-  }
-  // Without retries by the driver, no server was sent the statement before this error.
-  const isUnsent = name === 'NoHostAvailableError' || name === 'BusyConnectionError';
-  const outcome = isUnsent || (code !== null && NOT_BEGUN.has(code)) ? 'nothing-done' : 'unknown';
-  return new CqlFailure(outcome, message, { cause: error });
 }

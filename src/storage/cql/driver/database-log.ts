@@ -1,7 +1,8 @@
 /**
  * The log's table in a CQL database.
  */
-import type { LogCondition, LogRow, LogTable, RowRange, TailChange } from '../log-table.ts';
+import type { LogCondition, LogRow, LogTable, LogTail, RowRange, TailChange } from '../log-table.ts';
+import { IN_VALUES_MAX } from './cql-session.ts';
 import type { CqlSession, Row, Statement } from './cql-session.ts';
 import { blob, bytesIn, numberIn, textIn } from './columns.ts';
 
@@ -10,8 +11,6 @@ const ADD = 'INSERT INTO log (store, bucket, pos, grp, size, data) VALUES (?, ?,
 const ROWS = 'SELECT pos, grp, size, data FROM log WHERE store = ? AND bucket = ?';
 const POSITIONS = 'SELECT pos FROM log WHERE store = ? AND bucket = ?';
 const CHUNK = 'INSERT INTO chunks (store, pos, grp, n, data) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS';
-/** Rows of one query by position: most have 4 KiB. */
-const ROWS_AT_ONCE = 256;
 
 /** The log of the store with this name. */
 export function databaseLog(session: CqlSession, store: string): LogTable {
@@ -25,10 +24,11 @@ export function databaseLog(session: CqlSession, store: string): LogTable {
   };
   return {
     async tail(bucket) {
-      const [row] = await session.read(TAIL, [store, BigInt(bucket)], 1);
-      if (row === undefined) return null;
-      const [start, next] = [numberIn(row, 'start'), numberIn(row, 'next')];
-      return { epoch: numberIn(row, 'epoch'), start, next, mark: bytesIn(row, 'mark') };
+      return tailIn(await session.read(TAIL, [store, BigInt(bucket)], 1));
+    },
+
+    async settledTail(bucket) {
+      return tailIn(await session.readSerial(TAIL, [store, BigInt(bucket)]));
     },
 
     async swap(bucket, condition, change, rows) {
@@ -53,8 +53,8 @@ export function databaseLog(session: CqlSession, store: string): LogTable {
 
     async rowsAt(bucket, positions) {
       const reads: Promise<readonly Row[]>[] = [];
-      for (let at = 0; at < positions.length; at += ROWS_AT_ONCE) {
-        const some = positions.slice(at, at + ROWS_AT_ONCE).map(BigInt);
+      for (let at = 0; at < positions.length; at += IN_VALUES_MAX) {
+        const some = positions.slice(at, at + IN_VALUES_MAX).map(BigInt);
         reads.push(session.read(`${ROWS} AND pos IN ?`, [store, BigInt(bucket), some]));
       }
       return (await Promise.all(reads)).flat().map(rowIn);
@@ -95,6 +95,12 @@ function advance(store: string, bucket: number, condition: LogCondition, change:
   if (condition !== null) params.push(BigInt(condition.epoch), BigInt(condition.next));
   const holds = condition === null ? 'epoch = null AND next = null' : 'epoch = ? AND next = ?';
   return { query: `UPDATE log SET ${sets.join(', ')} WHERE store = ? AND bucket = ? IF ${holds}`, params };
+}
+
+function tailIn([row]: readonly Row[]): LogTail | null {
+  if (row === undefined) return null;
+  const [start, next] = [numberIn(row, 'start'), numberIn(row, 'next')];
+  return { epoch: numberIn(row, 'epoch'), start, next, mark: bytesIn(row, 'mark') };
 }
 
 function rowIn(row: Row): LogRow {

@@ -2,6 +2,7 @@
  * The table of the state in a CQL database.
  */
 import type { FoundRow, RowChange, RowPlace, StateTable } from '../state-table.ts';
+import { IN_VALUES_MAX } from './cql-session.ts';
 import type { CqlSession, Statement } from './cql-session.ts';
 import { blob, bytesIn } from './columns.ts';
 
@@ -26,8 +27,11 @@ export function databaseState(session: CqlSession, store: string): StateTable {
       await Promise.all(
         [...Map.groupBy(places, ({ part }) => textOf(part))].map(async ([key, some]) => {
           const rows = [...new Map(some.map(({ row }) => [textOf(row), blob(row)])).values()];
-          for (const one of await session.read(query, [store, Buffer.from(key, 'latin1'), rows])) {
-            found.set(key + textOf(bytesIn(one, 'row') ?? EMPTY), bytesIn(one, 'value') ?? EMPTY);
+          for (let at = 0; at < rows.length; at += IN_VALUES_MAX) {
+            const params = [store, Buffer.from(key, 'latin1'), rows.slice(at, at + IN_VALUES_MAX)];
+            for (const one of await session.read(query, params)) {
+              found.set(key + textOf(bytesIn(one, 'row') ?? EMPTY), bytesIn(one, 'value') ?? EMPTY);
+            }
           }
         }),
       );

@@ -15,7 +15,8 @@ export function databaseTables(session: CqlSession, store: string): CqlTables {
   return {
     log: databaseLog(session, store),
     state: databaseState(session, store),
-    control: databaseControl(session, store),
+    // A busy leader must not lose its lease.
+    control: databaseControl(session.withOwnQueues(), store),
   };
 }
 

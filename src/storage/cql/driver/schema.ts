@@ -2,6 +2,7 @@
  * The tables in a keyspace, which may have several stores. `control` and `log` are only written
  * with conditions, `chunks` too; the others never are.
  */
+import { StoreError } from '../../../domain/errors.ts';
 import type { CqlSession } from './cql-session.ts';
 import { numberIn } from './columns.ts';
 
@@ -39,16 +40,24 @@ export async function createKeyspace(
   await system.define(`CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`);
 }
 
-/** Creates the tables that do not exist. One process at a time may do so. */
+/**
+ * Creates the tables that do not exist. One process at a time may do so. Rejects with
+ * STORAGE_FORMAT_TOO_NEW, and changes nothing then.
+ */
 export async function createTables(session: CqlSession): Promise<void> {
+  if ((await schemaVersion(session)) === SCHEMA_VERSION) return;
   for (const query of TABLES) await session.define(query);
   await session.write([{ query: 'INSERT INTO format (id, version) VALUES (0, ?)', params: [SCHEMA_VERSION] }]);
 }
 
-/** The version of the tables in the keyspace; null: there are none. */
-export async function schemaVersion(session: CqlSession): Promise<number | null> {
+/** The version of the tables; null: there are none. Rejects with STORAGE_FORMAT_TOO_NEW. */
+export async function schemaVersion(session: Pick<CqlSession, 'keyspace' | 'read'>): Promise<number | null> {
   const query = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'format'";
   if ((await session.read(query, [session.keyspace])).length === 0) return null;
   const [row] = await session.read('SELECT version FROM format WHERE id = 0', []);
-  return row === undefined ? null : numberIn(row, 'version');
+  const found = row === undefined ? null : numberIn(row, 'version');
+  if (found === null || found <= SCHEMA_VERSION) return found;
+  const { keyspace } = session;
+  const message = `the tables in the keyspace ${keyspace} have version ${found}, but this version of graveyar uses only up to ${SCHEMA_VERSION}: start the newer version that made them`;
+  throw new StoreError('STORAGE_FORMAT_TOO_NEW', message, { path: keyspace, found, supported: SCHEMA_VERSION });
 }

@@ -55,7 +55,7 @@ it('writes the indexes that an earlier leader did not get to', async () => {
   const never: StateTable = {
     get: (places) => tables.state.get(places),
     scan: (range, options) => tables.state.scan(range, options),
-    write: () => new Promise(() => undefined),
+    write: (_, stamp) => (stamp === 0 ? Promise.resolve() : new Promise(() => undefined)),
   };
   const first = await begin(partsOf({ ...tables, state: never }), 1);
   for (const group of groups.slice(0, 8)) expect(await first.commit(group)).toBe('committed');
@@ -105,10 +105,10 @@ it('shows nothing behind a group whose indexes cannot be written', async () => {
       if (writes === 2) throw new Error('failed');
     },
   };
-  const writer = new IndexWriter(failing);
   const failures: unknown[] = [];
+  const writer = new IndexWriter({ ...failing, failed: (error) => failures.push(error) });
   for (const group of groupsOf(4)) {
-    writer.add(group, (error) => failures.push(error));
+    writer.add(group);
     await writer.drain();
   }
   expect(shown).toEqual([0, 1]);

@@ -1,0 +1,19 @@
+/**
+ * Ends a process that a library keeps alive after its command is done. The driver of CQL databases
+ * does so after some failed connections, although it was shut down.
+ */
+import type { Clock } from '../lib/clock.ts';
+
+const LINGER_MILLIS = 500;
+
+let areExpected = false;
+
+/** Says that such a library is in use. Other leaks are our own bugs, and stay visible. */
+export function expectLeakedHandles(): void {
+  areExpected = true;
+}
+
+/** Call it when `process.exitCode` is set. Its timer does not keep the process alive. */
+export function exitDespiteLeaks(clock: Clock): void {
+  if (areExpected) clock.setTimer(LINGER_MILLIS, () => process.exit());
+}

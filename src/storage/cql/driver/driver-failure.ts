@@ -1,0 +1,30 @@
+/**
+ * Tells from an error of the driver what the failed statement may have done.
+ */
+import { StoreError } from '../../../domain/errors.ts';
+import { CqlFailure } from '../log-table.ts';
+
+/** Error codes of the protocol. */
+const BAD_CREDENTIALS = 0x0100;
+const UNAUTHORIZED = 0x2100;
+/** The statement itself is wrong, or not allowed: repeating it does not help. */
+const REJECTED_FROM = 0x2000;
+
+/** A CqlFailure, or STORAGE_IO: the database rejected the statement, and would do so again. */
+export function asFailure(error: unknown): unknown {
+  if (!(error instanceof Error)) return error;
+  const { name } = error;
+  // Some messages of the driver include a stack trace.
+  const [message = ''] = error.message.split('\n');
+  const code = 'code' in error && typeof error.code === 'number' ? error.code : 0;
+  // Cassandra says this while too few replicas of its own table of permissions answer.
+  const isUndecided = code === UNAUTHORIZED && message.includes('Unable to perform authorization');
+  if (!isUndecided && (code === BAD_CREDENTIALS || code >= REJECTED_FROM)) {
+    const details = { path: 'the database', reason: message };
+    return new StoreError('STORAGE_IO', `the database rejected a statement: ${message}`, details, { cause: error });
+  }
+  // "Unavailable" proves nothing: a conditional write takes several rounds, and the replicas may be
+  // missing only in a later one, after some have accepted it.
+  const isUnsent = name === 'NoHostAvailableError' || name === 'BusyConnectionError';
+  return new CqlFailure(isUnsent ? 'nothing-done' : 'unknown', message, { cause: error });
+}

@@ -1,0 +1,63 @@
+/**
+ * The newest rows of the log, in memory. Most reads and all retries of appends want them, and a
+ * committed row never changes.
+ *
+ * Invariant: it has every row from its first one up to its end.
+ */
+import type { LogRow, RowRange } from './log-table.ts';
+
+/** Memory of a row besides its page. */
+const ROW_BYTES = 400;
+
+export class RecentRows {
+  readonly #bytesMax: number;
+  #rows: LogRow[] = [];
+  #end = 0;
+  #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Takes consecutive committed rows. `end`: the position after their last event. */
+  add(rows: readonly LogRow[], end: number): void {
+    if (rows.length === 0 || end <= this.#end) return;
+    if (rows[0]?.position !== this.#end) [this.#rows, this.#bytes] = [[], 0];
+    this.#end = end;
+    for (const row of rows) {
+      this.#rows.push(row);
+      this.#bytes += ROW_BYTES + row.size;
+    }
+    if (this.#bytes <= this.#bytesMax) return;
+    // Dropping a quarter at a time makes copying rare.
+    let dropped = 0;
+    while (this.#bytes > 0.75 * this.#bytesMax) this.#bytes -= ROW_BYTES + (this.#rows[dropped++]?.size ?? 0);
+    this.#rows = this.#rows.slice(dropped);
+  }
+
+  /** The row at this position, if it is in memory. */
+  at(position: number): LogRow | undefined {
+    const row = this.#rows[this.#indexOf(position)];
+    return row?.position === position ? row : undefined;
+  }
+
+  /** What the log has in this range. Null: that may include rows that are not in memory. */
+  scan({ from, to, limit, reverse }: RowRange): readonly LogRow[] | null {
+    if (to > this.#end) return null;
+    const [first, end] = [this.#indexOf(from), this.#indexOf(to)];
+    const hasAll = from >= (this.#rows[0]?.position ?? Infinity);
+    if (!reverse) return hasAll ? this.#rows.slice(first, Math.min(end, first + limit)) : null;
+    return hasAll || end >= limit ? this.#rows.slice(Math.max(first, end - limit), end).reverse() : null;
+  }
+
+  /** The number of rows before the position. */
+  #indexOf(position: number): number {
+    let [low, high] = [0, this.#rows.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#rows[middle]?.position ?? 0) < position) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

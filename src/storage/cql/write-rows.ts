@@ -1,0 +1,27 @@
+/**
+ * Writes any number of rows of the state in slices. Each slice has its own deadline and is repeated
+ * alone, so a large write also completes on a database that is slow or loses some statements.
+ */
+import { ConcurrencyLimit } from '../../lib/concurrency-limit.ts';
+import { asBuffer } from '../utf8.ts';
+import type { RowChange, StateTable } from './state-table.ts';
+import type { Ask } from './until-answered.ts';
+
+const SLICE_ROWS = 128;
+const SLICES_AT_ONCE = 4;
+
+/** Rejects like `ask`. Any of the rows may be written then. */
+export async function writeRows(
+  { table, ask }: { readonly table: StateTable; readonly ask: Ask },
+  rows: readonly RowChange[],
+  stamp: number,
+): Promise<void> {
+  // Rows of one partition share a statement, so they stay together.
+  const ordered = [...Map.groupBy(rows, ({ part }) => asBuffer(part).toString('latin1')).values()].flat();
+  const limit = new ConcurrencyLimit(SLICES_AT_ONCE);
+  const writes: Promise<void>[] = [];
+  for (let at = 0; at < ordered.length; at += SLICE_ROWS) {
+    writes.push(limit.run(() => ask(() => table.write(ordered.slice(at, at + SLICE_ROWS), stamp))));
+  }
+  await Promise.all(writes);
+}

@@ -10,6 +10,10 @@ import { clientFlags } from './cluster-commands.ts';
 import { within } from '../support/within.ts';
 import type { Host } from './network/network.ts';
 
+/** Log messages of both engines. */
+const LEADS = ['this member leads', 'this node leads'];
+const FOLLOWS = ['leadership changed', 'this node no longer leads'];
+
 export interface MemberOptions {
   readonly name: string;
   readonly host: Host;
@@ -29,6 +33,8 @@ export class Member {
   readonly unexpectedEnds: string[] = [];
   /** While true, the process may exit by itself, as it does on a full disk. */
   mayEnd = false;
+  /** An exit code that is expected of a process that has not served yet. */
+  mayFailStartWith: number | undefined;
   /**
    * While true, {@link start} does nothing: another fault is about to take the member's disk, and
    * starts it itself.
@@ -68,8 +74,9 @@ export class Member {
   /** The term that it leads, according to its log. Null when it does not lead or does not run. */
   get leadsTerm(): number | null {
     const log = this.#server?.log ?? [];
-    const line = log.findLast(({ message }) => message === 'this member leads' || message === 'leadership changed');
-    return line?.message === 'this member leads' && typeof line['term'] === 'number' ? line['term'] : null;
+    const line = log.findLast(({ message }) => LEADS.includes(message) || FOLLOWS.includes(message));
+    const term = line?.['term'] ?? line?.['epoch'];
+    return LEADS.includes(line?.message ?? '') && typeof term === 'number' ? term : null;
   }
 
   /**
@@ -91,7 +98,8 @@ export class Member {
     this.#exited = server.exited.then(({ code, signal }) => {
       this.#server = null;
       this.#paused = false;
-      if (!this.#expectEnd && !this.mayEnd)
+      const isExcused = code === this.mayFailStartWith && !server.log.some(({ message }) => message === 'serving');
+      if (!this.#expectEnd && !this.mayEnd && !isExcused)
         this.unexpectedEnds.push(`${name} ended by itself: ${String(code ?? signal)}`);
     });
   }

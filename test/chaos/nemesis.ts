@@ -26,6 +26,8 @@ export interface FaultReport {
 
 export interface NemesisOptions {
   readonly store: StoreUnderTest;
+  /** Default: those of a Raft cluster. */
+  readonly faults?: readonly Fault[] | undefined;
   readonly random: SeededRandom;
   readonly millis: number;
   /** Only faults whose name or description contains this. */
@@ -47,7 +49,7 @@ const REST_MICROS = 1_000_000;
 export async function runNemesis(options: NemesisOptions): Promise<FaultReport[]> {
   const { store, random, millis, onEvent } = options;
   const faults = new Map(
-    [...processFaults, ...networkFaults, ...membershipFaults]
+    (options.faults ?? [...processFaults, ...networkFaults, ...membershipFaults])
       .filter((fault) => `${fault.name} ${FAULTS[fault.name]}`.includes(options.only) && fault.possible(store))
       .map((fault) => [fault.name, fault]),
   );

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { eventually } from '../support/eventually.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
+import type { Fault } from './faults/fault.ts';
 import { judgeHistory } from './judge.ts';
 import { runSdkClients } from '../support/client/sdk-clients.ts';
 import { readFinalLogs } from '../support/client/final-logs.ts';
@@ -32,6 +33,12 @@ export interface RunOptions {
   /** Only faults whose name contains this; empty: all. */
   readonly only: string;
   readonly onEvent: (text: string) => void;
+  /** Servers without data directories, to use instead of a Raft cluster. */
+  readonly store?: StoreUnderTest;
+  /** See `NemesisOptions`. */
+  readonly faults?: readonly Fault[];
+  /** The longest pause of a client between two operations. Default: 60. */
+  readonly restMillisMax?: number;
 }
 
 /** The result of a run. */
@@ -68,7 +75,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
   const { directory, network, nodes, millis, seed, onEvent } = options;
   const random = new SeededRandom(seed);
   const smallDiskBytes = (192 + Math.ceil(millis / 60_000) * 64) * MiB;
-  const store = new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags: FLAGS });
+  const store = options.store ?? new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags: FLAGS });
   const recorder = new Recorder(join(directory, 'history.jsonl'));
   const connect = (): GraveyarClient => new GraveyarClient(store.addresses);
   const crowd = new ConsumerCrowd(GROUP, connect, new SeededRandom(seed, 'consumers'));
@@ -86,7 +93,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     violations.push(...crowd.violations.map((text) => `consumer group: ${text}`));
     for (const name of await store.stop()) violations.push(`${name} did not stop after SIGTERM`);
     violations.push(...store.members.flatMap(({ unexpectedEnds }) => unexpectedEnds));
-    violations.push(...(await checkDirectories(store)));
+    if (options.store === undefined) violations.push(...(await checkDirectories(store)));
     const { lines } = recorder;
     return {
       faults,
@@ -122,7 +129,7 @@ async function underLoad(
     new SdkSubscriber('all events', addresses, null, recorder),
     new SdkSubscriber('events of busy-0', [...addresses].reverse(), 'busy-0', recorder),
   ];
-  const restMillis = (): number => rest.fraction() * 60;
+  const restMillis = (): number => rest.fraction() * (options.restMillisMax ?? 60);
   const clients = runSdkClients({
     count: options.clients,
     recorder,

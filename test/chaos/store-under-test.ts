@@ -19,6 +19,8 @@ export interface StoreOptions {
   readonly smallDiskBytes: number;
   /** Flags of every member, besides those of the cluster. */
   readonly flags: readonly string[];
+  /** Whether the members share a database, and so form no Raft cluster. Default: false. */
+  readonly sharesDatabase?: boolean;
 }
 
 /** Ports of members that have separate hosts. */
@@ -46,7 +48,10 @@ export class StoreUnderTest {
     this.members = plans.map((plan) => {
       const dataDirectory = join(directory, `${plan.name}.data`);
       mkdirSync(dataDirectory, { recursive: true });
-      const own = clusterFlags(plan.name, plan.host, plan.peerPort, all);
+      const own =
+        options.sharesDatabase === true
+          ? ['--name', plan.name]
+          : clusterFlags(plan.name, plan.host, plan.peerPort, all);
       return new Member({ ...plan, directory, dataDirectory, flags: options.flags, clusterFlags: own });
     });
     this.smallDisk = smallDiskBytes > 0 ? this.#mountSmallDisk(smallDiskBytes) : null;

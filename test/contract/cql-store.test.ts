@@ -12,7 +12,7 @@ storeContract(
     const open = async (): Promise<CqlStore> => {
       nodes += 1;
       const node = { id: nodes, name: `node-${nodes}`, endpoint: '' };
-      return (await openCqlStore(tables, { node, leaseMillis: 200, followMillis: 1 })).store;
+      return (await openCqlStore(tables, { node, leaseMillis: 60_000, followMillis: 1, recentBytes: 5_000 })).store;
     };
     let store = await open();
     return {

@@ -274,6 +274,6 @@ export const SCENARIOS = {
   'a configuration is kept': configurationIsKept,
   'chunks of a snapshot are whole transactions': chunksAreWholeTransactions,
   'time never goes back': timeNeverGoesBack,
-  'leaders share the log of a CQL database': () => seeded(simulateLog, 60),
-  'nodes share a CQL database': () => seeded(simulateStore, 10),
+  'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
+  'nodes share a CQL database': () => seeded(simulateStore, 100),
 } as const;

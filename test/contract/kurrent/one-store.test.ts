@@ -2,8 +2,10 @@
 // against one model.
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import type { Expected } from '../../../src/client/index.ts';
+import { leaderAndFollower } from '../../support/cql/cql-subjects.ts';
+import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { compatibleProtocol, outcomeOf, ownProtocol } from '../../support/kurrent/both-protocols.ts';
 import type { PlainEvent, Protocol } from '../../support/kurrent/both-protocols.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
@@ -12,10 +14,12 @@ import { runs } from '../../support/runs.ts';
 
 const WAYS = ['own', 'Append', 'BatchAppend'] as const;
 
-async function protocols(): Promise<Record<(typeof WAYS)[number], Protocol>> {
+async function protocols(engine = 'memory'): Promise<Record<(typeof WAYS)[number], Protocol>> {
   // The newer SDK cuts times to seconds.
   const sdk = await loadSdk('@eventstore/db-client');
-  const service = await compatibleService();
+  const cql = engine === 'CQL' ? await leaderAndFollower(memoryTables()) : null;
+  onTestFinished(() => cql?.close());
+  const service = await compatibleService(cql === null ? {} : { pipeline: cql.client });
   const client = sdkClient(sdk, service.address);
   return {
     own: ownProtocol(service.client()),
@@ -114,8 +118,8 @@ async function apply({ kind, expected, formats, number }: Step, protocol: Protoc
   }
 }
 
-it('random operations by both protocols agree with one model', async () => {
-  const ways = await protocols();
+it.each(['memory', 'CQL'])('random operations by both protocols agree with one model: %s', async (engine) => {
+  const ways = await protocols(engine);
   const property = fc.asyncProperty(fc.array(steps, { minLength: 10, maxLength: 30 }), async (all) => {
     const [first, second] = [new Stream(), new Stream()];
     for (const step of all) {
@@ -128,6 +132,6 @@ it('random operations by both protocols agree with one model', async () => {
       ]);
     }
   });
-  await fc.assert(property, { numRuns: runs(60) });
+  await fc.assert(property, { numRuns: runs(engine === 'CQL' ? 15 : 60) });
   expect(await ways.Append.read(null, 'forwards')).toEqual(await ways.own.read(null, 'forwards'));
 });

@@ -12,12 +12,12 @@ import type { Clock } from '../../../src/lib/clock.ts';
 import { FencedLog } from '../../../src/storage/cql/fenced-log.ts';
 import type { RowGroup } from '../../../src/storage/cql/fenced-log.ts';
 import { Unanswered } from '../../../src/storage/cql/until-answered.ts';
-import { MemoryLogTable } from '../../support/cql/memory-log-table.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { isolated } from '../virtual/isolation.ts';
 import { Scheduler } from '../virtual/scheduler.ts';
 import { ensure } from '../virtual/violation.ts';
-import { FAIR, FOUL, overRoute } from './unreliable-database.ts';
+import { LaggingLogTable } from './lagging-replicas.ts';
+import { CUT, FAIR, FOUL, overRoute } from './unreliable-database.ts';
 import { virtualClock } from './virtual-clock.ts';
 
 const WRITERS = 3;
@@ -53,7 +53,7 @@ export async function simulateLog(seed: number): Promise<LogRun> {
 
 class LogSimulation {
   readonly scheduler = new Scheduler();
-  readonly #table = new MemoryLogTable();
+  readonly #table: LaggingLogTable;
   readonly #clock: Clock = virtualClock(this.scheduler);
   readonly #random: SeededRandom;
   readonly #attempts: Attempt[] = [];
@@ -64,6 +64,7 @@ class LogSimulation {
 
   constructor(seed: number) {
     this.#random = new SeededRandom(seed, 'cql log');
+    this.#table = new LaggingLogTable(this.#random.fork('replicas'));
   }
 
   async play(violated: (error: unknown) => void, isOver: () => boolean): Promise<void> {
@@ -113,7 +114,16 @@ class LogSimulation {
   }
 
   async #write(random: SeededRandom): Promise<void> {
-    const fates = (): typeof FAIR => (this.scheduler.now < FAULTY_MILLIS * 1000 ? FOUL : FAIR);
+    let cutUntil = 0;
+    const fates = (): typeof FAIR => {
+      const { now } = this.scheduler;
+      if (now >= FAULTY_MILLIS * 1000) return FAIR;
+      if (now < cutUntil) return CUT;
+      if (random.chance(0.99)) return FOUL;
+      // The coordinator dies in the middle of this call.
+      cutUntil = now + random.below(5_000_000);
+      return { ...FAIR, answered: 0, partial: 1 };
+    };
     const after = (delay: number, action: () => void): void => {
       this.scheduler.after(delay, action);
     };
@@ -129,6 +139,8 @@ class LogSimulation {
         const log = await FencedLog.takeOver(table, retries, epoch, hint, this.#deadline(5000));
         if (log === null) continue;
         ensure(log.next >= committed, 'a leader knows what was committed', () => `${log.next}, not ${committed}`);
+        const { readableEnd } = this.#table;
+        ensure(readableEnd >= log.next, 'a leader can read the whole log', () => `${readableEnd} of ${log.next}`);
         this.#beginWith(epoch, markNumber(log.mark));
         await this.#lead(log, random);
       } catch (error) {

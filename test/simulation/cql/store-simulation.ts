@@ -1,210 +1,168 @@
 /**
- * Several nodes serve one store over an unreliable way to a CQL database, while they are killed,
- * replaced and paused. Clients append and read at any of them.
+ * Several nodes serve one store over an unreliable route to a CQL database, while they are killed,
+ * replaced, paused and cut off. Clients append, read and subscribe at any of them.
  *
- * Checked: the history of the clients is linearizable and has every event once (`support/history`);
- * every node shows the same events in the same order; appends go on when the faults have ended.
+ * Checked: the history is linearizable and has every event once (`support/history`); refused
+ * appends are not stored; no node reports damage. After the faults: every node shows the whole log
+ * without a further append, the indexes agree with it, and a dead leader is replaced in two leases.
  */
-import { isStoreError } from '../../../src/domain/errors.ts';
-import { RecordingClient } from '../../support/client/recording-client.ts';
-import type { HistoryRecorder } from '../../support/client/recording-client.ts';
+import { defined } from '../../../src/lib/assert.ts';
+import type { Store } from '../../../src/storage/store.ts';
+import type { StoredAppend } from '../../../src/storage/stored-append.ts';
 import { Workload } from '../../support/client/workload.ts';
-import { memoryTables } from '../../support/cql/memory-tables.ts';
+import { MemoryControlTable } from '../../support/cql/memory-tables.ts';
+import { eventId } from '../../support/events.ts';
 import { checkHistory } from '../../support/history/check-history.ts';
-import type { Answer, HistoryLine, LogEvent } from '../../support/history/history.ts';
+import type { LogEvent } from '../../support/history/history.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { isolated } from '../virtual/isolation.ts';
 import { Scheduler } from '../virtual/scheduler.ts';
 import { ensure } from '../virtual/violation.ts';
-import { appendAt, appendOf, readAt } from '../whole/pipeline-calls.ts';
+import { LaggingLogTable, LaggingStateTable } from './lagging-replicas.ts';
 import type { LogRun } from './log-simulation.ts';
-import { SimulatedNode } from './simulated-node.ts';
+import { SimulatedClients } from './simulated-clients.ts';
+import { FAULT_MICROS_MAX, LEASE_MICROS } from './simulated-node.ts';
+import { SimulatedNodes } from './simulated-nodes.ts';
 import { FAIR, FOUL } from './unreliable-database.ts';
 
-const NODES = 3;
 const CLIENTS = 4;
-const SECOND = 1_000_000;
-const FAULTS_END = 15 * SECOND;
-const CLIENTS_END = 19 * SECOND;
-const END = 30 * SECOND;
-const CALL_TIMEOUT = 2 * SECOND;
-const DATA_BYTES_MAX = 200;
+const FAULTS = 5;
+const SETTLE_MICROS = 20 * LEASE_MICROS;
+const END_MICROS = 60_000_000;
+/** Some runs begin with so many events, shortly before the end of the log's first bucket. */
+const FILLER_EVENTS = 4060;
 
 /** Runs a seed. Throws a violation. */
 export async function simulateStore(seed: number): Promise<LogRun> {
-  const run = new StoreSimulation(seed);
-  let failure: unknown = null;
-  const violated = (error: unknown): void => {
-    failure ??= error;
-  };
-  await isolated(run.scheduler, violated, () => run.play(violated, () => failure !== null));
-  if (failure !== null) throw failure as Error;
-  return run.judge();
+  const scheduler = new Scheduler();
+  const failures: unknown[] = [];
+  const results: LogRun[] = [];
+  const violated = (error: unknown): void => void failures.push(error);
+  await isolated(scheduler, violated, () => {
+    new StoreSimulation(seed, scheduler, violated).play().then((result) => results.push(result), violated);
+    const isOver = (): boolean => failures.length + results.length > 0 || scheduler.now > END_MICROS;
+    return scheduler.run(isOver, () => undefined);
+  });
+  if (failures.length > 0) throw failures[0];
+  ensure(results[0] !== undefined, 'every call ends', () => 'the run hangs');
+  return results[0];
 }
 
-class StoreSimulation implements HistoryRecorder {
-  readonly scheduler = new Scheduler();
-  readonly #tables = memoryTables();
+class StoreSimulation {
   readonly #random: SeededRandom;
-  readonly #lines: HistoryLine[] = [];
-  readonly #shown = new Map<string, LogEvent[]>();
-  #nodes: SimulatedNode[] = [];
-  #starts = 0;
-  #clients = 0;
-  #violated: (error: unknown) => void = () => undefined;
+  readonly #log: LaggingLogTable;
+  readonly #nodes: SimulatedNodes;
+  readonly #clients: SimulatedClients;
+  readonly #workload: Workload;
+  readonly #isFilled: boolean;
+  #fates = FAIR;
 
-  constructor(seed: number) {
-    this.#random = new SeededRandom(seed, 'cql store');
+  constructor(seed: number, scheduler: Scheduler, violated: (error: unknown) => void) {
+    const random = new SeededRandom(seed, 'cql store');
+    this.#random = random;
+    this.#log = new LaggingLogTable(random.fork('log'));
+    const state = new LaggingStateTable(random.fork('state'), scheduler);
+    const tables = { log: this.#log, state, control: new MemoryControlTable() };
+    this.#isFilled = random.chance(0.02);
+    const idShape = { runBits: this.#isFilled ? 10 : 3, bucketBits: 1, mergeBits: 1 };
+    const world = { scheduler, tables, idShape, violated, fates: () => this.#fates };
+    this.#nodes = new SimulatedNodes(world, random.fork('nodes'));
+    this.#clients = new SimulatedClients(this.#nodes, random.fork('clients'));
+    this.#workload = new Workload(random.fork('workload'), 5);
   }
 
-  async play(violated: (error: unknown) => void, isOver: () => boolean): Promise<void> {
-    this.#violated = violated;
-    for (let i = 0; i < NODES; i += 1) this.#start();
-    const workload = new Workload(this.#random.fork('workload'), 5);
-    for (let i = 0; i < CLIENTS; i += 1) this.#client(workload).catch(violated);
-    this.#disturb(this.#random.fork('faults'));
-    this.scheduler.after(END - SECOND, () => {
-      for (const node of this.#nodes) this.#readAll(node).catch(violated);
+  async play(): Promise<LogRun> {
+    const nodes = this.#nodes;
+    for (let left = this.#random.between(2, 3); left > 0; left -= 1) nodes.add();
+    await this.#until('a node leads', SETTLE_MICROS, () => nodes.leaders.length > 0);
+    const client = this.#clients.client(this.#workload, 1);
+    if (this.#isFilled) {
+      const ids = Array.from({ length: FILLER_EVENTS }, (_, i) => eventId(i));
+      await client.perform({ kind: 'append', parts: [{ stream: 'filler', expected: 'any', ids }], condition: null });
+    }
+    this.#clients.subscribe().catch(nodes.world.violated);
+    await this.#disturb();
+    await this.#settle();
+    for (const leader of nodes.leaders) nodes.remove(leader);
+    await this.#until('a dead leader is replaced in two leases', 2 * LEASE_MICROS, () => nodes.leaders.length > 0);
+    const { result } = await client.perform(this.#workload.plain());
+    ensure(result === 'ok', 'appends go on after the faults', () => result ?? 'no answer');
+    await this.#settle();
+    return this.#judge();
+  }
+
+  /** Runs the clients during the faults. Resolves when all delayed calls have arrived. */
+  async #disturb(): Promise<void> {
+    const [nodes, random] = [this.#nodes, this.#random];
+    this.#fates = { ...FOUL, held: 0.2, answered: random.pick([150, 500, 5000]) ?? 0 };
+    const rest = (): Promise<void> => nodes.wait(random.between(1000, 40_000));
+    const clients = Array.from({ length: CLIENTS }, () => {
+      return this.#clients.client(this.#workload, 0.9).run(rest, () => this.#fates === FAIR);
     });
-    await this.scheduler.run(
-      () => isOver() || this.scheduler.now > END,
-      () => undefined,
-    );
+    for (let left = FAULTS; left > 0; left -= 1) {
+      // Most faults wait for a leader, so that they interrupt some work.
+      while (nodes.leaders.length === 0 && random.chance(0.9)) await nodes.wait(100_000);
+      await nodes.wait(random.between(1000, 300_000));
+      await nodes.wait(random.below(nodes.disturb() + 1));
+    }
+    this.#fates = FAIR;
+    await Promise.all([...clients, nodes.wait(FAULT_MICROS_MAX + LEASE_MICROS)]);
   }
 
-  judge(): LogRun {
-    const logs = [...this.#shown.values()];
-    ensure(logs.length === NODES, 'every node can be read at the end', () => `${logs.length} of ${NODES}`);
-    const [violation] = checkHistory(this.#lines, this.#shown);
+  #settle(): Promise<void> {
+    return this.#until('one node leads, and all show the whole log', SETTLE_MICROS, () => {
+      const { all, leaders } = this.#nodes;
+      const ends = [this.#clients.delivered, ...all.map(({ store }) => store?.appliedEnd)];
+      return leaders.length === 1 && ends.every((end) => end === this.#log.end);
+    });
+  }
+
+  async #until(invariant: string, micros: number, holds: () => boolean): Promise<void> {
+    const end = this.#clients.now() + micros;
+    while (!holds()) {
+      ensure(this.#clients.now() < end, invariant, () => `not after ${micros / 1000} ms`);
+      await this.#nodes.wait(20_000);
+    }
+  }
+
+  async #judge(): Promise<LogRun> {
+    const { lines, possible } = this.#clients;
+    const logs = new Map<string, LogEvent[]>();
+    for (const { id, store } of this.#nodes.all) {
+      logs.set(String(id), await eventsIn(defined(store, 'a store').readAll(0, 'forwards')));
+    }
+    const [violation] = checkHistory(lines, logs);
     ensure(violation === undefined, 'the history is valid', () => JSON.stringify(violation));
-    const late = this.#lines.filter(({ op, result, call }) => op !== 'read' && result === 'ok' && call > FAULTS_END);
-    ensure(late.length > 0, 'appends go on after the faults', () => 'none succeeded');
-    const appends = this.#lines.filter(({ op }) => op !== 'read');
+    const [log = []] = logs.values();
+    for (const { id } of log) ensure(possible.has(id), 'a refused append is not stored', () => id);
+    await checkIndexes(defined(this.#nodes.leaders[0]?.store, 'a leader'), log);
+    const appends = lines.filter(({ op }) => op === 'append' || op === 'transaction');
     const count = (result: string | undefined): number => appends.filter((line) => line.result === result).length;
-    return { committed: count('ok'), lost: count('wrong-version'), unknown: count(undefined), epochs: this.#starts };
+    const epochs = (await this.#nodes.world.tables.control.read())?.epoch ?? 0;
+    return { committed: count('ok'), lost: count('wrong-version'), unknown: count(undefined), epochs };
   }
+}
 
-  now(): number {
-    return this.scheduler.now;
-  }
+/** The leader must find every event by its stream, and by its id. */
+async function checkIndexes(store: Store, log: readonly LogEvent[]): Promise<void> {
+  const checks = Array.from(
+    Map.groupBy(log, ({ stream }) => stream),
+    async ([stream, events]) => {
+      const ids = events.map(({ id }) => id);
+      const read = await eventsIn(store.readStream(stream, 0, 'forwards'));
+      ensure(read.map(({ id }) => id).join() === ids.join(), 'streams agree with the log', () => stream);
+      const { revisions } = await store.loadForDecision({ streams: new Map([[stream, ids]]) });
+      ensure(revisions.get(stream)?.size === ids.length, 'no event id is forgotten', () => stream);
+    },
+  );
+  await Promise.all(checks);
+}
 
-  newClient(): number {
-    return ++this.#clients;
-  }
-
-  add(line: HistoryLine): void {
-    this.#lines.push(line);
-  }
-
-  #start(): void {
-    const fates = (): typeof FAIR => (this.scheduler.now < FAULTS_END ? FOUL : FAIR);
-    const world = { scheduler: this.scheduler, tables: this.#tables, fates, violated: this.#violated };
-    const node = new SimulatedNode(world, ++this.#starts);
-    this.#nodes = [...this.#nodes.filter(({ isAlive }) => isAlive), node];
-    node.start(this.#random.fork('node')).catch((error: unknown) => {
-      if (!isStoreError(error) || error.code !== 'NOT_SERVING') this.#violated(error);
-      // It could not reach the database. Its process ends, and the next one tries again.
-      node.kill();
-      this.#start();
+async function eventsIn(chunks: AsyncIterable<readonly StoredAppend[]>): Promise<LogEvent[]> {
+  return (await Array.fromAsync(chunks)).flat().flatMap((append) => {
+    return Array.from({ length: append.count }, (_, i) => {
+      const { position, streamId, revision, id, createdAt, tags } = append.event(i);
+      return { position, stream: streamId, revision, id, createdAt, tags };
     });
-  }
-
-  #disturb(random: SeededRandom): void {
-    this.scheduler.after(random.between(SECOND / 4, 3 * SECOND), () => {
-      if (this.scheduler.now > FAULTS_END) return;
-      const leader = this.#nodes.find(({ store }) => store?.leads === true);
-      const node = random.chance(0.6) && leader !== undefined ? leader : random.pick(this.#nodes);
-      if (random.chance(0.5)) {
-        node?.kill();
-        this.#start();
-      } else node?.pause(random.between(SECOND / 10, 4 * SECOND));
-      this.#disturb(random);
-    });
-  }
-
-  async #client(workload: Workload): Promise<void> {
-    const random = this.#random.fork('client');
-    const rest = (): Promise<void> => this.#wait(random.between(1000, 60_000));
-    const client = new RecordingClient(
-      {
-        append: (intent) => {
-          const append = appendOf(intent, DATA_BYTES_MAX);
-          return this.#call(random, 4, (pipeline, signal) => appendAt(pipeline, append, intent, signal));
-        },
-        read: (intent) => {
-          return this.#call(random, 2, (pipeline, signal) => readAt(pipeline, intent, DATA_BYTES_MAX, signal));
-        },
-      },
-      workload,
-      this,
-    );
-    await client.run(rest, () => this.scheduler.now > CLIENTS_END);
-  }
-
-  /** Calls nodes until one has answered. Null: the outcome is unknown. */
-  async #call(
-    random: SeededRandom,
-    attempts: number,
-    work: (pipeline: NonNullable<SimulatedNode['pipeline']>, signal: AbortSignal) => Promise<Answer>,
-  ): Promise<Answer | null> {
-    for (let attempt = 0; attempt < attempts; attempt += 1) {
-      const leader = this.#nodes.find(({ store }) => store?.leads === true);
-      const node = random.chance(0.6) && leader !== undefined ? leader : random.pick(this.#nodes);
-      const answer = await this.#ask(node, work);
-      if (answer !== null) return answer;
-      await this.#wait(random.between(1000, 100_000));
-    }
-    return null;
-  }
-
-  #ask(
-    node: SimulatedNode | undefined,
-    work: (pipeline: NonNullable<SimulatedNode['pipeline']>, signal: AbortSignal) => Promise<Answer>,
-  ): Promise<Answer | null> {
-    const controller = new AbortController();
-    return new Promise((resolve) => {
-      this.scheduler.after(CALL_TIMEOUT, () => {
-        resolve(null);
-        controller.abort(new Error('the client is gone'));
-      });
-      node?.later(500, () => {
-        if (node.pipeline === null) return;
-        work(node.pipeline, controller.signal).then(
-          (answer) => {
-            node.later(500, () => {
-              resolve(answer);
-            });
-          },
-          (error: unknown) => {
-            if (!isStoreError(error) && error !== controller.signal.reason) this.#violated(error);
-            node.later(500, () => {
-              resolve(null);
-            });
-          },
-        );
-      });
-    });
-  }
-
-  async #readAll(node: SimulatedNode): Promise<void> {
-    const { store } = node;
-    if (store === null) return;
-    await store.awaitLinearizable(new AbortController().signal);
-    const log: LogEvent[] = [];
-    for await (const appends of store.readAll(0, 'forwards')) {
-      for (const append of appends) {
-        for (let i = 0; i < append.count; i += 1) {
-          const { position, streamId, revision, id, createdAt, tags } = append.event(i);
-          log.push({ position, stream: streamId, revision, id, createdAt, tags });
-        }
-      }
-    }
-    this.#shown.set(String(node.id), log);
-  }
-
-  #wait(micros: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.scheduler.after(micros, resolve);
-    });
-  }
+  });
 }

@@ -39,6 +39,18 @@ export const FAULTS = {
   replaceWiped: 'lost disk: removed, rejoined as a learner, promoted',
   replaceWipedAtOnce: 'lost disk: rejoined as a learner, replaced the lost member in one step',
 
+  // Servers over a CQL database.
+  crashLeader: 'kill -9 of the leader',
+  pauseLeader: 'SIGSTOP of the leader, past its lease',
+  crashDatabaseNode: 'kill -9 of one database node',
+  crashDatabase: 'kill -9 of all database nodes',
+  pauseDatabaseNode: 'SIGSTOP of one database node',
+  pauseDatabaseMajority: 'SIGSTOP of two database nodes',
+  dropAnswers: 'the proxy drops 2% of the answers',
+  holdAnswers: 'the proxy holds 2% of the answers for up to 8 s',
+  cutAnswers: 'the proxy cuts the connection at 2% of the answers',
+  muteDatabase: 'the proxy drops all answers',
+
   // Operations, which are no faults, but must not disturb the cluster either.
   transfer: 'leadership transfer',
   campaign: 'an election without need',

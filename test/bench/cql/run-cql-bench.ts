@@ -1,0 +1,151 @@
+/**
+ * `npm run bench:cql -- [--seconds 10] [--rounds 3] [--events 1000000]`: measures the CQL engine on
+ * three Cassandra nodes that sync every write. First it fills a store, and measures restarts and
+ * take-overs as it grows. Then it compares reads and appends, in alternating rounds.
+ */
+import { loadavg } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { GraveyarClient } from '../../../src/client/index.ts';
+import { defined } from '../../../src/lib/assert.ts';
+import type { CqlSession } from '../../../src/storage/cql/driver/cql-session.ts';
+import { startRing } from '../../support/cql/cassandra-ring.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { startServerProcess } from '../../support/processes/server-process.ts';
+import type { LogLine, ServerProcess } from '../../support/processes/server-process.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { median, medianRatio } from '../median.ts';
+import {
+  appendToStore,
+  createBaselineTables,
+  DEADLINE,
+  insertPlainly,
+  newEvents,
+  readByDriver,
+  readFromStore,
+  swapPerAppend,
+} from './loads.ts';
+
+const STREAMS = 10_000;
+const BATCH_EVENTS = 100;
+const BATCHES_IN_FLIGHT = 32;
+
+const { values } = parseArgs({
+  options: {
+    seconds: { type: 'string', default: '10' },
+    rounds: { type: 'string', default: '3' },
+    events: { type: 'string', default: '1000000' },
+  },
+});
+const [millis, rounds, events] = [1000 * Number(values.seconds), Number(values.rounds), Number(values.events)];
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
+
+interface Server extends ServerProcess {
+  readonly client: GraveyarClient;
+}
+
+const directory = await temporaryDirectory();
+const ring = await startRing(directory.path, 'direct');
+const servers = new Set<Server>();
+try {
+  const flags = [...(await ring.init('bench')), '--cql-timeout', '30s'];
+  const session = await ring.connect('bench');
+  await createBaselineTables(session);
+  const leader = await grow(flags);
+  await compareReads(leader, flags, session);
+  await compareAppends(leader, session);
+  await session.close();
+} finally {
+  await Promise.all([...servers].map(kill));
+  await ring.stop();
+  await directory.remove();
+}
+
+async function start(flags: readonly string[]): Promise<Server> {
+  const own = [...flags, '--port', String(await freePorts(1))];
+  const started = await startServerProcess({ dataDirectory: join(directory.path, 'data'), flags: own });
+  const server = { ...started, client: new GraveyarClient(started.address, { ...DEADLINE, discover: false }) };
+  servers.add(server);
+  return server;
+}
+
+async function kill(server: Server): Promise<void> {
+  servers.delete(server);
+  server.client.close();
+  server.kill('SIGKILL');
+  await server.exited;
+}
+
+function report(figures: object): void {
+  console.log(JSON.stringify({ ...figures, loadAverage: Math.round(loadavg()[0] ?? 0) }));
+}
+
+/** Fills the store in three steps, and replaces the leader after each. Returns the last leader. */
+async function grow(flags: readonly string[]): Promise<Server> {
+  let leader = await start(flags);
+  let appends = 0;
+  for (const size of [events / 100, events / 10, events]) {
+    const { client } = leader;
+    const fill = async (): Promise<void> => {
+      while (appends * BATCH_EVENTS < size) await client.append(`s-${appends++ % STREAMS}`, newEvents(BATCH_EVENTS));
+    };
+    await Promise.all(Array.from({ length: BATCHES_IN_FLIGHT }, fill));
+    const figures = { startMillis: [] as unknown[], recoveryMillis: [] as unknown[], takeOverMillis: [] as number[] };
+    for (let round = 0; round < rounds; round += 1) {
+      const next = await start(flags);
+      await next.client.append('s-0', newEvents(1));
+      const killed = performance.now();
+      await kill(leader);
+      await next.client.append('s-0', newEvents(1));
+      figures.takeOverMillis.push(Math.round(performance.now() - killed));
+      figures.startMillis.push(lineOf(next, 'serving')['startMillis']);
+      figures.recoveryMillis.push(lineOf(next, 'this node leads')['recoveryMillis']);
+      leader = next;
+    }
+    report({ events: size, ...figures });
+  }
+  return leader;
+}
+
+function lineOf({ log }: Server, wanted: string): LogLine {
+  return defined(
+    log.findLast(({ message }) => message === wanted),
+    wanted,
+  );
+}
+
+/** Reports the events per second of each way, and the ratio of the first way to it. */
+async function compare(load: string, ways: Readonly<Record<string, () => Promise<number>>>): Promise<void> {
+  const runs = Object.entries(ways).map(([way, run]) => ({ way, run, rates: [] as number[] }));
+  for (let round = 0; round < rounds; round += 1) for (const { run, rates } of runs) rates.push(await run());
+  for (const { way, rates } of runs) {
+    report({ load, way, median: median(rates), rates, firstToThis: medianRatio(runs[0]?.rates ?? [], rates) });
+  }
+}
+
+async function compareReads(leader: Server, flags: readonly string[], session: CqlSession): Promise<void> {
+  const others = [await start(flags), await start(flags)];
+  const clients = [leader, ...others].map(({ client }) => client);
+  const limit = events / 10;
+  await compare('3 readers of $all', {
+    '1 server': () => readFromStore(Array<GraveyarClient>(3).fill(leader.client), limit),
+    '3 servers': () => readFromStore(clients, limit),
+    'the driver alone': () => readByDriver(session, 3, limit),
+  });
+  await Promise.all(others.map(kill));
+}
+
+async function compareAppends(leader: Server, session: CqlSession): Promise<void> {
+  const rocks = await start([]);
+  for (const load of [
+    { writers: 1024, events: 1, millis },
+    { writers: BATCHES_IN_FLIGHT, events: BATCH_EVENTS, millis },
+  ]) {
+    await compare(`${load.writers} writers, appends of ${load.events}`, {
+      'CQL engine': () => appendToStore(leader.client, load),
+      'a compare-and-set per append': () => swapPerAppend(session, load),
+      'plain inserts': () => insertPlainly(session, load),
+      'RocksDB engine, 1 member': () => appendToStore(rocks.client, load),
+    });
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * `npm run chaos:cql -- --minutes 20 --seed 1`: chaos on three servers over three Cassandra nodes,
+ * with the clients and the checker of `npm run chaos`. Exits with 1 on any violation. The history
+ * and the logs stay in the directory that is printed.
+ */
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { startRing } from '../../support/cql/cassandra-ring.ts';
+import type { HistoryLine } from '../../support/history/history.ts';
+import { FAULTS } from '../../support/nemesis/faults.ts';
+import type { Fault } from '../faults/fault.ts';
+import { processFaults } from '../faults/process-faults.ts';
+import { runChaos } from '../run.ts';
+import type { RunReport } from '../run.ts';
+import { databaseFaults } from './database-faults.ts';
+import { ServersUnderTest } from './servers-under-test.ts';
+
+const USAGE = `usage: npm run chaos:cql -- [--minutes <number>] [--seed <number>] [--clients <count>]
+                            [--only <part of a fault's name>]`;
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '5' },
+    seed: { type: 'string', default: String(Math.floor(Math.random() * 1e9)) },
+    clients: { type: 'string', default: '6' },
+    only: { type: 'string', default: '' },
+  },
+});
+const [minutes, seed, clients] = [Number(values.minutes), Number(values.seed), Number(values.clients)];
+if (!(minutes > 0 && Number.isSafeInteger(seed) && clients >= 1 && clients <= 100)) {
+  console.error(USAGE);
+  process.exit(2);
+}
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
+const directory = mkdtempSync(join(tmpdir(), `graveyar-chaos-cql-${seed}-`));
+console.log(JSON.stringify({ seed, minutes, directory }));
+
+/** When each fault lasted, on the clock of the history. */
+const periods: { readonly name: string; readonly from: number; readonly to: number }[] = [];
+
+const ring = await startRing(directory, 'proxied');
+try {
+  const store = new ServersUnderTest(directory, ring, await ring.init('chaos'));
+  const report = await runChaos({
+    ...{ directory, seed, clients, store, network: store.network, nodes: store.members.length },
+    millis: minutes * 60_000,
+    restMillisMax: 300,
+    faults: [...processFaults, ...databaseFaults(ring)].map(timed),
+    only: values.only,
+    onEvent: (text) => console.log(`${(performance.now() / 1000).toFixed(1).padStart(7)} s  ${text}`),
+  });
+  printTable(report);
+  writeFileSync(join(directory, 'report.json'), JSON.stringify({ seed, ...report, periods }, null, 2));
+  console.log(JSON.stringify({ seed, ...report, faults: periods.length, directory }));
+  process.exitCode = report.violations.length === 0 ? 0 : 1;
+} finally {
+  await ring.stop();
+}
+
+function timed(fault: Fault): Fault {
+  return {
+    ...fault,
+    run: async (context) => {
+      const from = performance.now() * 1000;
+      await fault.run(context);
+      periods.push({ name: fault.name, from, to: performance.now() * 1000 });
+    },
+  };
+}
+
+function printTable({ faults, violations }: RunReport): void {
+  const lines = readFileSync(join(directory, 'history.jsonl'), 'utf8').trim().split('\n');
+  const appends = lines
+    .map((line) => JSON.parse(line) as HistoryLine)
+    .filter(({ op, result }) => (op === 'append' || op === 'transaction') && result === 'ok');
+  console.log('\n| fault | times | appends acknowledged meanwhile | longest until all served, ms |');
+  console.log('|---|---:|---:|---:|');
+  for (const { name, times, longestRecoveryMillis } of faults) {
+    const own = periods.filter((period) => period.name === name);
+    const meanwhile = appends.filter(({ call, ret = 0 }) => own.some(({ from, to }) => call > from && ret < to));
+    if (times > 0) console.log(`| ${FAULTS[name]} | ${times} | ${meanwhile.length} | ${longestRecoveryMillis} |`);
+  }
+  for (const violation of violations.slice(0, 20)) console.log(`VIOLATION ${violation}`);
+}

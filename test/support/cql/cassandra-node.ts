@@ -1,0 +1,93 @@
+/**
+ * One process of an Apache Cassandra for tests. It can be killed, paused and started again, and
+ * never outlives this process.
+ */
+import { spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { closeSync, openSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { parse, stringify } from 'yaml';
+import { pause } from '../within.ts';
+import { cassandraJars, serverArguments, writeConfiguration } from './cassandra-files.ts';
+import type { CassandraPorts } from './cassandra-files.ts';
+
+const START_MILLIS = 600_000;
+/** Tests are short and have few cores: the optimising compiler would cost more than it saves. */
+const JAVA_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+const FAST_LOGINS = ['-Dcassandra.superuser_setup_delay_ms=0', '-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4'];
+/** Unlike `group`, this does not wake a thread every millisecond. */
+const SYNC = { commitlog_sync: 'batch', commitlog_sync_group_window: undefined };
+
+const running = new Set<ChildProcess>();
+process.once('exit', () => {
+  for (const child of running) child.kill('SIGKILL');
+});
+
+export class CassandraNode {
+  readonly #directory: string;
+  readonly #arguments: readonly string[];
+  #child: ChildProcess | null = null;
+  #exited: Promise<void> = Promise.resolve();
+  #started: Promise<void> | null = null;
+
+  private constructor(directory: string, args: readonly string[]) {
+    this.#directory = directory;
+    this.#arguments = args;
+  }
+
+  /** Prepares the directory. `settings` replace those in `cassandra.yaml`. */
+  static async create(directory: string, ports: CassandraPorts, settings: object): Promise<CassandraNode> {
+    await writeConfiguration(directory, ports);
+    const file = join(directory, 'conf', 'cassandra.yaml');
+    await writeFile(file, stringify({ ...(parse(await readFile(file, 'utf8')) as object), ...SYNC, ...settings }));
+    const args = serverArguments(await cassandraJars(), directory, ports).filter((flag) => !flag.endsWith('GC'));
+    return new CassandraNode(directory, [...JAVA_FLAGS, ...FAST_LOGINS, ...args]);
+  }
+
+  /** Starts the process unless it runs, and resolves when it serves clients. */
+  start(): Promise<void> {
+    return (this.#started ??= this.#start());
+  }
+
+  /** Kills the process with SIGKILL, and waits for its end. */
+  async kill(): Promise<void> {
+    this.#child?.kill('SIGKILL');
+    await this.#exited;
+  }
+
+  pause(): void {
+    this.#child?.kill('SIGSTOP');
+  }
+
+  resume(): void {
+    this.#child?.kill('SIGCONT');
+  }
+
+  async #start(): Promise<void> {
+    const [log, output] = [join(this.#directory, 'system.log'), join(this.#directory, 'output.log')];
+    await rm(log, { force: true });
+    const descriptor = openSync(output, 'w');
+    const child = spawn('java', this.#arguments, { cwd: this.#directory, stdio: ['ignore', descriptor, descriptor] });
+    closeSync(descriptor);
+    running.add(child);
+    this.#child = child;
+    let reason = '';
+    child.on('error', (error) => (reason = `${error.message}: tests with Cassandra need Java 17`));
+    this.#exited = new Promise((resolve) => {
+      child.once('close', () => {
+        running.delete(child);
+        this.#started = null;
+        resolve();
+      });
+    });
+    const read = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
+    for (const end = performance.now() + START_MILLIS; running.has(child) && performance.now() < end;) {
+      if ((await read(log)).includes('Startup complete')) return;
+      await pause(200);
+    }
+    await this.kill();
+    const texts = await Promise.all([log, output].map(async (file) => (await read(file)).slice(-2000)));
+    throw new Error(`Cassandra did not start: ${reason}\n${texts.join('\n')}`);
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Three Cassandra nodes on loopback addresses of their own (Linux only), with a keyspace that has a
+ * replica on each and the tables of a store. They take about 4.5 GiB of memory.
+ */
+import { randomInt } from 'node:crypto';
+import { join } from 'node:path';
+import { CqlSession } from '../../../src/storage/cql/driver/cql-session.ts';
+import { eventually } from '../eventually.ts';
+import { freePorts } from '../processes/free-ports.ts';
+import { runGraveyar } from '../processes/server-process.ts';
+import { CassandraNode } from './cassandra-node.ts';
+import { CqlProxy } from './cql-proxy.ts';
+
+const TOKENS = ['-6148914691236517205', '0', '6148914691236517205'];
+const DATACENTER = 'datacenter1';
+const INIT_MILLIS = 300_000;
+/** Cassandra's own, for runs with faults. Otherwise tests have longer ones. */
+const DEFAULT_TIMEOUTS = { cas_contention_timeout: '1s', read_request_timeout: '5s', write_request_timeout: '2s' };
+
+export interface CassandraRing {
+  readonly nodes: readonly CassandraNode[];
+  /** One before each node; none if clients reach the nodes directly. */
+  readonly proxies: readonly CqlProxy[];
+  /** Creates a keyspace with the tables, and returns the flags of a server that uses it. */
+  init(keyspace: string): Promise<string[]>;
+  connect(keyspace: string): Promise<CqlSession>;
+  stop(): Promise<void>;
+}
+
+/** Resolves when all nodes serve clients. Their data stays in `directory`. */
+export async function startRing(directory: string, route: 'direct' | 'proxied'): Promise<CassandraRing> {
+  const [native = 0, storage = 0, ...jmx] = await freePorts(2 + TOKENS.length);
+  const network = `127.${randomInt(100, 200)}.${randomInt(256)}`;
+  const hosts = TOKENS.map((token, i) => {
+    return { token, own: `${network}.${i + 1}`, reached: `${network}.${i + (route === 'direct' ? 1 : 11)}` };
+  });
+  const seeds = hosts.map(({ own }) => `${own}:${storage}`).join();
+  const nodes: CassandraNode[] = [];
+  for (const [i, { token, own, reached }] of hosts.entries()) {
+    const settings = {
+      // Seeds with fixed tokens can start together.
+      ...{ num_tokens: 1, initial_token: token },
+      seed_provider: [{ class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds }] }],
+      ...{ listen_address: own, rpc_address: own, broadcast_rpc_address: reached, concurrent_writes: 64 },
+      ...(route === 'proxied' ? DEFAULT_TIMEOUTS : {}),
+    };
+    const ports = { native, storage, jmx: jmx[i] ?? 0 };
+    nodes.push(await CassandraNode.create(join(directory, `cassandra-${i + 1}`), ports, settings));
+  }
+  const proxies = route === 'direct' ? [] : hosts.map(({ own, reached }) => new CqlProxy(reached, own, native));
+  await Promise.all(nodes.map((node) => node.start()));
+  const contactPoints = hosts.map(({ reached }) => `${reached}:${native}`);
+  const place = { contactPoints, port: native, datacenter: DATACENTER };
+  return {
+    nodes,
+    proxies,
+    init: (keyspace) => initialise(contactPoints, keyspace),
+    connect: (keyspace) => CqlSession.connect({ ...place, keyspace, consistency: 'quorum', timeoutMillis: 30_000 }),
+    stop: async () => {
+      for (const proxy of proxies) proxy.close();
+      await Promise.all(nodes.map((node) => node.kill()));
+    },
+  };
+}
+
+async function initialise(contactPoints: readonly string[], keyspace: string): Promise<string[]> {
+  const flags = ['--cql-contact-points', contactPoints.join(), '--cql-datacenter', DATACENTER];
+  flags.push('--cql-keyspace', keyspace);
+  const succeeds = async (...command: string[]): Promise<boolean> => {
+    const { code, stderr } = await runGraveyar(['cql', ...command, ...flags], { timeoutMillis: INIT_MILLIS });
+    if (code !== 0) console.log(stderr.trim());
+    return code === 0;
+  };
+  // The nodes may not have found each other yet.
+  await eventually('the tables', () => succeeds('init', '--create-keyspace', String(TOKENS.length)), INIT_MILLIS);
+  await eventually('a usable database', () => succeeds('check'), INIT_MILLIS);
+  return ['--storage', 'cql', ...flags];
+}

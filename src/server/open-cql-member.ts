@@ -8,8 +8,10 @@ import type { Settings } from '../config/settings.ts';
 import { agreeOnConsistency } from '../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase } from '../storage/cql/driver/check-database.ts';
 import { databaseTables } from '../storage/cql/driver/database-tables.ts';
+import { askWithin } from '../storage/cql/until-answered.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
 import type { Clock } from '../lib/clock.ts';
+import { randomFraction } from '../lib/random.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 
@@ -20,6 +22,8 @@ const STORE = 'main';
  * than a member does, and pauses to collect garbage.
  */
 const LEASE_TIMEOUTS = 4;
+/** The checks at the start may take this many timeouts of the database. */
+const CHECK_TIMEOUTS = 6;
 
 /** The process-wide parts that a node uses. */
 interface NodeContext {
@@ -33,8 +37,14 @@ export async function openCqlMember(settings: Settings, context: NodeContext): P
   const { clock, logger, memory } = context;
   const session = await connectDatabase(settings);
   try {
-    await checkDatabase(session);
-    await agreeOnConsistency(session);
+    // One failing server of the database must not fail the start.
+    const ask = askWithin(
+      { clock, random: randomFraction },
+      new AbortController().signal,
+      CHECK_TIMEOUTS * settings.cqlTimeout,
+    );
+    await ask(() => checkDatabase(session));
+    await ask(() => agreeOnConsistency(session));
     return await openCqlNode(databaseTables(session, STORE), {
       name: settings.name,
       clientAddress: clientAddressOf(settings),

@@ -15,7 +15,11 @@ import type { CassandraPorts } from './cassandra-files.ts';
 const START_MILLIS = 600_000;
 /** Tests are short and have few cores: the optimising compiler would cost more than it saves. */
 const JAVA_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
-const FAST_LOGINS = ['-Dcassandra.superuser_setup_delay_ms=0', '-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4'];
+const SHORT_WAITS = [
+  '-Dcassandra.schema_pull_interval_ms=3000',
+  '-Dcassandra.superuser_setup_delay_ms=0',
+  '-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4',
+];
 /** Unlike `group`, this does not wake a thread every millisecond. */
 const SYNC = { commitlog_sync: 'batch', commitlog_sync_group_window: undefined };
 
@@ -42,7 +46,7 @@ export class CassandraNode {
     const file = join(directory, 'conf', 'cassandra.yaml');
     await writeFile(file, stringify({ ...(parse(await readFile(file, 'utf8')) as object), ...SYNC, ...settings }));
     const args = serverArguments(await cassandraJars(), directory, ports).filter((flag) => !flag.endsWith('GC'));
-    return new CassandraNode(directory, [...JAVA_FLAGS, ...FAST_LOGINS, ...args]);
+    return new CassandraNode(directory, [...JAVA_FLAGS, ...SHORT_WAITS, ...args]);
   }
 
   /** Starts the process unless it runs, and resolves when it serves clients. */

@@ -38,7 +38,7 @@ export async function startRing(directory: string, route: 'direct' | 'proxied'):
   const nodes: CassandraNode[] = [];
   for (const [i, { token, own, reached }] of hosts.entries()) {
     const settings = {
-      // Seeds with fixed tokens can start together.
+      // Seeds with fixed tokens skip the bootstrap.
       ...{ num_tokens: 1, initial_token: token },
       seed_provider: [{ class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds }] }],
       ...{ listen_address: own, rpc_address: own, broadcast_rpc_address: reached, concurrent_writes: 64 },
@@ -48,7 +48,8 @@ export async function startRing(directory: string, route: 'direct' | 'proxied'):
     nodes.push(await CassandraNode.create(join(directory, `cassandra-${i + 1}`), ports, settings));
   }
   const proxies = route === 'direct' ? [] : hosts.map(({ own, reached }) => new CqlProxy(reached, own, native));
-  await Promise.all(nodes.map((node) => node.start()));
+  // New nodes that start together may not agree on the schema for minutes.
+  for (const node of nodes) await node.start();
   const contactPoints = hosts.map(({ reached }) => `${reached}:${native}`);
   const place = { contactPoints, port: native, datacenter: DATACENTER };
   return {

@@ -28,6 +28,7 @@ declare module 'cassandra-driver' {
     interface ResultSet {
       readonly rows?: readonly Readonly<Record<string, unknown>>[];
       readonly pageState?: string | null;
+      readonly info: { readonly isSchemaInAgreement: boolean };
       wasApplied(): boolean;
     }
   }
@@ -50,7 +51,7 @@ declare module 'cassandra-driver' {
     readonly keyspace?: string;
     readonly credentials?: { readonly username: string; readonly password: string };
     readonly sslOptions?: ConnectionOptions;
-    readonly protocolOptions: { readonly port: number };
+    readonly protocolOptions: { readonly port: number; readonly maxSchemaAgreementWaitSeconds: number };
     readonly encoding: { readonly useBigIntAsLong: boolean };
     readonly queryOptions: QueryOptions;
     readonly socketOptions: { readonly readTimeout: number; readonly connectTimeout: number };

@@ -178,7 +178,10 @@ export class CqlSession {
 
   /** Executes a statement that defines a table, which all servers must agree on. */
   async define(query: string): Promise<void> {
-    await this.#run('write', () => this.#client.execute(query, [], { prepare: false, readTimeout: DEFINITION_MILLIS }));
+    const options = { prepare: false, readTimeout: DEFINITION_MILLIS };
+    const { info } = await this.#run('write', () => this.#client.execute(query, [], options));
+    if (info.isSchemaInAgreement) return;
+    throw new CqlFailure('unknown', 'its servers disagree on the schema; try again when all of them are up');
   }
 
   close(): Promise<void> {
@@ -224,7 +227,7 @@ function clientOptions(options: CqlSessionOptions, loadBalancing: Balancing): Cl
     // By default, the driver accepts any certificate.
     ...(tls === undefined ? {} : { sslOptions: { ...tls, rejectUnauthorized: true } }),
     // Without it, the driver dials the other servers on the default port.
-    protocolOptions: { port },
+    protocolOptions: { port, maxSchemaAgreementWaitSeconds: DEFINITION_MILLIS / 1000 },
     encoding: { useBigIntAsLong: true },
     queryOptions: {
       consistency: isLocal ? localQuorum : quorum,

@@ -5,8 +5,8 @@
  */
 import { isatty } from 'node:tty';
 import { EXIT } from './exit/exit-code.ts';
-import { exitDespiteLeaks } from './exit/leaked-handles.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
+import { exitDespiteLeaks } from './lib/leaked-handles.ts';
 import { restartWithSettings } from './server/start-settings.ts';
 
 // Before the program is loaded: restarting after that takes several times as long.

@@ -7,7 +7,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { Settings } from '../config/settings.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
-import { expectLeakedHandles } from '../exit/leaked-handles.ts';
+import { expectLeakedHandles } from '../lib/leaked-handles.ts';
 import { parseHostPort } from '../net/host-port.ts';
 import { explainConnectFailure, UnfitDatabase } from '../storage/cql/driver/check-database.ts';
 import { CqlSession } from '../storage/cql/driver/cql-session.ts';

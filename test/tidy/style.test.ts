@@ -8,7 +8,7 @@ const FOREIGN_NAMES = new Set([
   ...['maxAge', 'maxAgeSeconds', 'maxClockStep', 'maxCount', 'maxSkew', 'maxUnavailable'],
   ...['maxBackgroundJobs', 'maxConnections', 'maxOpenFiles', 'maxWriteBufferNumber'],
   ...['maxAppendSize', 'maxCheckpointCount', 'maxCheckPointCount', 'maxRetryCount', 'maxSubscriberCount'],
-  ...['maxLength', 'maxProperties', 'maxSessionMemory', 'MAX_SAFE_INTEGER'],
+  ...['maxLength', 'maxProperties', 'maxSchemaAgreementWaitSeconds', 'maxSessionMemory', 'MAX_SAFE_INTEGER'],
 ]);
 
 describe('names', () => {

@@ -5,6 +5,7 @@
 import { isStoreError } from '../../domain/errors.ts';
 import { withDeadline } from '../../lib/deadline.ts';
 import { newestTail } from '../../storage/cql/buckets.ts';
+import { giveUpAfter } from '../../storage/cql/until-answered.ts';
 import type { Ask } from '../../storage/cql/until-answered.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -82,10 +83,10 @@ export class CqlLeadership {
   }
 
   async #takeOver(): Promise<void> {
-    const { election, logger, closing, failed } = this.#parts;
+    const { election, logger, closing, failed, clock, answerMillis } = this.#parts;
     let epoch: number | null = null;
     try {
-      epoch = await election.claim(closing);
+      epoch = await giveUpAfter(clock, answerMillis, closing, (own) => election.claim(own));
       if (epoch !== null) await this.#begin(epoch);
     } catch (error) {
       // A later leader deletes rows that this one looks for. That is no damage.

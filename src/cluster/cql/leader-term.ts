@@ -16,8 +16,8 @@ import { CHUNKS_AT_ONCE, FencedLog } from '../../storage/cql/fenced-log.ts';
 import { rowsOf } from '../../storage/cql/group-rows.ts';
 import { readGroups } from '../../storage/cql/log-groups.ts';
 import type { LogPages } from '../../storage/cql/log-pages.ts';
-import { writeProgress } from '../../storage/cql/progress.ts';
-import { askWithin } from '../../storage/cql/until-answered.ts';
+import { readProgress, writeProgress } from '../../storage/cql/progress.ts';
+import { askWithin, giveUpAfter } from '../../storage/cql/until-answered.ts';
 import type { Retries } from '../../storage/cql/until-answered.ts';
 import { EventState } from '../../storage/event-state/event-state.ts';
 import type { IndexShape } from '../../storage/event-id-index/index-shape.ts';
@@ -51,6 +51,9 @@ export interface TermParts {
   readonly show: (appends: readonly StoredAppend[]) => void;
 }
 
+/** Ending earlier epochs takes a read, a write and another read. */
+const FENCE_ROUNDS = 3;
+
 interface OpenedTerm {
   readonly log: FencedLog;
   readonly keyValue: CqlKeyValue;
@@ -83,7 +86,13 @@ export class LeaderTerm {
    * @param known Number of events that the log is known to have.
    */
   static async begin(parts: TermParts, epoch: number, known: number, signal: AbortSignal): Promise<LeaderTerm | null> {
-    const log = await FencedLog.takeOver(parts.tables.log, parts.retries, epoch, Math.max(0, known - 1), signal);
+    // The search for the end of the log takes a round for each bucket behind the known position.
+    const { nextPosition } = await askWithin(parts.retries, signal, parts.answerMillis)(() => {
+      return readProgress(parts.tables.state);
+    });
+    const log = await giveUpAfter(parts.clock, FENCE_ROUNDS * parts.answerMillis, signal, (own) => {
+      return FencedLog.takeOver(parts.tables.log, parts.retries, epoch, Math.max(0, known - 1, nextPosition - 1), own);
+    });
     if (log === null) return null;
     const over = new AbortController();
     try {
@@ -185,17 +194,10 @@ export class LeaderTerm {
     return outcome;
   }
 
-  async #within(write: (signal: AbortSignal) => Promise<CommitOutcome>, rounds = 1): Promise<CommitOutcome> {
-    const controller = new AbortController();
-    const abort = (): void => {
-      controller.abort(new Error('the database took too long'));
-    };
-    const cancel = this.#parts.clock.setTimer(rounds * this.#parts.answerMillis, abort);
-    try {
-      return await write(controller.signal);
-    } finally {
-      cancel();
-    }
+  /** The end of the term does not abort a write: its outcome would be unknown. */
+  #within(write: (signal: AbortSignal) => Promise<CommitOutcome>, rounds = 1): Promise<CommitOutcome> {
+    const { clock, answerMillis } = this.#parts;
+    return giveUpAfter(clock, rounds * answerMillis, new AbortController().signal, write);
   }
 }
 

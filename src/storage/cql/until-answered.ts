@@ -6,7 +6,7 @@ import { backoffMillis } from '../../lib/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { delay } from '../../lib/clock.ts';
 import { notServing } from '../../domain/errors.ts';
-import { withDeadline } from '../../lib/deadline.ts';
+import { withAnySignal, withDeadline } from '../../lib/deadline.ts';
 import { CqlFailure } from './log-table.ts';
 
 const PAUSES = { first: 20, longest: 1000 };
@@ -58,7 +58,25 @@ export async function untilAnswered<T>(
     failures += 1;
     await delay(clock, backoffMillis(PAUSES, failures, random()), signal).catch(() => undefined);
   }
-  throw new Unanswered(begun, last);
+  throw new Unanswered(begun, last ?? signal.reason);
+}
+
+/** Runs `work` with a signal that is aborted with `signal`, or after `millis`. Awaits its end. */
+export async function giveUpAfter<T>(
+  clock: Clock,
+  millis: number,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const late = new AbortController();
+  const cancel = clock.setTimer(millis, () => {
+    late.abort(new Error('the database took too long'));
+  });
+  try {
+    return await withAnySignal([signal, late.signal], work);
+  } finally {
+    cancel();
+  }
 }
 
 const ABORTED = new Error('aborted');

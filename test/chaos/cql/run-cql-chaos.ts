@@ -18,13 +18,14 @@ import { databaseFaults } from './database-faults.ts';
 import { ServersUnderTest } from './servers-under-test.ts';
 
 const USAGE = `usage: npm run chaos:cql -- [--minutes <number>] [--seed <number>] [--clients <count>]
-                            [--only <part of a fault's name>]`;
+                            [--only <part of a fault's name>] [--except <name>]`;
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '5' },
     seed: { type: 'string', default: String(Math.floor(Math.random() * 1e9)) },
     clients: { type: 'string', default: '6' },
+    except: { type: 'string', default: '' },
     only: { type: 'string', default: '' },
   },
 });
@@ -47,7 +48,7 @@ try {
     ...{ directory, seed, clients, store, network: store.network, nodes: store.members.length },
     millis: minutes * 60_000,
     restMillisMax: 300,
-    faults: [...processFaults, ...databaseFaults(ring)].map(timed),
+    faults: [...processFaults, ...databaseFaults(ring)].filter(({ name }) => name !== values.except).map(timed),
     only: values.only,
     onEvent: (text) => console.log(`${(performance.now() / 1000).toFixed(1).padStart(7)} s  ${text}`),
   });

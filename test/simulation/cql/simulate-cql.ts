@@ -18,12 +18,14 @@ const { values } = parseArgs({
 });
 const [first = NaN, last = first] = values.seeds.split('..').map(Number);
 const simulate = { store: simulateStore, log: simulateLog }[values.what];
-const limit = Number(values['cpu-seconds']);
+let limit = Number(values['cpu-seconds']);
 if (simulate === undefined || !(Number.isSafeInteger(first) && first <= last && limit > 0)) {
   console.error(USAGE);
   process.exit(2);
 }
 
+// An interrupted run still prints its totals.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => (limit = 0));
 const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
 const totals = { seeds: 0, violations: 0, committed: 0, unknown: 0, epochs: 0 };
 // Most errors are injected, and their stacks are expensive. A single seed shows them.

@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { pause } from '../within.ts';
@@ -45,8 +46,10 @@ export class CassandraNode {
     await writeConfiguration(directory, ports);
     const file = join(directory, 'conf', 'cassandra.yaml');
     await writeFile(file, stringify({ ...(parse(await readFile(file, 'utf8')) as object), ...SYNC, ...settings }));
+    // Java looks up the name of the machine, which may have no address.
+    await writeFile(join(directory, 'hosts'), `127.0.0.1 localhost ${hostname()}\n`);
     const args = serverArguments(await cassandraJars(), directory, ports).filter((flag) => !flag.endsWith('GC'));
-    return new CassandraNode(directory, [...JAVA_FLAGS, ...SHORT_WAITS, ...args]);
+    return new CassandraNode(directory, [...JAVA_FLAGS, ...SHORT_WAITS, '-Djdk.net.hosts.file=hosts', ...args]);
   }
 
   /** Starts the process unless it runs, and resolves when it serves clients. */

@@ -14,8 +14,6 @@ import { CqlProxy } from './cql-proxy.ts';
 const TOKENS = ['-6148914691236517205', '0', '6148914691236517205'];
 const DATACENTER = 'datacenter1';
 const INIT_MILLIS = 300_000;
-/** Cassandra's own, for runs with faults. Otherwise tests have longer ones. */
-const DEFAULT_TIMEOUTS = { cas_contention_timeout: '1s', read_request_timeout: '5s', write_request_timeout: '2s' };
 
 export interface CassandraRing {
   readonly nodes: readonly CassandraNode[];
@@ -42,7 +40,6 @@ export async function startRing(directory: string, route: 'direct' | 'proxied'):
       ...{ num_tokens: 1, initial_token: token },
       seed_provider: [{ class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds }] }],
       ...{ listen_address: own, rpc_address: own, broadcast_rpc_address: reached, concurrent_writes: 64 },
-      ...(route === 'proxied' ? DEFAULT_TIMEOUTS : {}),
     };
     const ports = { native, storage, jmx: jmx[i] ?? 0 };
     nodes.push(await CassandraNode.create(join(directory, `cassandra-${i + 1}`), ports, settings));

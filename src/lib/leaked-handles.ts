@@ -2,7 +2,7 @@
  * Ends a process that a library keeps alive after its command is done. The driver of CQL databases
  * does so after some failed connections, although it was shut down.
  */
-import type { Clock } from '../lib/clock.ts';
+import type { Clock } from './clock.ts';
 
 const LINGER_MILLIS = 500;
 

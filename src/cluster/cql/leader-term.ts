@@ -87,7 +87,11 @@ export class LeaderTerm {
    */
   static async begin(parts: TermParts, epoch: number, known: number, signal: AbortSignal): Promise<LeaderTerm | null> {
     // The search for the end of the log takes a round for each bucket behind the known position.
-    const { nextPosition } = await askWithin(parts.retries, signal, parts.answerMillis)(() => {
+    const { nextPosition } = await askWithin(
+      parts.retries,
+      signal,
+      parts.answerMillis,
+    )(() => {
       return readProgress(parts.tables.state);
     });
     const log = await giveUpAfter(parts.clock, FENCE_ROUNDS * parts.answerMillis, signal, (own) => {

@@ -6,6 +6,7 @@
 import { isatty } from 'node:tty';
 import { EXIT } from './exit/exit-code.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
+import { exitDespiteLeaks } from './lib/leaked-handles.ts';
 import { restartWithSettings } from './server/start-settings.ts';
 
 // Before the program is loaded: restarting after that takes several times as long.
@@ -60,3 +61,4 @@ process.exitCode = await runProgram(process.argv.slice(2), {
   },
 });
 release();
+exitDespiteLeaks(systemClock);

@@ -17,6 +17,7 @@ import { randomFraction } from '../../lib/random.ts';
 import { useDatabase } from '../../server/connect-database.ts';
 import { STORE } from '../../server/open-cql-member.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
+import { agreeOnConsistency } from '../../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase } from '../../storage/cql/driver/check-database.ts';
 import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
@@ -62,6 +63,7 @@ export async function copyPlaces(
 function useTables<T>(settings: Settings, work: (tables: CqlTables) => Promise<T>): Promise<T> {
   return useDatabase(settings, undefined, async (session) => {
     await checkDatabase(session);
+    await agreeOnConsistency(session);
     return work(databaseTables(session, STORE));
   });
 }

@@ -9,6 +9,14 @@ declare module 'cassandra-driver' {
     namespace retry {
       const FallthroughRetryPolicy: new () => object;
     }
+    namespace speculativeExecution {
+      const ConstantSpeculativeExecutionPolicy: new (delay: number, most: number) => object;
+    }
+    namespace loadBalancing {
+      class DefaultLoadBalancingPolicy {
+        init(client: unknown, hosts: unknown, done: (error?: Error) => void): void;
+      }
+    }
     namespace reconnection {
       const ExponentialReconnectionPolicy: new (first: number, longest: number, startsAtOnce: boolean) => object;
     }
@@ -20,6 +28,7 @@ declare module 'cassandra-driver' {
     interface ResultSet {
       readonly rows?: readonly Readonly<Record<string, unknown>>[];
       readonly pageState?: string | null;
+      readonly info: { readonly isSchemaInAgreement: boolean };
       wasApplied(): boolean;
     }
   }
@@ -33,6 +42,7 @@ declare module 'cassandra-driver' {
     readonly pageState?: string;
     readonly logged?: boolean;
     readonly readTimeout?: number;
+    readonly host?: Host;
   }
 
   interface ClientOptions {
@@ -41,11 +51,18 @@ declare module 'cassandra-driver' {
     readonly keyspace?: string;
     readonly credentials?: { readonly username: string; readonly password: string };
     readonly sslOptions?: ConnectionOptions;
-    readonly protocolOptions: { readonly port: number };
+    readonly protocolOptions: { readonly port: number; readonly maxSchemaAgreementWaitSeconds: number };
     readonly encoding: { readonly useBigIntAsLong: boolean };
     readonly queryOptions: QueryOptions;
     readonly socketOptions: { readonly readTimeout: number; readonly connectTimeout: number };
-    readonly policies: { readonly retry: object; readonly reconnection: object };
+    readonly policies: {
+      readonly loadBalancing: object;
+      readonly retry: object;
+      readonly reconnection: object;
+      readonly speculativeExecution: object;
+    };
+    readonly prepareOnAllHosts: boolean;
+    readonly pooling: { readonly heartBeatInterval: number };
   }
 
   interface Host {
@@ -56,6 +73,7 @@ declare module 'cassandra-driver' {
 
   class Client {
     constructor(options: ClientOptions);
+    readonly hosts: { values(): readonly Host[] } | null;
     connect(): Promise<void>;
     execute(query: string, parameters: readonly unknown[], options?: QueryOptions): Promise<types.ResultSet>;
     batch(

@@ -112,7 +112,7 @@ function copiesOf({ metadata: { name }, spec: { bootstrap } }: GraveyarCluster):
   return memberNames(name).filter((member) => bootstrap?.fromVolumes.includes(claimName(member)) === true);
 }
 
-/** The API server normalizes the values of a pod template. Its managers reveal edits of them. */
+/** The API server normalizes pod template values, so edits are detected by field manager. */
 function withoutTemplate(wanted: KubernetesObject): KubernetesObject {
   return { ...wanted, spec: { ...(wanted.spec as object), template: undefined } };
 }

@@ -21,7 +21,7 @@ export function serverPods(pods: readonly Pod[]): (readonly [name: string, pod: 
     .sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** `common`: what is observed of every cluster. */
+/** `common`: the observations that both engines share. */
 export function observeCql(
   cluster: GraveyarCluster,
   cql: CqlStorage,

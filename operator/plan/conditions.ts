@@ -34,7 +34,7 @@ export function conditionsOf(
   ]);
 }
 
-/** The conditions for these verdicts, each with the time since which it has its status. */
+/** The conditions for these verdicts, each with its last transition time. */
 export function datedConditions(
   { now, resource }: Pick<Situation['observed'], 'now' | 'resource'>,
   verdicts: Verdicts,

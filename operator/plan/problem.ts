@@ -46,7 +46,7 @@ export function problemsOf(
   return found.filter((problem) => problem !== null);
 }
 
-/** What is known of failures, with either engine. */
+/** The observed failures, for either engine. */
 interface Failures {
   readonly observed: Pick<Situation['observed'], 'secretError' | 'lastFailures'>;
 }

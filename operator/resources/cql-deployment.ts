@@ -45,7 +45,7 @@ export function cqlTemplateHash(cluster: GraveyarCluster, cql: CqlStorage): stri
 function unhashedTemplate(cluster: GraveyarCluster, cql: CqlStorage): PodTemplate {
   const { labels, annotations } = cluster.spec.pod;
   const { volumes = [], terminationGracePeriodSeconds = 0, ...spec } = serverPodSpec(cluster, container(cluster, cql));
-  // Only these keys: the Secret of the database's authority often has its private key, too.
+  // Only these keys: the database's CA Secret often also holds the private key.
   const secrets = secretFiles(cql).map(({ name, secretName, key }) => ({
     name,
     secret: { secretName, defaultMode: SECRET_MODE, items: [{ key, path: key }] },

@@ -72,7 +72,7 @@ export function encodeSubscribe(target: SubscriptionTarget, store: StoreIdentity
 }
 
 /**
- * Validates which events a subscription or a consumer group selects. `others` are the further keys
+ * Validates which events a subscription or a consumer group selects. `others` are the extra keys
  * that the object may have. Throws InvalidArgumentError.
  */
 export function checkSource(source: object, others: readonly string[], field: string): void {

@@ -97,7 +97,7 @@ export class LeaderConnections {
     return connection;
   }
 
-  /** A pod whose name has its address is reached without DNS. */
+  /** A pod whose name contains its IP address is reached without DNS. */
   #create({ host, port }: HostPort, source: TlsSource | null): Connection {
     const tls = source && {
       serverName: host,

@@ -1,6 +1,6 @@
 /**
- * Ends a process that a library keeps alive after its command is done. The driver of CQL databases
- * does so after some failed connections, although it was shut down.
+ * Ends a process that a library keeps alive after its command is done. The CQL driver leaks handles
+ * after some connection failures, even once it is shut down.
  */
 import type { Clock } from './clock.ts';
 

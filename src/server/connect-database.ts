@@ -66,7 +66,7 @@ export function asCommandFailure(error: unknown): unknown {
 }
 
 /**
- * The driver dials IP addresses, which often change and are then in no certificate. So a
+ * The driver dials IP addresses, which often change and are then not in the certificate. So a
  * certificate may name the host of a contact point instead.
  */
 function tlsFor(authorityFile: string, contactPoints: readonly string[]): ConnectionOptions {

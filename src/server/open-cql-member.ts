@@ -22,7 +22,7 @@ export const STORE = 'main';
  * than a member does, and pauses to collect garbage.
  */
 const LEASE_TIMEOUTS = 4;
-/** The checks at the start may take this many timeouts of the database. */
+/** The deadline for the startup checks, as a multiple of the database timeout. */
 const CHECK_TIMEOUTS = 6;
 
 /** The process-wide parts that a node uses. */
@@ -37,7 +37,7 @@ export async function openCqlMember(settings: Settings, context: NodeContext): P
   const { clock, logger, memory } = context;
   const session = await connectDatabase(settings);
   try {
-    // One failing server of the database must not fail the start.
+    // One failing database node must not prevent startup.
     const ask = askWithin(
       { clock, random: randomFraction },
       new AbortController().signal,

@@ -23,7 +23,7 @@ import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
 import type { StorePlace } from './store-place.ts';
 
-/** How long a database may be away. No client waits for a copy, so it is longer than in servers. */
+/** How long a database may be unreachable. Longer than in servers, as no client is waiting. */
 const ANSWER_MILLIS = 120_000;
 
 /** Rejects with errors that `describeFailure` can explain, and with the signal's reason. */
@@ -34,7 +34,7 @@ export async function copyPlaces(
   options: CopyOptions,
 ): Promise<CopyReport> {
   const retries = { clock, random: randomFraction };
-  // Ends reads that were begun ahead of time, which would keep the process alive.
+  // Cancels prefetches, which would keep the process alive.
   const ended = new AbortController();
   const end = (): void => {
     ended.abort();

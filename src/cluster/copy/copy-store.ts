@@ -26,7 +26,7 @@ export interface CopyOptions {
   /** The source must have at least this many events. Null: unknown. */
   readonly events: number | null;
   readonly signal: AbortSignal;
-  /** Receives the events that a phase has done, and how many it has to do. */
+  /** Reports how many events a phase has processed, and its total. */
   readonly onProgress: (phase: 'copied' | 'verified', done: number, total: number) => void;
   /** A group ends when it has this size. */
   readonly groupBytes?: number;
@@ -64,12 +64,12 @@ export async function copyStore(
       verifyCopy(pair, from, to, (position) => {
         options.onProgress('verified', position - from, to - from);
       });
-    // Nothing may be added to another history.
+    // Do not append to a target whose history differs from the source's.
     await verifyCopy(pair, Math.max(0, resumedAt - 1), resumedAt, () => undefined);
     await addMissing(source, target, options);
     await target.flush();
     const { hasErasures } = await verify(target.verified, end);
-    // They may concern content that an earlier run has copied.
+    // New erasures may cover content that an earlier run has copied.
     if (hasErasures) await verify(0, target.verified);
     await target.noteVerified();
     if (!options.partial) {

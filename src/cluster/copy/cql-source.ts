@@ -1,5 +1,5 @@
 /**
- * A store in a CQL database as the source of a copy. It is only read, also while servers run.
+ * A store in a CQL database as the source of a copy. It is only read; servers may be running.
  */
 import { newestTail } from '../../storage/cql/buckets.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';

@@ -32,7 +32,7 @@ export async function openCqlTarget(
   purpose: CopyPurpose,
 ): Promise<CopyTarget> {
   const { epoch, verified, claim } = await claimStore(tables.control, ask, purpose);
-  // The log repeats its statements by itself. `ask` only limits how long.
+  // The log retries its own statements. `ask` only sets the deadline.
   const within = <T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> => {
     const ended = new AbortController();
     return ask(() => work(ended.signal)).finally(() => {

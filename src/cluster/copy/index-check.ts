@@ -1,5 +1,5 @@
 /**
- * Checks that an engine has the entries by which reads find some pages: those of the stream, type
+ * Checks that an engine has the entries that reads need to find the given pages: the stream, type
  * and tag indexes, stream heads and retentions. Does not check the index of event ids.
  */
 import type { StreamHead } from '../../domain/append.ts';

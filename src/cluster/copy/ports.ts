@@ -29,7 +29,7 @@ export interface CopySource {
   close(): Promise<void>;
 }
 
-/** A store that is being made. No server starts on it before {@link CopyTarget.complete}. */
+/** A store being written. No server starts on it before {@link CopyTarget.complete}. */
 export interface CopyTarget {
   /** Only for reading. */
   readonly state: EventState;

@@ -18,7 +18,7 @@ export interface CopyPair {
   readonly source: CopySource;
   /** Of the target. */
   readonly state: EventState;
-  /** Earlier runs copied the events below. The source may have reclaimed some of them since. */
+  /** Earlier runs copied events below this position. The source may since have reclaimed some. */
   readonly resumedAt: number;
   readonly signal: AbortSignal;
 }

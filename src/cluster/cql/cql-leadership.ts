@@ -89,7 +89,7 @@ export class CqlLeadership {
       epoch = await giveUpAfter(clock, answerMillis, closing, (own) => election.claim(own));
       if (epoch !== null) await this.#begin(epoch);
     } catch (error) {
-      // A later leader deletes rows that this one looks for. That is no damage.
+      // A later leader deletes rows that this one looks for. That is not corruption.
       if (isCorruption(error) && epoch !== null && (await this.holds(epoch))) failed(error);
       if (!closing.aborted) logger.warn('this node could not begin to lead', { error });
     } finally {

@@ -144,7 +144,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     try {
       return await term.state.loadForDecision(need);
     } catch (error) {
-      // A later leader deletes rows that this one looks for. That is no damage.
+      // A later leader deletes rows that this one looks for. That is not corruption.
       const isDeposed = term.isOver || (isCorruption(error) && !(await this.#leadership.holds(term.epoch)));
       throw isDeposed ? notLeader(this.#parts.election.hint) : error;
     }
@@ -187,7 +187,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   waitForApplied(end: number, signal: AbortSignal): Promise<void> {
-    // The regular look comes later, and reports failures.
+    // The next periodic poll reports failures.
     if (end > this.appliedEnd && !this.leads) this.#follower.follow().catch(() => undefined);
     return this.state.waitFor(end, signal);
   }

@@ -25,7 +25,7 @@ export class Election {
   readonly #listeners = new Set<() => void>();
   #record: StoreRecord;
   #nodes: readonly NodeRecord[] = [];
-  /** When the beat of each listed node changed last. */
+  /** When each listed node's heartbeat last changed. */
   #beats = new Map<number, { readonly beat: number; readonly at: number }>();
   #beat = 0;
   /** When the database answered last. */
@@ -49,7 +49,7 @@ export class Election {
     return this.#nodes;
   }
 
-  /** Whether the beat of a listed node has changed within the last lease. */
+  /** Whether a listed node's heartbeat has changed within the last lease. */
   isAlive(id: number): boolean {
     return this.#now - (this.#beats.get(id)?.at ?? -Infinity) < this.#parts.leaseMillis;
   }

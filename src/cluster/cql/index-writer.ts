@@ -13,7 +13,7 @@ import type { EncodedGroup } from '../../storage/group.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 
 /**
- * Commits wait while so much is waiting for its indexes. This bounds how long a linearizable read
+ * Commits wait while the index backlog is at this limit. This bounds how long a linearizable read
  * waits, and how much the next leader must write again.
  */
 const BACKLOG_MAX = { appends: 1024, bytes: 2 * 1024 * 1024 };

@@ -39,7 +39,7 @@ export interface TermParts {
   readonly retries: Retries;
   readonly clock: Clock;
   readonly idFilterBytes?: number | undefined;
-  /** Of the event id index of a new store. Tests make it small, so that runs are merged soon. */
+  /** The shape of a new store's event id index. Tests make it small, so that runs merge early. */
   readonly idShape?: IndexShape | undefined;
   /** How long the database may take to answer a commit, and to take the indexes of a group. */
   readonly answerMillis: number;
@@ -86,7 +86,7 @@ export class LeaderTerm {
    * @param known Number of events that the log is known to have.
    */
   static async begin(parts: TermParts, epoch: number, known: number, signal: AbortSignal): Promise<LeaderTerm | null> {
-    // The search for the end of the log takes a round for each bucket behind the known position.
+    // The search for the end of the log takes a round for each bucket after the known position.
     const { nextPosition } = await askWithin(
       parts.retries,
       signal,

@@ -22,7 +22,7 @@ export interface FollowerParts {
 export class LogFollower {
   readonly #parts: FollowerParts;
   readonly #listeners = new Set<AppliedListener>();
-  /** Concurrent callers share one look at the progress. */
+  /** Concurrent callers share one read of the progress. */
   #following: Promise<void> | null = null;
   /** One task at a time reads groups. */
   #reading: Promise<void> = Promise.resolve();

@@ -14,7 +14,7 @@ const STRATEGIES: Readonly<Record<string, GroupStrategy>> = {
   DispatchToSingle: 'single',
   RoundRobin: 'round-robin',
   Pinned: 'ordered',
-  // This keeps its promise, one consumer for each correlation id, but does not spread the load.
+  // This still guarantees one consumer per correlation id, but does not spread the load.
   PinnedByCorrelation: 'single',
 };
 

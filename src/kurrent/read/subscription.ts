@@ -23,7 +23,7 @@ export async function* subscriptionAnswers(
 ): Answers {
   const pipeline = parts.pipelineOf(call);
   const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
-  // Clients expect their own appends before they have caught up.
+  // Clients expect to receive their own appends before the caught-up message.
   const target = { ...request.target, linearizable: true };
   for await (const message of pipeline.subscribe(target, signal)) yield* answers.encode(message);
 }

@@ -69,7 +69,7 @@ export class FencedLog {
     known: number,
     signal: AbortSignal,
   ): Promise<FencedLog | null> {
-    // A full bucket gets no further write, which would complete the last one of the earlier leader.
+    // A full bucket gets no further write that would complete the previous leader's last write.
     const settled = { tail: (bucket: number) => table.settledTail(bucket) };
     for (;;) {
       const found = await untilAnswered(retries, signal, () => newestTail(settled, known));

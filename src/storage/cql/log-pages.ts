@@ -20,7 +20,7 @@ export interface PageScan {
 }
 
 export class LogPages {
-  /** Filled by those who commit or follow groups. */
+  /** Filled as this server commits or follows groups. */
   readonly recent: RecentRows;
   readonly #table: LogTable;
   readonly #ask: Ask;

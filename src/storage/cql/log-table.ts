@@ -58,8 +58,8 @@ export interface RowRange {
 
 /**
  * All calls reject with a {@link CqlFailure} when the database gave no answer. A read sees every
- * write that was answered before it began, and everything that an earlier read has seen. Of a write
- * without an answer it may see a part: the shared fields without the rows.
+ * write that was answered before it began, and everything that an earlier read has seen. It may see
+ * part of an unanswered write: the shared fields without the rows.
  */
 export interface LogTable {
   /** The shared fields of a bucket; null if it does not exist. */

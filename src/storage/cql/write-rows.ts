@@ -1,6 +1,6 @@
 /**
- * Writes any number of rows of the state in slices. Each slice has its own deadline and is repeated
- * alone, so a large write also completes on a database that is slow or loses some statements.
+ * Writes any number of rows of the state in slices. Each slice has its own deadline and is retried
+ * separately, so a large write also completes on a database that is slow or loses some statements.
  */
 import { ConcurrencyLimit } from '../../lib/concurrency-limit.ts';
 import { asBuffer } from '../utf8.ts';
@@ -10,7 +10,7 @@ import type { Ask } from './until-answered.ts';
 const SLICE_ROWS = 128;
 const SLICES_AT_ONCE = 4;
 
-/** Rejects like `ask`. Any of the rows may be written then. */
+/** Rejects like `ask`. After a failure, any of the rows may have been written. */
 export async function writeRows(
   { table, ask }: { readonly table: StateTable; readonly ask: Ask },
   rows: readonly RowChange[],

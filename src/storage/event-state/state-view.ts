@@ -78,7 +78,7 @@ export async function currentItems(view: StateView, position: number, value: Uin
   if (value !== null && value.length > 0) return itemsAt(position, value);
   if (value !== null) {
     const [large = null] = await view.keyValue.getMany([largeRecordKey(position)]);
-    // A CQL log keeps every large page this way, also that of a stub.
+    // A CQL log keeps every large page this way, including a stub's.
     if (large !== null) return checked(position, [decodeItem(large)]);
   }
   const [now = null] = await view.keyValue.getMany([pageKey(position)]);

@@ -93,7 +93,7 @@ export class SimulatedNode {
     this.#pausedUntil = this.#world.scheduler.now + micros;
   }
 
-  /** Its calls to the database have these fates for so long. */
+  /** Its calls to the database have these fates for the given duration. */
   cut(micros: number, fates: Fates): void {
     this.#cut = { until: this.#world.scheduler.now + micros, fates };
   }

@@ -29,7 +29,7 @@ const CLIENTS = 4;
 const FAULTS = 5;
 const SETTLE_MICROS = 20 * LEASE_MICROS;
 const END_MICROS = 60_000_000;
-/** Some runs begin with so many events, shortly before the end of the log's first bucket. */
+/** Some runs begin with this many events, shortly before the end of the log's first bucket. */
 const FILLER_EVENTS = 4060;
 
 /** Runs a seed. Throws a violation. */

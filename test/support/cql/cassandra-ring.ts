@@ -17,7 +17,7 @@ const INIT_MILLIS = 300_000;
 
 export interface CassandraRing {
   readonly nodes: readonly CassandraNode[];
-  /** One before each node; none if clients reach the nodes directly. */
+  /** One in front of each node; none if clients reach the nodes directly. */
   readonly proxies: readonly CqlProxy[];
   /** Creates a keyspace with the tables, and returns the flags of a server that uses it. */
   init(keyspace: string): Promise<string[]>;

@@ -1,5 +1,5 @@
 /**
- * A proxy before one server of a CQL database. It passes on every request, so statements take
+ * A proxy in front of one CQL database node. It forwards every request, so statements take
  * effect, and decides the fate of each answer. Knows only the framing of protocol version 4.
  */
 import { connect, createServer } from 'node:net';

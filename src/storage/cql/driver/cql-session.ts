@@ -47,7 +47,7 @@ export interface Applied {
 /** Values in one `IN` list. ScyllaDB rejects more by default. */
 export const IN_VALUES_MAX = 100;
 
-/** Statements of one kind at once. The database serves more of them later, not sooner. */
+/** Concurrent statements of one kind. More concurrency only adds latency. */
 const STATEMENTS_AT_ONCE = 128;
 /** The share of the timeout after which a second server is asked. */
 const SLOW_SHARE = 0.1;
@@ -58,7 +58,7 @@ const CONNECT_TIMEOUTS = 4;
 
 type Kind = 'read' | 'write' | 'swap';
 
-/** The driver's own policy. It finds a wrong data centre, but the driver then never answers. */
+/** The driver's own policy. It detects a wrong data centre, but the driver then hangs. */
 class Balancing extends policies.loadBalancing.DefaultLoadBalancingPolicy {
   readonly failure = new AbortController();
 

@@ -1,5 +1,5 @@
 /**
- * Tells from an error of the driver what the failed statement may have done.
+ * Classifies driver errors by whether the failed statement may have taken effect.
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { CqlFailure } from '../log-table.ts';

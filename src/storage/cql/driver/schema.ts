@@ -42,7 +42,7 @@ export async function createKeyspace(
 
 /**
  * Creates the tables that do not exist. One process at a time may do so. Rejects with
- * STORAGE_FORMAT_TOO_NEW, and changes nothing then.
+ * STORAGE_FORMAT_TOO_NEW, in which case it changes nothing.
  */
 export async function createTables(session: CqlSession): Promise<void> {
   if ((await schemaVersion(session)) === SCHEMA_VERSION) return;

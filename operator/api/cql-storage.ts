@@ -47,7 +47,10 @@ export const cqlStorage = z
   })
   .meta(
     rules(
-      { rule: 'self.keyspace == oldSelf.keyspace', message: 'keyspace is immutable: another one has another store' },
+      {
+        rule: 'self.keyspace == oldSelf.keyspace',
+        message: 'keyspace is immutable: a different keyspace is a different store',
+      },
       {
         rule: "self.consistency == oldSelf.consistency && (self.consistency == 'Quorum' || self.datacenter == oldSelf.datacenter)",
         message:

@@ -57,7 +57,9 @@ export async function copyStore(
     const { end } = source;
     const resumedAt = target.state.appliedEnd;
     if (resumedAt > end) {
-      throw new CopyRefused(`the target has ${resumedAt} events, but the source only ${end}: the source was set back`);
+      throw new CopyRefused(
+        `the target has ${resumedAt} events, but the source only ${end}: the source was rolled back`,
+      );
     }
     const pair = { source, state: target.state, resumedAt, signal: options.signal };
     const verify = (from: number, to: number): ReturnType<typeof verifyCopy> =>

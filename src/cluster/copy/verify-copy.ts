@@ -55,7 +55,7 @@ export async function verifyCopy(
         }
         while (next < endOf(item)) {
           if (original === undefined || !matches(item, original, next < resumedAt)) {
-            throw differs(`it has another record at position ${next}`);
+            throw differs(`it has a different record at position ${next}`);
           }
           next = Math.min(endOf(item), endOf(original));
           if (next === endOf(original)) original = (await originals.next()).value;

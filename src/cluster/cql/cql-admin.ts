@@ -98,7 +98,7 @@ export class CqlAdmin implements ClusterAdmin {
   }
 
   transferLeadership(): Promise<never> {
-    return refused('elected by themselves: stop the one that leads');
+    return refused('elected automatically: stop the leader instead');
   }
 
   erasure(): Promise<never> {

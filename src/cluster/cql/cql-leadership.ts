@@ -91,7 +91,7 @@ export class CqlLeadership {
     } catch (error) {
       // A later leader deletes rows that this one looks for. That is not corruption.
       if (isCorruption(error) && epoch !== null && (await this.holds(epoch))) failed(error);
-      if (!closing.aborted) logger.warn('this node could not begin to lead', { error });
+      if (!closing.aborted) logger.warn('leader takeover failed', { error });
     } finally {
       this.#takingOver = null;
       election.changed();

@@ -237,7 +237,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     while (!signal.aborted) {
       try {
         await work();
-        if (isFailing) logger.info('the database works again', { task });
+        if (isFailing) logger.info('the database is available again', { task });
         isFailing = false;
       } catch (error) {
         const isNews = !isFailing && !this.#closing.signal.aborted;

@@ -173,7 +173,7 @@ describe('a copy is not completed', () => {
     const add = tables.log.addChunk.bind(tables.log);
     tables.log.addChunk = (chunk) => add({ ...chunk, data: Buffer.from(chunk.data).fill(8, 20_000, 20_001) });
     const source = sourceOf(await play([append('a'), append('a', 1, 40_000)]));
-    await expect(copy(source, tables)).rejects.toThrow('another record at position 2');
+    await expect(copy(source, tables)).rejects.toThrow('a different record at position 2');
   });
 
   it('if content was erased after it was copied and verified', async () => {
@@ -188,8 +188,8 @@ describe('a copy is not completed', () => {
     await copy(source, tables, { partial: true });
     await expect(copy({ ...source, replica: 'other' }, tables)).rejects.toThrow('incomplete copy of one');
     await expect(copy(source, tables, { keepsIdentity: true })).rejects.toThrow('begun without --keep-identity');
-    await expect(copy(sourceOf(await play([])), tables)).rejects.toThrow('set back');
-    await expect(copy(sourceOf(await play([append('b'), append('b')])), tables)).rejects.toThrow('another record');
+    await expect(copy(sourceOf(await play([])), tables)).rejects.toThrow('rolled back');
+    await expect(copy(sourceOf(await play([append('b'), append('b')])), tables)).rejects.toThrow('a different record');
     expect(await copy(source, tables)).toEqual({ events: 2, copied: 0, complete: true });
     await expect(copy(source, tables)).rejects.toThrow('has a store already');
   });

@@ -200,7 +200,8 @@ export class CqlSession {
     const latest = systemClock.monotonicMillis() + this.#options.timeoutMillis;
     return this.#limits[kind].run(async () => {
       // This bounds the queue: callers give up, and their statements would pile up.
-      if (systemClock.monotonicMillis() > latest) throw new CqlFailure('nothing-done', 'too many statements wait');
+      if (systemClock.monotonicMillis() > latest)
+        throw new CqlFailure('nothing-done', 'timed out in the statement queue');
       try {
         return await statement();
       } catch (error) {

@@ -10,6 +10,8 @@ import { LoopbackNetwork } from '../network/loopback.ts';
 import { StoreUnderTest } from '../store-under-test.ts';
 
 const SERVERS = 3;
+/** Three database nodes compete with the servers for the processor, so waits are longer. */
+const PATIENCE = 3;
 
 export class ServersUnderTest extends StoreUnderTest {
   readonly #ring: CassandraRing;
@@ -32,7 +34,7 @@ export class ServersUnderTest extends StoreUnderTest {
   /** Resolves when every server answers a linearizable read, and has an append decided. */
   override async waitUntilServing(millis: number): Promise<void> {
     await Promise.all(
-      this.members.map((member) => eventually(`${member.name} to serve`, () => serves(member), millis)),
+      this.members.map((member) => eventually(`${member.name} to serve`, () => serves(member), PATIENCE * millis)),
     );
   }
 }

@@ -32,7 +32,9 @@ export function cqlPhases(): readonly Phase[] {
     },
     {
       name: 'helm test',
-      run: async ({ cluster }) => void (await cluster.helm('test', STORE, '--namespace', NAMESPACE)),
+      run: async ({ cluster }) => {
+        await cluster.helm('test', STORE, '--namespace', NAMESPACE);
+      },
     },
     { name: 'scale 2 to 3', run: (scene) => upgrade(scene, MEMBERS, `replicas=${MEMBERS}`) },
     { name: 'rolling upgrade', run: (scene) => upgrade(scene, MEMBERS, `image.tag=${scene.images[1].tag}`) },

@@ -29,8 +29,9 @@ async function start(max: number, clock = new ManualClock()) {
     },
   });
   const { port } = await gate.listen('127.0.0.1', 0);
-  const open = async (localPort?: number): Promise<Socket> => {
-    const socket = connect({ port, host: '127.0.0.1', ...(localPort === undefined ? {} : { localPort }) });
+  const open = async (localPort = 0): Promise<Socket> => {
+    // Binding first reserves the local port. Otherwise, connections of other tests may share it.
+    const socket = connect({ port, host: '127.0.0.1', localAddress: '127.0.0.1', localPort });
     opened.push(socket);
     await once(socket, 'connect');
     return socket.resume();

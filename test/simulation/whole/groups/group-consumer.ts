@@ -85,7 +85,7 @@ export class SimulatedConsumer {
         })
         .catch((error: unknown) => {
           if (!isOut && !(isStoreError(error) && error.is('GROUP_NOT_FOUND'))) this.#check(error, machine);
-          out('because of an error');
+          out(`because of ${isStoreError(error) ? error.code : 'an error'}`);
         });
     });
   }

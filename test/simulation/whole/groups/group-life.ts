@@ -21,6 +21,8 @@ export class GroupLife {
   readonly #record: DeliveryRecord;
   readonly #consumers: readonly SimulatedConsumer[];
   #isCreated = false;
+  /** The member whose version made the last attempt to create the consumer group fail. */
+  #outdatedId: number | null = null;
 
   constructor(world: WholeWorld, profile: GroupProfile) {
     const random = new SeededRandom(world.seed, 'consumers');
@@ -45,8 +47,18 @@ export class GroupLife {
 
   /** What the end of the run still waits for; null: nothing. */
   get waitingFor(): string | null {
+    if (this.#needsOperator) return null;
     const left = this.#world.ledger.plainPositions.findLast((position) => !this.#record.hasHandled(position));
     return left === undefined ? null : `no consumer has handled position ${left}`;
+  }
+
+  /**
+   * A member lost its disk before it announced its upgrade. The cluster refuses consumer groups
+   * until an operator removes that member, and the end of a run has no operator.
+   */
+  get #needsOperator(): boolean {
+    if (this.#isCreated || this.#outdatedId === null) return false;
+    return ![...this.#world.machines.values()].some(({ memberId }) => memberId === this.#outdatedId);
   }
 
   /** Repeats the request at the leader until it is acknowledged. */
@@ -64,7 +76,12 @@ export class GroupLife {
             this.#isCreated = true;
           },
           (error: unknown) => {
-            if (!isStoreError(error)) this.#world.violated(error);
+            if (!isStoreError(error)) {
+              this.#world.violated(error);
+              return;
+            }
+            leader.note('group not created', error.code);
+            this.#outdatedId = error.is('MEMBER_OUTDATED') ? Number(error.details.memberId) : null;
           },
         );
       });

@@ -51,6 +51,11 @@ export function checkBoolean(value: unknown, field: string): boolean {
   throw invalid(field, `is ${shown(value)}`, 'true or false');
 }
 
+/** A function. */
+export function checkFunction(value: unknown, field: string): void {
+  if (typeof value !== 'function') throw invalid(field, `is ${shown(value)}`, 'a function');
+}
+
 /** One of the given words. */
 export function checkWord<W extends string>(value: unknown, words: readonly W[], field: string): W {
   const word = words.find((candidate) => candidate === value);
@@ -94,6 +99,11 @@ export function checkKeys(value: unknown, keys: readonly string[], field: string
  */
 export function checkOptions(value: unknown, field: string): void {
   checkObject(value, field);
+  const { signal } = value as { readonly signal?: Partial<AbortSignal> | null };
+  // Not `instanceof`: test runners and bundlers bring their own class.
+  if (signal !== undefined && signal !== null && typeof signal.throwIfAborted !== 'function') {
+    throw invalid(`${field}.signal`, `is ${shown(signal)}`, 'an AbortSignal');
+  }
   for (const key in value as object) {
     const isMisspelt = key !== 'expectedVersion' && /^(expect|streamState$)/i.test(key);
     if (isMisspelt) throw invalid(`${field}.${key}`, 'is unknown', 'expectedVersion');

@@ -107,6 +107,37 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       expect(worker.metrics.failed).toBe(4);
     });
 
+    it('follows a policy that is asynchronous, whatever the handler throws', async () => {
+      await client.groups.create('g');
+      await appendNumbers(client, ['a'], 1);
+      const withoutText = Object.create(null) as Error;
+      const onError = (): Promise<Refusal> => Promise.resolve({ action: 'park' });
+      workerOfTest(client.consume('g', () => Promise.reject(withoutText), { onError }));
+      await eventually('the event is parked', async () => (await client.groups.get('g')).parked === 1);
+      expect((await client.groups.get('g')).redeliveries).toBe(0);
+    });
+
+    it('names an invalid refusal, and keeps its event', async () => {
+      await client.groups.create('g', { settings: { firstRetryMillis: 1 } });
+      await appendNumbers(client, ['a'], 1);
+      const onError = (): Refusal => ({ action: 'prak' }) as unknown as Refusal;
+      const worker = client.consume('g', () => Promise.reject(new Error('never')), { onError });
+      await expect(worker.finished).rejects.toMatchObject({ field: 'refusal.action' });
+      const deliveries = client.deliveries('g');
+      atEnd.push(() => deliveries.close());
+      const delivery = await deliveries.next();
+      const invalid = {
+        refusal: 'park',
+        'refusal.reason': { action: 'park', reason: new Error('why') },
+        'refusal.delayMillis': { action: 'retry', delayMillis: '5s' },
+      };
+      for (const [field, refusal] of Object.entries(invalid)) {
+        expect(() => delivery?.refuse(refusal as Refusal)).toThrow(`${field}: is `);
+      }
+      delivery?.acknowledge();
+      await eventually('the checkpoint', async () => (await client.groups.get('g')).settledUntil !== null);
+    });
+
     it('delivers the events of each stream in order, and continues where it stopped', async () => {
       await appendNumbers(client, ['in-order-a', 'in-order-b'], 5);
       await client.groups.create('all', { filter: { kind: 'stream-prefix', prefix: 'in-order-' } });

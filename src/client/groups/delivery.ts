@@ -4,6 +4,7 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { checkObject, checkWord, invalid } from '../arguments.ts';
 import { RecordedEvent, readEvent, readNumber } from '../recorded-event.ts';
 
 /** What happens to an event that was not handled. */
@@ -45,10 +46,20 @@ export class Delivery {
     this.#settler.acknowledge(this);
   }
 
-  /** The event was not handled. */
+  /** The event was not handled. Throws InvalidArgumentError, and then settles nothing. */
   refuse(refusal: Refusal): void {
+    checkRefusal(refusal);
     this.#settler.refuse(this, refusal);
   }
+}
+
+/** Any text is a reason, and any number a delay: both are computed while something has failed. */
+function checkRefusal(refusal: unknown): void {
+  checkObject(refusal, 'refusal');
+  const { action, reason = '', delayMillis = 0 } = refusal as Record<string, unknown>;
+  checkWord(action, ['retry', 'park', 'skip'], 'refusal.action');
+  if (typeof reason !== 'string') throw invalid('refusal.reason', 'is not text', 'text');
+  if (typeof delayMillis !== 'number') throw invalid('refusal.delayMillis', 'is not a number', 'milliseconds');
 }
 
 /** Field 2, length-delimited: the deliveries of a ConsumeResponse. */

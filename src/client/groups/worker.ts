@@ -2,10 +2,11 @@
  * Handles the events of a consumer group with a function: acknowledges an event when the function
  * returns, and refuses it when the function throws.
  */
+import { inspect } from 'node:util';
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/deadline.ts';
-import { checkWhole, invalid } from '../arguments.ts';
+import { checkFunction, checkOptionalWhole, checkOptions } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
 import type { RecordedEvent } from '../recorded-event.ts';
 import { Deliveries } from './deliveries.ts';
@@ -26,8 +27,12 @@ export interface ConsumeOptions {
    * leaves the consumer group.
    */
   readonly signal?: AbortSignal;
-  /** What happens to an event whose handler threw. Default: it is retried after a growing delay. */
-  readonly onError?: (error: unknown, delivery: Delivery) => Refusal;
+  /**
+   * What happens to an event whose handler threw. By default, and if this function throws or
+   * returns nothing, the event is retried after a growing delay. An invalid refusal stops the
+   * worker with InvalidArgumentError.
+   */
+  readonly onError?: (error: unknown, delivery: Delivery) => Refusal | undefined | Promise<Refusal | undefined>;
   /**
    * How long a handler may run. After that, its event is refused as if it had thrown, and may be
    * delivered again while it still runs. Default: no limit. Then no other consumer gets the event,
@@ -62,57 +67,57 @@ export class Worker {
   readonly #handler: Handler;
   readonly #options: ConsumeOptions;
   readonly #clock: Clock;
-  readonly #deliveries: Deliveries;
-  readonly #concurrency: number;
+  /** Null: an argument is invalid. */
+  #deliveries: Deliveries | null = null;
+  /** Why the worker has stopped by itself. */
+  #failure: Error | null = null;
   /** Called when a handler has ended. */
   #ended: (() => void) | null = null;
 
   constructor(caller: Caller, group: string, handler: Handler, options: ConsumeOptions) {
-    const { concurrency = CONCURRENCY, name = '' } = options;
     this.#handler = handler;
     this.#options = options;
     this.#clock = caller.settings.clock;
-    this.#concurrency = concurrency;
-    // The next events arrive while the first ones are handled.
-    this.#deliveries = new Deliveries(caller, group, { window: 2 * this.#concurrency, name });
-    this.finished = this.#run();
+    this.finished = this.#run(caller, group);
   }
 
   /** Whether the worker belongs to the consumer group now. */
   get isConnected(): boolean {
-    return this.#deliveries.isConnected;
+    return this.#deliveries?.isConnected ?? false;
   }
 
   /** Stops the worker like its signal. Resolves when it has left the consumer group. */
   async stop(): Promise<void> {
-    this.#deliveries.stop();
+    this.#deliveries?.stop();
     await this.finished;
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#options;
+  async #run(caller: Caller, group: string): Promise<void> {
+    checkArguments(this.#handler, this.#options);
+    const { signal, concurrency = CONCURRENCY, name = '' } = this.#options;
+    // The next events arrive while the first ones are handled.
+    const deliveries = new Deliveries(caller, group, { window: 2 * concurrency, name });
+    this.#deliveries = deliveries;
     const release = keepProcessAlive();
     const stop = (): void => {
-      this.#deliveries.stop();
+      deliveries.stop();
     };
     signal?.addEventListener('abort', stop, { once: true });
     if (signal?.aborted === true) stop();
     try {
-      if (typeof this.#handler !== 'function') throw invalid('handler', 'is not a function', 'a function');
-      checkWhole(this.#concurrency, 'concurrency', 1);
-      checkWhole(this.#options.handlerMillisMax ?? 1, 'handlerMillisMax', 1);
       for (;;) {
-        const next = this.#deliveries.take() ?? (await this.#deliveries.next());
+        const next = deliveries.take() ?? (await deliveries.next());
         if (next === null) break;
         void this.#handle(next);
-        if (this.metrics.running >= this.#concurrency) await this.#until(this.#concurrency - 1);
+        if (this.metrics.running >= concurrency) await this.#until(concurrency - 1);
       }
     } finally {
       await this.#until(0);
-      await this.#deliveries.close();
+      await deliveries.close();
       signal?.removeEventListener('abort', stop);
       release();
     }
+    if (this.#failure !== null) throw this.#failure;
   }
 
   /** Never rejects. */
@@ -126,7 +131,7 @@ export class Worker {
       delivery.acknowledge();
     } catch (error) {
       metrics.failed += 1;
-      delivery.refuse(this.#refusalFor(error, delivery));
+      await this.#refuse(delivery, error);
     }
     metrics.running -= 1;
     this.#ended?.();
@@ -142,12 +147,16 @@ export class Worker {
     });
   }
 
-  #refusalFor(error: unknown, delivery: Delivery): Refusal {
-    const reason = error instanceof Error ? error.message : String(error);
+  /** Never rejects. */
+  async #refuse(delivery: Delivery, error: unknown): Promise<void> {
+    const { onError } = this.#options;
+    const chosen = await (async () => onError?.(error, delivery))().catch(() => undefined);
+    const refusal = chosen ?? { action: 'retry' };
     try {
-      return { reason, ...(this.#options.onError?.(error, delivery) ?? { action: 'retry' }) };
-    } catch {
-      return { action: 'retry', reason };
+      delivery.refuse({ ...refusal, reason: refusal.reason ?? reasonOf(error) });
+    } catch (invalid) {
+      this.#failure ??= invalid as Error;
+      this.#deliveries?.stop();
     }
   }
 
@@ -160,4 +169,18 @@ export class Worker {
     }
     this.#ended = null;
   }
+}
+
+function checkArguments(handler: Handler, options: ConsumeOptions): void {
+  checkFunction(handler, 'handler');
+  checkOptions(options, 'options');
+  checkOptionalWhole(options.concurrency, 'concurrency', 1);
+  checkOptionalWhole(options.handlerMillisMax, 'handlerMillisMax', 1);
+  if (options.onError !== undefined) checkFunction(options.onError, 'onError');
+}
+
+/** A handler may throw anything, also an object that cannot be converted to text. */
+function reasonOf(thrown: unknown): string {
+  const message: unknown = thrown instanceof Error ? thrown.message : thrown;
+  return typeof message === 'string' ? message : inspect(message);
 }

@@ -15,6 +15,7 @@ const cyclic: Record<string, unknown> = {};
 cyclic['self'] = cyclic;
 const HALF = 'ab\ud83d';
 const event = { type: 't' };
+const nothing = (): void => undefined;
 const query = { items: [{ types: ['t'], tags: [] }] };
 
 type Method = 'append' | 'transaction' | 'readStream' | 'readAll' | 'subscribe' | 'listStreams';
@@ -94,6 +95,11 @@ describe('an invalid argument', () => {
     ['selection', (client) => client.groups.discard('g', new Set([7]))],
     ['selection', (client) => client.groups.discard('g', new Date(0))],
     ['handler', (client) => client.consume('g', { concurrency: 1 }).finished],
+    ['options', (client) => client.consume('g', nothing, null).finished],
+    ['options.signal', (client) => client.consume('g', nothing, { signal: new AbortController() }).finished],
+    ['concurrency', (client) => client.consume('g', nothing, { concurrency: 1n }).finished],
+    ['onError', (client) => client.consume('g', nothing, { onError: 'park' }).finished],
+    ['options.signal', (client) => client.append('s', [event], { signal: new AbortController() })],
     ['roles', (client) => client.access.setUser('ann', { roles: 'admin' })],
     ['grants[0].streams', (client) => client.access.setRole('r', [{ actions: ['read'], streams: HALF }])],
   ])('is named: %s (%#)', async (field, call) => {

@@ -93,9 +93,7 @@ export class GroupFeed {
     this.#missing.push(...missing);
     if (this.#loading) return;
     this.#loading = true;
-    void this.#untilStopped(() => this.#loadMissing()).then(() => {
-      this.#loading = false;
-    });
+    void this.#untilStopped(() => this.#loadMissing());
   }
 
   async #follow(after: number | null): Promise<void> {
@@ -130,6 +128,8 @@ export class GroupFeed {
         });
       });
     }
+    // In the same step as the last check, or a place that is added in between would never be read.
+    this.#loading = false;
   }
 
   /** Runs work that only a stop ends. Reports any other error. Never rejects. */

@@ -4,6 +4,7 @@
 import { systemClock } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/work-slices.ts';
+import type { AppendResult, StreamAppend } from '../domain/append.ts';
 import type { RecordedEvent } from '../domain/event.ts';
 import type { Store } from '../storage/store.ts';
 import type { AppendOptions } from './append/append-options.ts';
@@ -60,7 +61,10 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
     appends,
     reads,
     subscriptions,
-    append: (append, signal) => appends.append(append, signal),
+    append: (append, signal) => {
+      const results = appends.append(append, signal);
+      return append.streams.some(mayRemove) ? onceVisible(store, results, signal) : results;
+    },
     readStream: (read, signal) => reads.readStream(read, signal),
     readAll: (read, signal) => reads.readAll(read, signal),
     listStreams: (query, signal) => reads.listStreams(query, signal),
@@ -74,4 +78,24 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
       await appends.stop();
     },
   };
+}
+
+function mayRemove({ change, erasure }: StreamAppend): boolean {
+  return change !== undefined || erasure !== undefined;
+}
+
+/**
+ * Appends are answered before they are applied. Until a removal is applied, consumer groups would
+ * deliver what its caller was told is gone.
+ */
+async function onceVisible(
+  store: Store,
+  appended: Promise<readonly AppendResult[]>,
+  signal: AbortSignal,
+): Promise<readonly AppendResult[]> {
+  const results = await appended;
+  const end = Math.max(...results.map(({ lastPosition }) => lastPosition + 1));
+  // The append is durable, whatever ends the wait.
+  await store.waitForApplied(end, signal).catch(() => undefined);
+  return results;
 }

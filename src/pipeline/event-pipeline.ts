@@ -133,6 +133,7 @@ export interface EventPipeline {
    * store may be decided later. Rejects with StoreError. Aborting before the decision cancels the
    * append; aborting later only ends the wait.
    * If a stream has several parts, each gets a result; for a repetition, each of `wholeStreams`.
+   * A change of metadata, a deletion and an erasure are also visible on this member by then.
    */
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]>;
 

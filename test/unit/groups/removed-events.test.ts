@@ -7,6 +7,7 @@ import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { deletion, jsonEvent } from '../../../src/groups/state/records.ts';
 import { streamEvents } from '../../../src/groups/state/stream-reads.ts';
 import { messageEvent } from '../../../src/groups/wire-events.ts';
+import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { ANY, proposed } from '../../support/events.ts';
 import { openGroups } from '../../support/groups/groups-in-memory.ts';
 import type { GroupsInMemory } from '../../support/groups/groups-in-memory.ts';
@@ -48,6 +49,31 @@ it.each(STRATEGIES.flatMap((strategy) => LIMITS.map((limit) => [limit, strategy]
     expect(next.map(({ content }) => messageEvent(content).revision)).toEqual([3]);
   },
 );
+
+it('delivers nothing after its deletion was acknowledged, although the store applies that late', async () => {
+  const subject = await openGroups();
+  const { store } = subject;
+  await subject.create('g', {}, ALL);
+  for (const streamId of ['orders', 'orders', 'other']) await subject.appendOrder(streamId);
+  const consumer = await subject.groups.join('g', '');
+  consumer.request(1);
+  const first = await consumer.next();
+  const commit = store.commit.bind(store);
+  store.commit = (group, epoch) => {
+    void (async () => {
+      for (let turn = 0; turn < 20; turn++) await yieldToEventLoop();
+      await commit(group, epoch);
+    })();
+    store.commit = commit;
+    return Promise.resolve('committed');
+  };
+  await write(subject, deletion('orders'));
+  consumer.acknowledge(first.map(({ delivery }) => delivery));
+  consumer.request(2);
+  const next = await consumer.next();
+  consumer.leave(true);
+  expect(next.map(({ streamId }) => streamId)).toEqual(['other']);
+});
 
 it.each(['delete', 'tombstone'] as const)('has no lag without consumers after a %s of its stream', async (change) => {
   const subject = await openGroups(new ManualClock());

@@ -111,6 +111,8 @@ export const DEFAULT_GROUP_SETTINGS: GroupSettings = {
   ...(Object.fromEntries(GROUP_NUMBERS.map((name) => [name, GROUP_RANGES[name].standard])) as unknown as GroupNumbers),
 };
 
+/** Begins the names of the streams with the state of consumer groups. */
+export const GROUP_STREAMS = '$group-';
 /** Ends the name of the stream with parked events. No consumer group's name may end with it. */
 const PARKED_SUFFIX = '-parked';
 const NAME_BYTES_MAX = 256;
@@ -124,8 +126,16 @@ export function validateGroupName(name: string, field: string): void {
 
 /** Throws INVALID_ARGUMENT. Does not compile regular expressions. */
 export function validateGroupSource(source: GroupSource, field: string): void {
-  if (source.kind === 'stream') validateStreamId(source.streamId, () => `${field}.stream_id`);
-  else if (source.filter !== null) validateFilter(source.filter, `${field}.all.filter`);
+  if (source.kind === 'all') {
+    if (source.filter !== null) validateFilter(source.filter, `${field}.all.filter`);
+    return;
+  }
+  const { streamId } = source;
+  validateStreamId(streamId, () => `${field}.stream_id`);
+  // Each checkpoint would be an event to settle, and cause the next one.
+  if (streamId.startsWith(GROUP_STREAMS) && !streamId.endsWith(PARKED_SUFFIX)) {
+    throw invalidArgument(`${field}.stream_id`, 'has the checkpoints of a consumer group', 'any other stream');
+  }
 }
 
 /** Throws INVALID_ARGUMENT with the path of the first invalid setting: `settings.in_flight_max`. */
@@ -138,6 +148,9 @@ export function validateGroupSettings(settings: GroupSettings, field: string): v
   }
   const { strategy, tagPrefix, consumersMax, inFlightMax, firstRetryMillis, longestRetryMillis } = settings;
   validateText(tagPrefix, strategy === 'by-tag' ? 1 : 0, limits.tagBytes, () => `${field}.tag_prefix`);
+  if (settings.parkedPolicy === 'hold' && !isKeyed(settings)) {
+    throw invalidArgument(`${field}.parked_policy`, `is hold with ${strategy}`, 'hold only with ordered and by-tag');
+  }
   if (consumersMax * inFlightMax > HELD_EVENTS_MAX) {
     const limit = `at most ${countText(HELD_EVENTS_MAX)} together with consumers_max`;
     throw invalidArgument(`${field}.in_flight_max`, `is ${inFlightMax} for ${consumersMax} consumers`, limit);
@@ -164,5 +177,5 @@ export function isKeyed({ strategy }: GroupSettings): boolean {
 
 /** The streams that hold the state of a consumer group. */
 export function groupStreams(name: string): { readonly checkpoint: string; readonly parked: string } {
-  return { checkpoint: `$group-${name}`, parked: `$group-${name}${PARKED_SUFFIX}` };
+  return { checkpoint: `${GROUP_STREAMS}${name}`, parked: `${GROUP_STREAMS}${name}${PARKED_SUFFIX}` };
 }

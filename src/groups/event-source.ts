@@ -4,6 +4,7 @@
  */
 import { compileFilter, matchesFilter } from '../domain/compiled-filter.ts';
 import type { CompiledFilter } from '../domain/compiled-filter.ts';
+import { GROUP_STREAMS } from '../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource } from '../domain/consumer-group.ts';
 import type { EventBatch, EventPipeline, SubscriptionStart, SubscriptionTarget } from '../pipeline/event-pipeline.ts';
 import { readSummaries } from '../storage/event-summaries.ts';
@@ -29,8 +30,6 @@ export interface SourceStep {
   readonly isLive: boolean | null;
 }
 
-/** The state of consumer groups, see `groupStreams`. */
-const GROUP_STREAMS = '$group-';
 /** Places at most this far apart are read together. */
 const GAP_MAX = 256;
 /** A read of missing contents ends after this many bytes. */

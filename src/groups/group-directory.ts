@@ -13,7 +13,9 @@ import { groupExists, groupNotFound, notServing, StoreError } from '../domain/er
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import { checkpointAt } from './dispatch/checkpoint.ts';
 import type { GroupParts } from './group-runner.ts';
+import { checkOrderChange } from './order-change.ts';
 import { checkpointEvent } from './state/checkpoint-event.ts';
+import { GroupJournal } from './state/journal.ts';
 import { changeEvent, deletion, GROUPS_STREAM, keepNewest, readChange } from './state/records.ts';
 import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
 import { ServedGroup } from './served-group.ts';
@@ -93,13 +95,19 @@ export class GroupDirectory {
 
   /**
    * Changes settings. The consumers connect again, and get the events that they had not settled.
+   * Rejects with INVALID_ARGUMENT if the order of the events cannot change now.
    */
   update(name: string, change: (settings: GroupSettings) => GroupSettings, annotation?: string): Promise<void> {
     return this.#exclusively(async () => {
-      const settings = change(this.get(name).definition.settings);
+      const { definition } = this.get(name);
+      const settings = change(definition.settings);
       const update: UpdatedGroup = { name, settings, ...(annotation === undefined ? {} : { annotation }) };
       const reason = notServing(`the settings of consumer group "${name}" have changed: connect again`);
-      await this.get(name).pause(reason, () => this.#append({ kind: 'updated', ...update }, []));
+      await this.get(name).pause(reason, async () => {
+        const { checkpoint } = await GroupJournal.open(this.#parts, definition, this.#signal);
+        checkOrderChange(definition.settings, settings, checkpoint);
+        await this.#append({ kind: 'updated', ...update }, []);
+      });
     });
   }
 

@@ -56,14 +56,19 @@ export class GroupFeed {
   }
 
   /**
-   * Adds the open events of a checkpoint. Rejects with an error that a retry does not change, and
-   * when it is stopped.
+   * Adds the open events of a checkpoint that was written at `createdAt`, in microseconds since the
+   * epoch. Rejects with an error that a retry does not change, and when it is stopped.
    */
-  async restore({ open }: Checkpoint): Promise<void> {
-    const { dispatcher } = this.#parts;
-    const attempts = new Map(open.map((one) => [one.place, one.attempts]));
-    await this.#load([...attempts.keys()], ({ events }) => {
-      for (const event of events) dispatcher.offer(event, attempts.get(event.place));
+  async restore({ open }: Checkpoint, createdAt: number): Promise<void> {
+    const { dispatcher, clock } = this.#parts;
+    // The clock of the last leader may be ahead, which must not make a delay longer.
+    const writtenAt = clock.monotonicMillis() - Math.max(0, clock.nowMicros() - createdAt) / 1000;
+    const byPlace = new Map(open.map((one) => [one.place, one]));
+    await this.#load([...byPlace.keys()], ({ events }) => {
+      for (const event of events) {
+        const { attempts, delayMillis = 0 } = byPlace.get(event.place) ?? {};
+        dispatcher.offer(event, attempts, writtenAt + delayMillis);
+      }
       if (dispatcher.bytes > RESTORED_BYTES_MAX) dispatcher.forgetContents();
     });
   }

@@ -126,7 +126,7 @@ export class GroupRunner implements ConsumerHost {
     signal.addEventListener('abort', end, { once: true });
     try {
       // No checkpoint may be written before all open events are known again.
-      await runner.#feed.restore(journal.checkpoint);
+      await runner.#feed.restore(journal.checkpoint, journal.createdAt);
     } catch (error) {
       signal.throwIfAborted();
       throw error;
@@ -287,7 +287,7 @@ export class GroupRunner implements ConsumerHost {
 
   /** Writes the progress. Never rejects: without it, the consumer group ends. */
   async #write(unparking: Unparking | null = null): Promise<void> {
-    const { checkpoint: progress, parkings } = this.dispatcher.progress();
+    const { checkpoint: progress, parkings } = this.dispatcher.progress(this.now());
     const changes = this.dispatcher.changes + parkings.length;
     const checkpoint = unparking === null ? progress : withUnparked(progress, unparking);
     const others = parkedAppends(this.definition.name, parkings, unparking);
@@ -337,7 +337,7 @@ const BUFFER_BYTES = 4 * 1024 * 1024;
 /** The checkpoint after parked events were taken out. Those that are replayed are open again. */
 function withUnparked(checkpoint: Checkpoint, { events, reason }: Unparking): Checkpoint {
   const { open, parked } = checkpoint;
-  const again = reason === 'replayed' ? events.map(({ place }) => ({ place, attempts: 0 })) : [];
+  const again = reason === 'replayed' ? events.map(({ place }) => ({ place, attempts: 0, delayMillis: 0 })) : [];
   const all = [...open, ...again].sort((a, b) => a.place - b.place);
   return { ...checkpoint, open: all, parked: parked - events.length };
 }

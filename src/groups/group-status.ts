@@ -83,7 +83,7 @@ async function statusOf(parts: StatusParts, group: ServedGroup, signal: AbortSig
   return {
     definition,
     consumers: runner.consumers.map(({ id, name }) => ({ name, ...dispatcher.loadOf(id) })),
-    settledUntil: settledUntil(dispatcher.progress().checkpoint),
+    settledUntil: settledUntil(dispatcher.progress(runner.now()).checkpoint),
     inFlight,
     delayed,
     parked: parked + parking,

@@ -23,6 +23,8 @@ export interface OpenPlace {
   readonly place: number;
   /** How often it was delivered. */
   readonly attempts: number;
+  /** What was left of the delay before its retry when the checkpoint was made. */
+  readonly delayMillis: number;
 }
 
 /** An event that was given up. Durable in the stream of parked events. */
@@ -48,12 +50,14 @@ export function checkpointOf(
   postponed: PostponedKeys,
   begun: number,
   examined: number,
+  now: number,
 ): Omit<Checkpoint, 'parked'> {
   let after = examined;
   const open: OpenPlace[] = [];
-  for (const { place, attempts, state } of entries) {
+  for (const { place, attempts, state, dueAt } of entries) {
+    const delayMillis = attempts > 0 && state !== 'sent' && dueAt > now ? Math.ceil(dueAt - now) : 0;
     if (place > begun) after = Math.min(after, place - 1);
-    else if (state !== 'parking') open.push({ place, attempts });
+    else if (state !== 'parking') open.push({ place, attempts, delayMillis });
   }
   open.sort((a, b) => a.place - b.place);
   const keys = postponed.all.filter(({ place }) => place <= after);

@@ -126,9 +126,10 @@ export class Dispatcher {
 
   /**
    * Adds an event that was examined before: an open one of the checkpoint, or one that is replayed.
+   * It is not delivered before `dueAt`.
    */
-  offer(event: SourceEvent, attempts = 0): void {
-    this.#add(event, attempts, false);
+  offer(event: SourceEvent, attempts = 0, dueAt = 0): void {
+    this.#add(event, attempts, false, dueAt);
   }
 
   /** These events are no longer parked. `isReplay`: they are delivered again. */
@@ -142,8 +143,8 @@ export class Dispatcher {
     }
   }
 
-  #add(event: SourceEvent, attempts: number, isFresh: boolean): void {
-    const entry = this.#open.add(event, attempts, isFresh);
+  #add(event: SourceEvent, attempts: number, isFresh: boolean, dueAt = 0): void {
+    const entry = this.#open.add(event, attempts, isFresh, dueAt);
     if (entry !== null) this.#queue.add(entry);
   }
 
@@ -285,8 +286,8 @@ export class Dispatcher {
   }
 
   /** What to write: the events to park, and a checkpoint that is valid together with them. */
-  progress(): { readonly checkpoint: Checkpoint; readonly parkings: readonly Parking[] } {
-    const checkpoint = checkpointOf(this.#open.all, this.postponed, this.#begun, this.#examined);
+  progress(now: number): { readonly checkpoint: Checkpoint; readonly parkings: readonly Parking[] } {
+    const checkpoint = checkpointOf(this.#open.all, this.postponed, this.#begun, this.#examined, now);
     const parkings = this.parked.pending.slice();
     return { checkpoint: { ...checkpoint, parked: this.parked.durable + parkings.length }, parkings };
   }
@@ -310,6 +311,8 @@ export class Dispatcher {
       this.#begun = Math.max(this.#begun, entry.place);
       if (this.parked.holds(entry)) {
         this.#park(entry, 'an earlier event with the same key is parked', now);
+      } else if (entry.dueAt > now) {
+        this.#delay(entry, entry.dueAt);
       } else if (entry.content === null) {
         entry.state = 'loading';
         this.#missing.push(entry.place);
@@ -380,6 +383,7 @@ export class Dispatcher {
   #putBack(entry: Entry): void {
     this.#delayed.delete(entry);
     entry.state = 'waiting';
+    entry.dueAt = 0;
     this.#queue.putBack(entry);
   }
 }

@@ -20,7 +20,7 @@ export interface SourceEvent {
 }
 
 /**
- * - `waiting`: for a consumer.
+ * - `waiting`: for a consumer. With a `dueAt` from a checkpoint, it is delayed when its turn comes.
  * - `loading`: for its content, which is no longer in memory.
  * - `sent`: a consumer holds it until `dueAt`.
  * - `delayed`: it is delivered again after `dueAt`.

@@ -43,7 +43,7 @@ export class OpenEvents {
   }
 
   /** Adds an event that waits. Null: it is there already. */
-  add(event: SourceEvent, attempts: number, isFresh: boolean): Entry | null {
+  add(event: SourceEvent, attempts: number, isFresh: boolean, dueAt: number): Entry | null {
     const { place, streamId, revision, key, createdAt, content } = event;
     const known = this.#entries.get(place);
     if (known !== undefined) {
@@ -53,7 +53,7 @@ export class OpenEvents {
     }
     // One literal: after a spread, V8 keeps the added fields in a second allocation.
     const state = 'waiting';
-    const entry: Entry = { place, streamId, revision, key, createdAt, content, isFresh, state, attempts, dueAt: 0 };
+    const entry: Entry = { place, streamId, revision, key, createdAt, content, isFresh, state, attempts, dueAt };
     this.#entries.set(place, entry);
     this.contentBytes += content?.length ?? 0;
     this.#text += key.length;

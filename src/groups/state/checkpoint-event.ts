@@ -4,7 +4,7 @@
  *
  * A postponed key has a meaning only for consumer groups that order events by such keys. So the
  * event says how events are ordered, and also has a checkpoint without postponed keys: it ends
- * before the first of them. That one is used after a strategy change, and causes more redeliveries.
+ * before the first of them. A release that computes keys differently uses that one.
  */
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
@@ -48,20 +48,25 @@ export function readCheckpoint(data: Uint8Array, ordering: Ordering): Checkpoint
 }
 
 /** What decides the key of an event. */
-function orderOf({ strategy, tagPrefix }: Ordering): string {
+export function orderOf({ strategy, tagPrefix }: Ordering): string {
   return strategy === 'by-tag' ? `by-tag-hash ${tagPrefix}` : strategy;
 }
 
 /** Open places are written as deltas, because there may be thousands. */
 function placesOf({ after, open }: Pick<Checkpoint, 'after' | 'open'>): object {
   const distances = open.map(({ place }, at) => place - (open[at - 1]?.place ?? 0));
-  return { after, open: distances, attempts: open.map(({ attempts }) => attempts) };
+  const places = { after, open: distances, attempts: open.map(({ attempts }) => attempts) };
+  const isDelayed = open.some(({ delayMillis }) => delayMillis > 0);
+  return isDelayed ? { ...places, delays: open.map(({ delayMillis }) => delayMillis) } : places;
 }
 
-function readPlaces({ after, open, attempts }: Record<string, unknown>): Pick<Checkpoint, 'after' | 'open'> | null {
-  if (!(after === null || isCount(after)) || !isCounts(open) || !isCounts(attempts)) return null;
+function readPlaces(fields: Record<string, unknown>): Pick<Checkpoint, 'after' | 'open'> | null {
+  const { after, open, attempts, delays = [] } = fields;
+  if (!(after === null || isCount(after)) || !isCounts(open) || !isCounts(attempts) || !isCounts(delays)) return null;
   let place = 0;
-  const places = open.map((distance, at): OpenPlace => ({ place: (place += distance), attempts: attempts[at] ?? 0 }));
+  const places = open.map((distance, at): OpenPlace => {
+    return { place: (place += distance), attempts: attempts[at] ?? 0, delayMillis: delays[at] ?? 0 };
+  });
   return { after, open: places };
 }
 

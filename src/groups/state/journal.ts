@@ -9,6 +9,7 @@ import type { Append, StreamAppend } from '../../domain/append.ts';
 import { groupStreams } from '../../domain/consumer-group.ts';
 import { groupNotFound, isStoreError, notServing } from '../../domain/errors.ts';
 import type { ErrorCode } from '../../domain/errors.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
 import { defined } from '../../lib/assert.ts';
 import { Backoff } from '../../lib/backoff.ts';
 import { delay } from '../../lib/clock.ts';
@@ -44,23 +45,25 @@ export class GroupJournal {
   #revision: number;
   /** The last checkpoint that is durable. */
   checkpoint: Checkpoint;
+  /** When the checkpoint that it opened with was written. Microseconds since the epoch. */
+  readonly createdAt: number;
 
-  private constructor(parts: JournalParts, definition: GroupDefinition, revision: number, last: Checkpoint) {
+  private constructor(parts: JournalParts, definition: GroupDefinition, last: RecordedEvent) {
     this.#parts = parts;
     this.#definition = definition;
-    this.#revision = revision;
-    this.checkpoint = last;
+    this.#revision = last.revision;
+    this.createdAt = last.createdAt;
+    // Without a valid checkpoint, the consumer group begins again: nothing may be skipped.
+    this.checkpoint = readCheckpoint(last.data, definition.settings) ?? checkpointAt(null);
   }
 
   /** Reads the last checkpoint. Rejects with GROUP_NOT_FOUND if the consumer group was deleted. */
   static async open(parts: JournalParts, definition: GroupDefinition, signal: AbortSignal): Promise<GroupJournal> {
-    const { name, settings } = definition;
+    const { name } = definition;
     const { checkpoint: streamId } = groupStreams(name);
     const last = await lastEvent(parts.pipeline, streamId, signal);
     if (last === null) throw groupNotFound(name);
-    // Without a valid checkpoint, the consumer group begins again: nothing may be skipped.
-    const checkpoint = readCheckpoint(last.data, settings) ?? checkpointAt(null);
-    return new GroupJournal(parts, definition, last.revision, checkpoint);
+    return new GroupJournal(parts, definition, last);
   }
 
   /**

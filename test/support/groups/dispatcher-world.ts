@@ -224,7 +224,7 @@ export class DispatcherWorld {
 
   /** Writes the progress. A crash may leave it durable or not. */
   #write(outcome: 'done' | 'lost' | 'crash'): void {
-    const { checkpoint, parkings } = this.#dispatcher.progress();
+    const { checkpoint, parkings } = this.#dispatcher.progress(this.#now);
     if (outcome !== 'lost') {
       judgeCheckpoint(checkpoint, parkings, this.#facts.values(), (fact) => this.#isOver(fact));
       for (const parking of parkings) this.#parked.set(parking.place, parking);
@@ -264,9 +264,9 @@ export class DispatcherWorld {
     this.#durable = defined(readCheckpoint(checkpointEvent(this.#durable, this.#settings).data, this.#settings), '');
     this.#dispatcher = new Dispatcher(this.#settings, this.#durable);
     for (const { key, place } of this.#parked.values()) this.#dispatcher.parked.hold(key, place);
-    for (const { place, attempts } of this.#durable.open) {
+    for (const { place, attempts, delayMillis } of this.#durable.open) {
       const fact = this.#facts.get(place);
-      if (fact?.exists === true) this.#dispatcher.offer(fact, attempts);
+      if (fact?.exists === true) this.#dispatcher.offer(fact, attempts, this.#now + delayMillis);
     }
     this.#fed = (this.#durable.after ?? -1) + 1;
     const count = this.#members.size;

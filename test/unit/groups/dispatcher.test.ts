@@ -81,7 +81,7 @@ it('moves the checkpoint after 100,000 positions without a match', () => {
   expect(schedule.isDue(dispatcher, LATE)).toBe(false);
   dispatcher.examine(99_999);
   expect(schedule.isDue(dispatcher, LATE)).toBe(true);
-  expect(dispatcher.progress().checkpoint.after).toBe(99_999);
+  expect(dispatcher.progress(0).checkpoint.after).toBe(99_999);
 });
 
 it('keeps an erased event in memory that was read again for another key', () => {

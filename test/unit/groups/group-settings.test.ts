@@ -5,6 +5,7 @@ import {
   GROUP_NUMBERS,
   GROUP_RANGES,
   validateGroupSettings,
+  validateGroupSource,
 } from '../../../src/domain/consumer-group.ts';
 import type { GroupSettings } from '../../../src/domain/consumer-group.ts';
 
@@ -39,8 +40,20 @@ describe('the settings of a consumer group', () => {
     expect(fieldOf({ consumersMax: 101, inFlightMax: 1000 })).toBe('settings.in_flight_max');
   });
 
+  it('hold events behind parked ones only in an order', () => {
+    expect(fieldOf({ parkedPolicy: 'hold', strategy: 'ordered' })).toBeNull();
+    expect(fieldOf({ parkedPolicy: 'hold', strategy: 'single' })).toBe('settings.parked_policy');
+    expect(fieldOf({ parkedPolicy: 'hold', strategy: 'round-robin' })).toBe('settings.parked_policy');
+  });
+
   it('need a prefix to order events by tag', () => {
     expect(fieldOf({ strategy: 'by-tag' })).toBe('settings.tag_prefix');
     expect(fieldOf({ strategy: 'by-tag', tagPrefix: 'customer:' })).toBeNull();
   });
+});
+
+it('a consumer group may deliver parked events, but no checkpoints', () => {
+  const validating = (streamId: string) => () => validateGroupSource({ kind: 'stream', streamId }, 'source');
+  expect(validating('$group-g-parked')).not.toThrow();
+  expect(validating('$group-g')).toThrow('source.stream_id');
 });

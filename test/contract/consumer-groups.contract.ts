@@ -2,6 +2,7 @@
  * The contract of consumer groups, as a suite that runs on any store, through the SDK: what
  * consumers get, and what happens to what they leave.
  */
+import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { GroupExistsError, GroupNotFoundError, InvalidArgumentError } from '../../src/client/index.ts';
 import type {
@@ -205,6 +206,20 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       workerOfTest(client.consume('g', handle, { concurrency: 1, handlerMillisMax: 20 }));
       await eventually('the event is settled', async () => (await client.groups.get('g')).settledUntil === 0);
       expect(attempts).toEqual([1, 2]);
+    });
+
+    it('tells a handler that its event may be delivered again, and the worker why', async () => {
+      await client.groups.create('g');
+      await appendNumbers(client, ['a'], 1);
+      const [signals, reasons]: [AbortSignal[], string[]] = [[], []];
+      const handle = (_one: RecordedEvent, { signal }: Delivery): unknown =>
+        signals.push(signal) === 1 ? once(signal, 'abort') : null;
+      workerOfTest(client.consume('g', handle, { onInterruption: ({ message }) => reasons.push(message) }));
+      await eventually('the first delivery', () => signals.length === 1);
+      await client.groups.update('g', { retriesMax: 1 });
+      await eventually('the second delivery', () => signals.length === 2);
+      expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
+      expect(reasons[0]).toContain('have changed');
     });
 
     it('begins where it is told to', async () => {

@@ -5,6 +5,7 @@
  *
  * Invariant: at most `window` deliveries are not settled.
  */
+import { setMaxListeners } from 'node:events';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { Fifo } from '../../lib/fifo.ts';
@@ -43,6 +44,7 @@ export class ConsumerCall implements Settler {
   #sending = false;
   #failure: Error | null = null;
   readonly #ended = Promise.withResolvers<undefined>();
+  readonly #lost = new AbortController();
   #closed = false;
   #wake: (() => void) | null = null;
   #cancelExtension: CancelTimer | null = null;
@@ -50,6 +52,8 @@ export class ConsumerCall implements Settler {
   constructor({ call, failed }: OpenedCall, clock: Clock, { group, name, window }: ConsumerOptions) {
     this.#call = call;
     this.#clock = clock;
+    // Each handler may listen.
+    setMaxListeners(0, this.#lost.signal);
     call.on('data', (message: Buffer) => {
       this.#received(message);
     });
@@ -60,6 +64,10 @@ export class ConsumerCall implements Settler {
       this.#end(new UnavailableError('UNAVAILABLE', 'the server ended the call'));
     });
     call.write(encode({ ...nothingSettled(), group, consumer: name, credits: window }));
+  }
+
+  get signal(): AbortSignal {
+    return this.#lost.signal;
   }
 
   /** The next event, if it has arrived. */
@@ -165,6 +173,7 @@ export class ConsumerCall implements Settler {
   #end(failure: Error): void {
     this.#failure ??= failure;
     this.#ended.resolve(undefined);
+    if (this.#held.size > 0) this.#lost.abort(this.#failure);
     this.#cancelExtension?.();
     // The server gives these to another consumer.
     while (this.#waiting.shift() !== undefined);

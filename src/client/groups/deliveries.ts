@@ -2,9 +2,9 @@
  * The events that a consumer group delivers to this client. Joins it again after each interruption.
  */
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { checkText, checkWhole } from '../arguments.ts';
+import { checkFunction, checkOptions, checkText, checkWhole } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
-import { Retries } from '../retries.ts';
+import { isRedirect, Retries } from '../retries.ts';
 import { ConsumerCall } from './consumer-call.ts';
 import type { Delivery } from './delivery.ts';
 
@@ -14,6 +14,11 @@ export interface DeliveriesOptions {
   readonly window?: number;
   /** The name of this consumer, for people. Default: none. */
   readonly name?: string;
+  /**
+   * Called whenever the consumer cannot join or loses its connection, before it tries again. If it
+   * throws, the consumer ends with that error.
+   */
+  readonly onInterruption?: (error: Error) => void;
 }
 
 const WINDOW = 100;
@@ -71,6 +76,7 @@ export class Deliveries implements AsyncIterable<Delivery> {
         void this.#call?.close();
         this.#call = null;
         const mayTryAgain = this.#caller.mayTryAgain(error);
+        if (mayTryAgain && !isRedirect(error)) this.#options.onInterruption?.(error as Error);
         // Stopping ends the pause between two attempts.
         await retries.after(error as Error, mayTryAgain, signal).catch((reason: unknown) => {
           if (!signal.aborted || !mayTryAgain) throw reason;
@@ -98,7 +104,9 @@ export class Deliveries implements AsyncIterable<Delivery> {
   }
 
   async #join(): Promise<ConsumerCall> {
-    const { window = WINDOW, name = '' } = this.#options;
+    checkOptions(this.#options, 'options');
+    const { window = WINDOW, name = '', onInterruption } = this.#options;
+    if (onInterruption !== undefined) checkFunction(onInterruption, 'onInterruption');
     const consumer = {
       group: checkText(this.#group, 'group'),
       window: checkWhole(window, 'window', 1),

@@ -18,6 +18,8 @@ export type Refusal =
 
 /** What settles deliveries: the connection that delivered them. */
 export interface Settler {
+  /** Aborted when it has ended. */
+  readonly signal: AbortSignal;
   acknowledge(delivery: Delivery): void;
   refuse(delivery: Delivery, refusal: Refusal): void;
 }
@@ -36,6 +38,15 @@ export class Delivery {
     this.attempt = attempt;
     this.id = id;
     this.#settler = settler;
+  }
+
+  /**
+   * Aborted when this consumer has lost its connection, for example because the leader or the
+   * settings have changed. The event is then delivered again, and later events of its stream may
+   * follow. A slow handler should stop.
+   */
+  get signal(): AbortSignal {
+    return this.#settler.signal;
   }
 
   /**

@@ -7,7 +7,7 @@ import type {
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { RecordedEvent as RecordedMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { checkKeys, checkList, checkWhole } from '../arguments.ts';
+import { checkKeys, checkList, checkWhole, invalid } from '../arguments.ts';
 import { timeMessage } from '../read-requests.ts';
 import type { ReadTime } from '../read-requests.ts';
 import { readEvent } from '../recorded-event.ts';
@@ -42,6 +42,9 @@ export function parkedEventOf({ event, parkedAt, ...rest }: ParkedMessage): Park
 /** The message of a selection. Throws InvalidArgumentError. */
 export function selectionMessage(selection: ParkedSelection): SelectionMessage {
   checkKeys(selection, ['ids', 'before'], 'selection');
+  const [unset] = Object.entries(selection).find(([, value]) => value === undefined) ?? [];
+  // A variable that was not set must not select all events.
+  if (unset !== undefined) throw invalid(`selection.${unset}`, 'is undefined', 'a value, or no such key');
   const { ids = [], before } = selection;
   return {
     ids: checkList(ids, 'selection.ids', (id, field) => checkWhole(id, field)),

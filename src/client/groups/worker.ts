@@ -10,13 +10,14 @@ import { checkFunction, checkOptionalWhole, checkOptions } from '../arguments.ts
 import type { Caller } from '../caller.ts';
 import type { RecordedEvent } from '../recorded-event.ts';
 import { Deliveries } from './deliveries.ts';
+import type { DeliveriesOptions } from './deliveries.ts';
 import type { Delivery, Refusal } from './delivery.ts';
 
 /** Handles one event. `delivery` has the number of the attempt. */
 export type Handler = (event: RecordedEvent, delivery: Delivery) => unknown;
 
 /** Options of {@link GraveyarClient.consume}. */
-export interface ConsumeOptions {
+export interface ConsumeOptions extends Omit<DeliveriesOptions, 'window'> {
   /**
    * How many events are handled at the same time. With the strategy `ordered`, these are of
    * different streams. Default: 10.
@@ -39,8 +40,6 @@ export interface ConsumeOptions {
    * even if the handler never returns.
    */
   readonly handlerMillisMax?: number;
-  /** The name of this consumer, for people. Default: none. */
-  readonly name?: string;
 }
 
 /** Numbers since the start of a worker. */
@@ -94,9 +93,9 @@ export class Worker {
 
   async #run(caller: Caller, group: string): Promise<void> {
     checkArguments(this.#handler, this.#options);
-    const { signal, concurrency = CONCURRENCY, name = '' } = this.#options;
+    const { signal, concurrency = CONCURRENCY } = this.#options;
     // The next events arrive while the first ones are handled.
-    const deliveries = new Deliveries(caller, group, { window: 2 * concurrency, name });
+    const deliveries = new Deliveries(caller, group, { ...this.#options, window: 2 * concurrency });
     this.#deliveries = deliveries;
     const release = keepProcessAlive();
     const stop = (): void => {

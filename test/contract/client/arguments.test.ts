@@ -92,6 +92,7 @@ describe('an invalid argument', () => {
     ['group.streamId', (client) => client.groups.create('g', { streamId: 's' })],
     ['settings.retries', (client) => client.groups.update('g', { retries: 3 })],
     ['selection.id', (client) => client.groups.discard('g', { id: 7 })],
+    ['selection.ids', (client) => client.groups.discard('g', { ids: undefined })],
     ['selection', (client) => client.groups.discard('g', new Set([7]))],
     ['selection', (client) => client.groups.discard('g', new Date(0))],
     ['handler', (client) => client.consume('g', { concurrency: 1 }).finished],

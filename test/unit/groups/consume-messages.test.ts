@@ -8,7 +8,11 @@ import { ConsumeRequest, ConsumeResponse } from '../../../src/wire/gen/graveyar/
 import { RecordedEvent } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventId } from '../../support/events.ts';
 
-const settler: Settler = { acknowledge: () => undefined, refuse: () => undefined };
+const settler: Settler = {
+  signal: new AbortController().signal,
+  acknowledge: () => undefined,
+  refuse: () => undefined,
+};
 
 const eventMessage = fc.record({
   id: fc.nat().map(eventId),

@@ -29,11 +29,13 @@ describe('graveyar groups', () => {
     );
     expect(handled).toMatchObject({ code: 0, stdout: 'order-1 1\n' });
     const failed = await graveyar('consume', 'mailer', '--limit', '1', '--exec', 'exit 3');
-    expect(failed).toMatchObject({ code: 0, stdout: '' });
+    const warning = 'graveyar: event 3 of "order-1" failed in attempt 1: the command ended with 3\n';
+    expect(failed).toMatchObject({ code: 0, stdout: '', stderr: warning });
 
     const shown = await graveyar('groups', 'show', 'mailer');
     expect(shown.stdout).toContain('settled      until position');
     expect(shown.stdout).toContain('parked       1\n');
+    expect(shown.stdout).toContain('--time-limit 30000ms --retries 0');
     expect((await graveyar('groups', 'list')).stdout).toMatch(/^name .*\nmailer +placed +ordered +0 +0 +0 s +1\n$/);
     expect((await graveyar('groups', 'parked', 'mailer')).stdout).toContain('the command ended with 3');
     expect((await graveyar('groups', 'replay', 'mailer')).stdout).toBe('replayed: 1 events\n');
@@ -44,5 +46,28 @@ describe('graveyar groups', () => {
     expect(await graveyar('groups', 'delete', 'mailer')).toMatchObject({ code: 2 });
     expect((await graveyar('groups', 'delete', 'mailer', '--yes')).stdout).toBe('deleted: mailer\n');
     expect(await graveyar('groups', 'show', 'mailer')).toMatchObject({ code: 10 });
+  });
+
+  it('kills a command that hangs, with its children, and names invalid flags', async () => {
+    await graveyar('groups', 'create', 'slow', '--stream', 'slow');
+    await graveyar('append', 'slow', '--type', 'placed');
+    // The child keeps the output open, so the program ends only when both have ended.
+    const hung = await graveyar(
+      'consume',
+      'slow',
+      '--limit',
+      '1',
+      '--exec',
+      'sleep 999; true',
+      '--exec-timeout',
+      '50ms',
+    );
+    expect(hung.stderr).toContain('the command did not end within 50 ms');
+    expect(await graveyar('consume', 'slow', '--exec', '')).toMatchObject({ code: 2 });
+    const refused = await graveyar('groups', 'update', 'slow', '--time-limit', '2h');
+    expect([refused.code, refused.stderr]).toEqual([
+      2,
+      expect.stringContaining('--time-limit (in milliseconds): is 7200000'),
+    ]);
   });
 });

@@ -3,6 +3,7 @@
  */
 import type { ConsumerGroup } from '../../client/index.ts';
 import { grouped, oneLine, renderTable } from '../table.ts';
+import { settingsText } from './settings-flags.ts';
 
 /** One row for each consumer group. */
 export function groupsTable(groups: readonly ConsumerGroup[]): string {
@@ -41,6 +42,7 @@ export function groupText(group: ConsumerGroup): string {
     ['delayed', grouped(group.delayed)],
     ['redelivered', grouped(group.redeliveries)],
     ['parked', grouped(group.parked)],
+    ['settings', settingsText(settings)],
   ];
   const facts = lines.map(([title = '', value = '']) => `${title.padEnd(12)} ${oneLine(value, Infinity)}`).join('\n');
   if (group.consumers.length === 0) return `${facts}\n\nno consumers`;

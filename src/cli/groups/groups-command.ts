@@ -16,7 +16,7 @@ import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { groupsTable, groupText } from './group-text.ts';
 import { addParkedCommands } from './parked-commands.ts';
-import { addSettingsFlags, settingsOf } from './settings-flags.ts';
+import { addSettingsFlags, settingsOf, throwWithFlag } from './settings-flags.ts';
 import type { SettingsFlags } from './settings-flags.ts';
 
 interface CreateFlags extends ServerFlags, FilterFlags, SettingsFlags {
@@ -64,7 +64,7 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     .option('--from-time <time>', 'begin with the first event at or after this time (ISO 8601)');
   addServerFlags(addSettingsFlags(addFilterFlags(create))).action((name: string, flags: CreateFlags) =>
     withClient(flags, terminal, async (client) => {
-      await client.groups.create(name, newGroup(flags), { signal: terminal.interrupted });
+      await client.groups.create(name, newGroup(flags), { signal: terminal.interrupted }).catch(throwWithFlag);
       await write(terminal.stdout, `created: ${name}\n`);
     }),
   );
@@ -80,7 +80,7 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     withClient(flags, terminal, async (client) => {
       const settings = settingsOf(flags);
       if (Object.keys(settings).length === 0) throw new CommandFailure('nothing to change: see --help', EXIT.usage);
-      await client.groups.update(name, settings, { signal: terminal.interrupted });
+      await client.groups.update(name, settings, { signal: terminal.interrupted }).catch(throwWithFlag);
       await write(terminal.stdout, `updated: ${name}\n`);
     }),
   );

@@ -3,7 +3,10 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
+import { InvalidArgumentError } from '../../client/index.ts';
 import type { GroupSettings } from '../../client/index.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
 import { countArgument, durationArgument } from '../server-address.ts';
 
 /** The flags, as commander passes them. Times in milliseconds. */
@@ -55,21 +58,46 @@ export function addSettingsFlags(command: Command): Command {
     .option('--buffer <count>', 'read ahead until this many events wait (default: 1000)', countArgument);
 }
 
+/** The flag of each setting. */
+const FLAGS: { readonly [Name in keyof GroupSettings]: keyof SettingsFlags } = {
+  strategy: 'strategy',
+  tagPrefix: 'tagPrefix',
+  parkedPolicy: 'afterParked',
+  consumersMax: 'consumers',
+  inFlightMax: 'inFlight',
+  acknowledgeMillis: 'timeLimit',
+  retriesMax: 'retries',
+  firstRetryMillis: 'firstRetry',
+  longestRetryMillis: 'longestRetry',
+  checkpointEvents: 'checkpointEvents',
+  checkpointMillis: 'checkpointInterval',
+  bufferEvents: 'buffer',
+};
+const NAMES = Object.keys(FLAGS) as readonly (keyof GroupSettings)[];
+
 /** The settings of the flags that are given. */
 export function settingsOf(flags: SettingsFlags): Partial<GroupSettings> {
-  const settings: Partial<Record<keyof GroupSettings, unknown>> = {
-    strategy: flags.strategy,
-    tagPrefix: flags.tagPrefix,
-    parkedPolicy: flags.afterParked,
-    consumersMax: flags.consumers,
-    inFlightMax: flags.inFlight,
-    acknowledgeMillis: flags.timeLimit,
-    retriesMax: flags.retries,
-    firstRetryMillis: flags.firstRetry,
-    longestRetryMillis: flags.longestRetry,
-    checkpointEvents: flags.checkpointEvents,
-    checkpointMillis: flags.checkpointInterval,
-    bufferEvents: flags.buffer,
-  };
-  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+  return Object.fromEntries(
+    NAMES.map((name) => [name, flags[FLAGS[name]]] as const).filter(([, value]) => value !== undefined),
+  );
+}
+
+/** The settings besides the strategy, as flags. */
+export function settingsText(settings: GroupSettings): string {
+  const names = NAMES.filter((name) => name !== 'strategy' && name !== 'tagPrefix');
+  return names.map((name) => `${flagOf(name)} ${settings[name]}${name.endsWith('Millis') ? 'ms' : ''}`).join(' ');
+}
+
+/** Throws the error again. If the server has refused a setting, the error names its flag. */
+export function throwWithFlag(error: unknown): never {
+  if (!(error instanceof InvalidArgumentError)) throw error;
+  const field = error.field.replaceAll('_', '').toLowerCase();
+  const name = NAMES.find((one) => field === `settings.${one.toLowerCase()}`);
+  if (name === undefined) throw error;
+  const flag = name.endsWith('Millis') ? `${flagOf(name)} (in milliseconds)` : flagOf(name);
+  throw new CommandFailure(error.message.replace(error.field, flag), EXIT.usage, { cause: error });
+}
+
+function flagOf(name: keyof GroupSettings): string {
+  return `--${FLAGS[name].replace(/[A-Z]/gu, (letter) => `-${letter.toLowerCase()}`)}`;
 }

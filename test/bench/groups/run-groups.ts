@@ -40,6 +40,8 @@ const inARow = Number(values['in-a-row']);
 const STRATEGIES: readonly GroupStrategy[] = ['ordered', 'round-robin'];
 const CONSUMERS = [1, 4, 16];
 const STREAMS = 10_000;
+/** Ten times the defaults. */
+const FAST = { inFlightMax: 1_000, bufferEvents: 10_000, checkpointEvents: 10_000 };
 const DATA = Buffer.alloc(256, 'x');
 
 function ratio(rate: number, other: number): number | null {
@@ -71,7 +73,7 @@ async function consume(address: string, strategy: GroupStrategy, consumers: numb
   const [client] = clients;
   if (client === undefined) throw new Error('there must be a consumer');
   await client.groups.create('bench', {
-    settings: { strategy, consumersMax: consumers, inFlightMax: 1000, bufferEvents: 10_000 },
+    settings: { strategy, consumersMax: consumers, ...FAST },
   });
   const enough = new AbortController();
   const started = performance.now();

@@ -87,13 +87,14 @@ export class AccessClient {
 
   /** Creates a user, or changes its password and roles. */
   setUser(name: string, options: SetUserOptions = {}): Promise<void> {
-    const { password, roles } = options;
-    const request = (): Uint8Array =>
-      SetUserRequest.encode({
+    const request = (): Uint8Array => {
+      const { password, roles } = options;
+      return SetUserRequest.encode({
         name: checkText(name, 'name'),
         password: password === undefined ? undefined : checkSecret(password, 'password'),
         roles: roles === undefined ? undefined : { names: checkList(roles, 'roles', checkText) },
       }).finish();
+    };
     return this.#caller.unary(AccessService.setUser.path, request, ignored, options);
   }
 

@@ -78,6 +78,7 @@ export class AppendSession {
   constructor(caller: Caller, options: SessionOptions) {
     this.#caller = caller;
     this.#backoff = new Backoff(caller.settings.backoff);
+    checkOptions(options, 'options');
     const { window = 256, queue = 10_000 } = options;
     this.#queue = new SessionQueue(checkWhole(window, 'window', 1), checkWhole(queue, 'queue'));
   }

@@ -29,9 +29,9 @@ export function checkSecret(value: unknown, field: string): string {
 }
 
 /** A position, revision, count or id. */
-export function checkWhole(value: unknown, field: string, min = 0): number {
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min) return value;
-  throw invalid(field, `is ${shown(value)}`, `a whole number from ${min}`);
+export function checkWhole(value: unknown, field: string, min = 0, max = Infinity): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max) return value;
+  throw invalid(field, `is ${shown(value)}`, `a whole number from ${min}${max === Infinity ? '' : ` to ${max}`}`);
 }
 
 /** Like {@link checkWhole}, but allows undefined. */
@@ -90,7 +90,7 @@ export function checkKeys(value: unknown, keys: readonly string[], field: string
 
 /**
  * Options, which may have unknown keys. Refuses other names for `expectedVersion`, because no
- * version would be checked.
+ * version would be checked. Also checks the options of all calls: the signal and the deadline.
  */
 export function checkOptions(value: unknown, field: string): void {
   checkObject(value, field);
@@ -98,6 +98,10 @@ export function checkOptions(value: unknown, field: string): void {
     const isMisspelt = key !== 'expectedVersion' && /^(expect|streamState$)/i.test(key);
     if (isMisspelt) throw invalid(`${field}.${key}`, 'is unknown', 'expectedVersion');
   }
+  const { signal, deadlineMillis } = value as { signal?: Partial<AbortSignal> | null; deadlineMillis?: unknown };
+  checkMillis(deadlineMillis, 'deadlineMillis');
+  if (signal === undefined || signal === null || typeof signal.throwIfAborted === 'function') return;
+  throw invalid(`${field}.signal`, `is ${shown(signal)}`, 'an AbortSignal, such as controller.signal');
 }
 
 /** Whether {@link bytesOfBuffer} accepts the value. */

@@ -10,7 +10,7 @@ import { ClusterService, ListMembersResponse } from '../wire/gen/graveyar/v1/clu
 import type { AppendResult } from '../domain/append.ts';
 import type { CallOptions, ClientSettings } from './client-options.ts';
 import type { Endpoints, Purpose } from './endpoints.ts';
-import { checkMillis, checkOptions } from './arguments.ts';
+import { checkOptions } from './arguments.ts';
 import { callMetadata } from './call-metadata.ts';
 import { connectFailure, deadlinePassed } from './connect-failure.ts';
 import { errorFromCall } from './error-from-status.ts';
@@ -93,7 +93,6 @@ export class Caller {
   ): Promise<T> {
     checkOptions(options, 'options');
     const { signal, deadlineMillis = this.settings.deadlineMillis } = options;
-    checkMillis(deadlineMillis, 'deadlineMillis');
     const request = encode();
     const deadline = this.#now() + deadlineMillis;
     let retries: Retries | null = null;
@@ -125,6 +124,7 @@ export class Caller {
    * the member as too slow.
    */
   async *stream(path: string, request: Uint8Array, options: CallOptions): AsyncGenerator<Buffer, void, undefined> {
+    checkOptions(options, 'options');
     const { signal, deadlineMillis } = options;
     signal?.throwIfAborted();
     const connection = this.#endpoints.next('read');

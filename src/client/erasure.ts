@@ -69,9 +69,10 @@ export async function untilErased(
   cluster: ClusterClient,
   position: number,
   clock: Clock,
-  { onProgress, ...options }: UntilErasedOptions,
+  all: UntilErasedOptions,
 ): Promise<void> {
-  const left = timeLeft(clock, options.deadlineMillis, 'the erasure');
+  const left = timeLeft(clock, all, 'the erasure');
+  const { onProgress, ...options } = all;
   let progress = await cluster.erasure(position, options);
   onProgress?.(progress);
   while (!progress.done) {

@@ -3,6 +3,7 @@
  * a member fails.
  */
 import { Backoff } from '../lib/backoff.ts';
+import { checkMillis, checkOptions } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import { decodeEvents } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
@@ -44,6 +45,8 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
    */
   async *batches(): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
     const { settings } = this.#caller;
+    checkOptions(this.#limits, 'options');
+    checkMillis(this.#limits.silenceMillis, 'silenceMillis');
     const time = new ReadTimer(settings, this.#limits);
     const { signal } = time;
     const backoff = new Backoff(settings.backoff);

@@ -193,7 +193,7 @@ export class GraveyarClient {
 
   /** All streams, sorted by the bytes of their ids. Fetches the next page when it is needed. */
   async *listStreams(options: ListStreamsOptions = {}): AsyncGenerator<StreamInfo, void, undefined> {
-    const left = timeLeft(this.#caller.settings.clock, options.deadlineMillis, 'the listing');
+    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
     let page = await this.listStreamsPage(options);
     yield* page.streams;
     while (page.nextPageToken !== '') {
@@ -207,14 +207,15 @@ export class GraveyarClient {
    * page.
    */
   listStreamsPage(options: ListStreamsOptions & { readonly pageToken?: string } = {}): Promise<StreamPage> {
-    const { prefix = '', pageSize, pageToken = '', consistency } = options;
-    const request = (): Uint8Array =>
-      ListStreamsRequest.encode({
+    const request = (): Uint8Array => {
+      const { prefix = '', pageSize, pageToken = '', consistency } = options;
+      return ListStreamsRequest.encode({
         prefix: checkText(prefix, 'prefix'),
         pageSize: checkOptionalWhole(pageSize, 'pageSize', 1) ?? 0,
         pageToken: checkText(pageToken, 'pageToken'),
         consistency: consistencyMessage(consistency),
       }).finish();
+    };
     const { path } = EventStoreService.listStreams;
     return this.#caller.unary(path, request, (answer) => ListStreamsResponse.decode(answer), options);
   }
@@ -234,8 +235,10 @@ export class GraveyarClient {
    * {@link streamMetadata}. Resolves with the new revision.
    */
   setStreamMetadata(streamId: string, metadata: StreamMetadata, options: SetMetadataOptions = {}): Promise<number> {
-    const { expectedVersion = 'any', id } = options;
-    const request = (): Uint8Array => encodeSetMetadata(streamId, metadata, expectedVersion, id);
+    const request = (): Uint8Array => {
+      const { expectedVersion = 'any', id } = options;
+      return encodeSetMetadata(streamId, metadata, expectedVersion, id);
+    };
     const { path } = EventStoreService.setStreamMetadata;
     const read = (answer: Uint8Array): number => SetStreamMetadataResponse.decode(answer).revision;
     return this.#caller.unary(path, request, read, options, 'append');
@@ -246,8 +249,10 @@ export class GraveyarClient {
    * Idempotent. Resolves with the position from which reads no longer see the stream.
    */
   deleteStream(streamId: string, options: DeleteOptions = {}): Promise<number> {
-    const { expectedVersion = 'any', tombstone = false } = options;
-    const request = (): Uint8Array => encodeDeleteStream(streamId, expectedVersion, tombstone);
+    const request = (): Uint8Array => {
+      const { expectedVersion = 'any', tombstone = false } = options;
+      return encodeDeleteStream(streamId, expectedVersion, tombstone);
+    };
     const { path } = EventStoreService.deleteStream;
     const read = (answer: Uint8Array): number => DeleteStreamResponse.decode(answer).position;
     return this.#caller.unary(path, request, read, options, 'append');

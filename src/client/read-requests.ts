@@ -12,7 +12,6 @@ import {
   checkBoolean,
   checkKeys,
   checkList,
-  checkMillis,
   checkObject,
   checkOptionalWhole,
   checkText,
@@ -108,12 +107,10 @@ export function readAllRequests(options: ReadAllOptions): ReadRequest {
   };
 }
 
-function checkReadOptions({ direction, limit, store, deadlineMillis, silenceMillis }: ReadOptions): void {
+function checkReadOptions({ direction, limit, store }: ReadOptions): void {
   if (direction !== undefined) checkWord(direction, ['forwards', 'backwards'], 'direction');
   if (limit !== Infinity) checkOptionalWhole(limit, 'limit');
   checkStore(store);
-  checkMillis(deadlineMillis, 'deadlineMillis');
-  checkMillis(silenceMillis, 'silenceMillis');
 }
 
 function checkFrom(from: number | ReadTime | undefined): void {

@@ -7,7 +7,7 @@
  */
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { Backoff } from '../lib/backoff.ts';
-import { checkObject } from './arguments.ts';
+import { checkObject, checkOptions } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import { pause } from './pause.ts';
 import { checkStore } from './read-requests.ts';
@@ -38,7 +38,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
   readonly #caller: Caller;
   readonly #path: string;
   readonly #revisionAt: RevisionAt;
-  readonly #signal: AbortSignal | undefined;
+  readonly #options: SubscribeOptions;
   #target: SubscriptionTarget;
   /**
    * The store in which the subscription began; null before it is known. It never resumes in another
@@ -59,8 +59,9 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
     this.#path = path;
     this.#target = target;
     this.#revisionAt = revisionAt;
-    this.#signal = options.signal;
-    this.#store = options.store ?? null;
+    this.#options = options;
+    // Invalid options are reported by the iteration.
+    this.#store = (options as SubscribeOptions | null)?.store ?? null;
   }
 
   /**
@@ -80,7 +81,8 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
 
   /** Yields every message of the subscription. */
   async *messages(): AsyncGenerator<SubscriptionMessage, void, undefined> {
-    const signal = this.#signal;
+    checkOptions(this.#options, 'options');
+    const { signal } = this.#options;
     const options = signal === undefined ? {} : { signal };
     checkObject(this.#target, 'target');
     checkStore(this.#store ?? undefined);
@@ -130,7 +132,8 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
     if (target.after !== 'end' || this.#position === undefined) return;
     const position = this.#position;
     let after = position;
-    if ('stream' in target && position !== null) after = await this.#revisionAt(target.stream, position, this.#signal);
+    if ('stream' in target && position !== null)
+      after = await this.#revisionAt(target.stream, position, this.#options.signal);
     this.#target = startingAfter(target, after);
   }
 }

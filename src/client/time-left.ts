@@ -2,18 +2,18 @@
  * The deadline of an operation that makes several calls.
  */
 import type { Clock } from '../lib/clock.ts';
+import { checkOptions } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { DeadlineExceededError } from './errors.ts';
 
 /**
  * Starts the time of an operation. Before each further call, the returned function gives the call
  * the time that is left, or throws {@link DeadlineExceededError}. `what` names the operation.
+ * Throws InvalidArgumentError for invalid options.
  */
-export function timeLeft(
-  clock: Clock,
-  deadlineMillis: number | undefined,
-  what: string,
-): () => Pick<CallOptions, 'deadlineMillis'> {
+export function timeLeft(clock: Clock, options: CallOptions, what: string): () => Pick<CallOptions, 'deadlineMillis'> {
+  checkOptions(options, 'options');
+  const { deadlineMillis } = options;
   if (deadlineMillis === undefined) return () => ({});
   const end = clock.monotonicMillis() + deadlineMillis;
   return () => {

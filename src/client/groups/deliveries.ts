@@ -2,7 +2,7 @@
  * The events that a consumer group delivers to this client. Joins it again after each interruption.
  */
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { checkText, checkWhole } from '../arguments.ts';
+import { checkOptions, checkText, checkWhole } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
 import { Retries } from '../retries.ts';
 import { ConsumerCall } from './consumer-call.ts';
@@ -17,6 +17,8 @@ export interface DeliveriesOptions {
 }
 
 const WINDOW = 100;
+/** A consumer may ask for this many events at once. */
+export const WINDOW_MAX = 1_000_000;
 
 /**
  * Yields deliveries, which must be settled. Ending the iteration leaves the consumer group. Rejects
@@ -98,10 +100,11 @@ export class Deliveries implements AsyncIterable<Delivery> {
   }
 
   async #join(): Promise<ConsumerCall> {
+    checkOptions(this.#options, 'options');
     const { window = WINDOW, name = '' } = this.#options;
     const consumer = {
       group: checkText(this.#group, 'group'),
-      window: checkWhole(window, 'window', 1),
+      window: checkWhole(window, 'window', 1, WINDOW_MAX),
       name: checkText(name, 'name'),
     };
     const opened = await this.#caller.duplex(ConsumerGroupsService.consume.path);

@@ -4,6 +4,7 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { checkMillis, checkObject, checkText, checkWord } from '../arguments.ts';
 import { RecordedEvent, readEvent, readNumber } from '../recorded-event.ts';
 
 /** What happens to an event that was not handled. */
@@ -45,10 +46,20 @@ export class Delivery {
     this.#settler.acknowledge(this);
   }
 
-  /** The event was not handled. */
+  /** The event was not handled. Throws InvalidArgumentError, and then does not settle it. */
   refuse(refusal: Refusal): void {
+    checkRefusal(refusal);
     this.#settler.refuse(this, refusal);
   }
+}
+
+/** A misspelt action would retry an event that was to be parked or skipped. */
+function checkRefusal(refusal: Refusal): void {
+  checkObject(refusal, 'refusal');
+  const { action, reason, delayMillis = 0 } = refusal as Record<string, unknown>;
+  checkWord(action, ['retry', 'park', 'skip'], 'refusal.action');
+  if (typeof (reason ?? '') !== 'string') checkText(reason, 'refusal.reason');
+  if (typeof delayMillis !== 'number') checkMillis(delayMillis, 'refusal.delayMillis');
 }
 
 /** Field 2, length-delimited: the deliveries of a ConsumeResponse. */

@@ -66,7 +66,7 @@ export class GroupsClient {
 
   /** All consumer groups, sorted by name. Fetches the next page when it is needed. */
   async *list(options: CallOptions = {}): AsyncGenerator<ConsumerGroup, void, undefined> {
-    const left = timeLeft(this.#caller.settings.clock, options.deadlineMillis, 'the listing');
+    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
     const { path } = ConsumerGroupsService.listGroups;
     for (let after = '', more = true; more;) {
       const request = (): Uint8Array => ListGroupsRequest.encode({ pageSize: 0, after }).finish();
@@ -82,7 +82,7 @@ export class GroupsClient {
    * Parked events, in the order in which they were parked. Fetches the next page when it is needed.
    */
   async *parked(group: string, options: CallOptions = {}): AsyncGenerator<ParkedEvent, void, undefined> {
-    const left = timeLeft(this.#caller.settings.clock, options.deadlineMillis, 'the listing');
+    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
     const { path } = ConsumerGroupsService.listParked;
     let after: number | undefined;
     for (let more = true; more;) {

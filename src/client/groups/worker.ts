@@ -5,10 +5,10 @@
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/deadline.ts';
-import { checkWhole, invalid } from '../arguments.ts';
+import { checkOptions, checkWhole, invalid } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
 import type { RecordedEvent } from '../recorded-event.ts';
-import { Deliveries } from './deliveries.ts';
+import { Deliveries, WINDOW_MAX } from './deliveries.ts';
 import type { Delivery, Refusal } from './delivery.ts';
 
 /** Handles one event. `delivery` has the number of the attempt. */
@@ -26,7 +26,10 @@ export interface ConsumeOptions {
    * leaves the consumer group.
    */
   readonly signal?: AbortSignal;
-  /** What happens to an event whose handler threw. Default: it is retried after a growing delay. */
+  /**
+   * What happens to an event whose handler threw. By default, and if this function throws or returns
+   * an invalid refusal, the event is retried after a growing delay.
+   */
   readonly onError?: (error: unknown, delivery: Delivery) => Refusal;
   /**
    * How long a handler may run. After that, its event is refused as if it had thrown, and may be
@@ -68,13 +71,15 @@ export class Worker {
   #ended: (() => void) | null = null;
 
   constructor(caller: Caller, group: string, handler: Handler, options: ConsumeOptions) {
-    const { concurrency = CONCURRENCY, name = '' } = options;
+    // Invalid options are reported by `finished`.
+    const { concurrency = CONCURRENCY, name = '' } = { ...options };
     this.#handler = handler;
     this.#options = options;
     this.#clock = caller.settings.clock;
     this.#concurrency = concurrency;
     // The next events arrive while the first ones are handled.
-    this.#deliveries = new Deliveries(caller, group, { window: 2 * this.#concurrency, name });
+    const window = typeof concurrency === 'number' ? 2 * concurrency : 0;
+    this.#deliveries = new Deliveries(caller, group, { window, name });
     this.finished = this.#run();
   }
 
@@ -90,6 +95,7 @@ export class Worker {
   }
 
   async #run(): Promise<void> {
+    this.#checkArguments();
     const { signal } = this.#options;
     const release = keepProcessAlive();
     const stop = (): void => {
@@ -98,9 +104,6 @@ export class Worker {
     signal?.addEventListener('abort', stop, { once: true });
     if (signal?.aborted === true) stop();
     try {
-      if (typeof this.#handler !== 'function') throw invalid('handler', 'is not a function', 'a function');
-      checkWhole(this.#concurrency, 'concurrency', 1);
-      checkWhole(this.#options.handlerMillisMax ?? 1, 'handlerMillisMax', 1);
       for (;;) {
         const next = this.#deliveries.take() ?? (await this.#deliveries.next());
         if (next === null) break;
@@ -115,6 +118,15 @@ export class Worker {
     }
   }
 
+  #checkArguments(): void {
+    if (typeof this.#handler !== 'function') throw invalid('handler', 'is not a function', 'a function');
+    checkOptions(this.#options, 'options');
+    const { handlerMillisMax, onError } = this.#options;
+    if (typeof (onError ?? String) !== 'function') throw invalid('onError', 'is not a function', 'a function');
+    checkWhole(this.#concurrency, 'concurrency', 1, WINDOW_MAX / 2);
+    checkWhole(handlerMillisMax ?? 1, 'handlerMillisMax', 1);
+  }
+
   /** Never rejects. */
   async #handle(delivery: Delivery): Promise<void> {
     const { metrics } = this;
@@ -126,7 +138,7 @@ export class Worker {
       delivery.acknowledge();
     } catch (error) {
       metrics.failed += 1;
-      delivery.refuse(this.#refusalFor(error, delivery));
+      this.#refuse(delivery, error);
     }
     metrics.running -= 1;
     this.#ended?.();
@@ -142,12 +154,13 @@ export class Worker {
     });
   }
 
-  #refusalFor(error: unknown, delivery: Delivery): Refusal {
-    const reason = error instanceof Error ? error.message : String(error);
+  /** Never throws, whatever the handler has thrown and `onError` does. */
+  #refuse(delivery: Delivery, error: unknown): void {
+    const retry = { action: 'retry', reason: textOf(error) } as const;
     try {
-      return { reason, ...(this.#options.onError?.(error, delivery) ?? { action: 'retry' }) };
+      delivery.refuse({ ...retry, ...this.#options.onError?.(error, delivery) });
     } catch {
-      return { action: 'retry', reason };
+      delivery.refuse(retry);
     }
   }
 
@@ -159,5 +172,13 @@ export class Worker {
       });
     }
     this.#ended = null;
+  }
+}
+
+function textOf(thrown: unknown): string {
+  try {
+    return String(thrown instanceof Error ? (thrown.message as unknown) : thrown);
+  } catch {
+    return 'the handler threw a value that has no text';
   }
 }

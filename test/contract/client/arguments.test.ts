@@ -2,6 +2,7 @@
 // nothing is sent.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { GraveyarClient, GraveyarError, InvalidArgumentError } from '../../../src/client/index.ts';
+import type { Refusal } from '../../../src/client/index.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 
@@ -20,8 +21,8 @@ const query = { items: [{ types: ['t'], tags: [] }] };
 type Method = 'append' | 'transaction' | 'readStream' | 'readAll' | 'subscribe' | 'listStreams';
 type Calls<Name extends string> = Record<Name, (...args: unknown[]) => Promise<unknown>>;
 /** The client without types, as plain JavaScript sees it. */
-interface Untyped extends Calls<Method | 'setStreamMetadata'> {
-  readonly groups: Calls<'create' | 'update' | 'discard'>;
+interface Untyped extends Calls<Method | 'setStreamMetadata' | 'deleteStream' | 'untilErased' | 'deliveries'> {
+  readonly groups: Calls<'create' | 'update' | 'discard' | 'list'>;
   readonly access: Calls<'setUser' | 'setRole'>;
   consume(...args: unknown[]): { readonly finished: Promise<void> };
 }
@@ -94,6 +95,23 @@ describe('an invalid argument', () => {
     ['selection', (client) => client.groups.discard('g', new Set([7]))],
     ['selection', (client) => client.groups.discard('g', new Date(0))],
     ['handler', (client) => client.consume('g', { concurrency: 1 }).finished],
+    ['options.signal', (client) => client.append('s', [event], { signal: new AbortController() })],
+    ['options.signal', (client) => first(client.readAll({ signal: new AbortController() }))],
+    ['options.signal', (client) => first(client.subscribe({}, { signal: 'stop' }))],
+    ['options.signal', (client) => client.consume('g', String, { signal: {} }).finished],
+    ['options', (client) => first(client.readStream('s', null))],
+    ['options', (client) => first(client.subscribe({}, null))],
+    ['options', (client) => first(client.listStreams(null))],
+    ['options', (client) => client.setStreamMetadata('s', {}, null)],
+    ['options', (client) => client.deleteStream('s', null)],
+    ['options', (client) => client.untilErased(0, null)],
+    ['options', (client) => client.consume('g', String, null).finished],
+    ['options', (client) => first(client.deliveries('g', null))],
+    ['options', (client) => first(client.groups.list(null))],
+    ['options', (client) => client.access.setUser('ann', null)],
+    ['concurrency', (client) => client.consume('g', String, { concurrency: 500_001 }).finished],
+    ['onError', (client) => client.consume('g', String, { onError: 'park' }).finished],
+    ['window', (client) => first(client.deliveries('g', { window: 1_000_001 }))],
     ['roles', (client) => client.access.setUser('ann', { roles: 'admin' })],
     ['grants[0].streams', (client) => client.access.setRole('r', [{ actions: ['read'], streams: HALF }])],
   ])('is named: %s (%#)', async (field, call) => {
@@ -112,6 +130,44 @@ describe('an invalid argument', () => {
 
   it.each(['', 'a b', '::1:4000', 'db:0', 'http://db:4000', 5])('is rejected as an address: %s', (address) => {
     expect(() => new GraveyarClient([address as string])).toThrow(InvalidArgumentError);
+  });
+});
+
+describe('a consumer', () => {
+  async function withOneEvent(): Promise<GraveyarClient> {
+    const client = service.client();
+    await client.append('s', [event]);
+    await client.groups.create('g', { stream: 's', settings: { firstRetryMillis: 0 } });
+    return client;
+  }
+
+  it.each<[string, unknown]>([
+    ['refusal', undefined],
+    ['refusal.action', { action: 'Park' }],
+    ['refusal.reason', { action: 'park', reason: new Error('why') }],
+    ['refusal.delayMillis', { action: 'retry', delayMillis: '5s' }],
+  ])('is told of an invalid %s, and still holds the event', async (field, refusal) => {
+    const client = await withOneEvent();
+    for await (const delivery of client.deliveries('g')) {
+      expect(() => delivery.refuse(refusal as Refusal)).toThrow(`${field}: is `);
+      delivery.refuse({ action: 'park' });
+      break;
+    }
+    await expect.poll(() => client.groups.get('g')).toMatchObject({ parked: 1 });
+  });
+
+  it.each<[string, unknown, unknown]>([
+    ['throws what is not text', Object.create(null), undefined],
+    ['throws an error without a text', Object.assign(new Error(), { message: 5 }), undefined],
+    ['gets an invalid answer from onError', new Error('why'), { action: 'park', reason: new Error('why') }],
+  ])('whose handler %s gets the event again', async (_, thrown, refusal) => {
+    const client = await withOneEvent();
+    const handler = (__: unknown, { attempt }: { attempt: number }): void => {
+      if (attempt === 1) throw thrown;
+    };
+    const worker = client.consume('g', handler, { onError: () => refusal as Refusal });
+    await expect.poll(() => worker.metrics, { timeout: 10_000 }).toMatchObject({ failed: 1, handled: 1, running: 0 });
+    await worker.stop();
   });
 });
 

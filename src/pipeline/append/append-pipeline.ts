@@ -17,7 +17,7 @@ import type { Wanted } from './append-lanes.ts';
 import type { AppendOptions } from './append-options.ts';
 import { ConditionChecks } from './condition-checks.ts';
 import { decideGroup } from './decide-group.ts';
-import type { TimeOf } from './decide-group.ts';
+import type { GroupTime } from './decide-group.ts';
 import { needOf } from './decision-need.ts';
 import { takeGroup } from './group-appends.ts';
 import { EventClock } from './event-clock.ts';
@@ -149,11 +149,11 @@ export class AppendPipeline {
       }
       const { observer } = this.#options;
       const now = this.#eventClock.next(inFlight.lastCreatedAt);
-      const timeOf: TimeOf = ({ streams }, last) => {
+      const of: GroupTime['of'] = ({ streams }, last) => {
         const created = streams[0]?.createdAt;
         return created === undefined ? Math.max(now, last) : this.#eventClock.kept(created, last);
       };
-      const decided = decideGroup(group, inFlight, facts, timeOf, this.#store);
+      const decided = decideGroup(group, inFlight, facts, { of, isHeld: this.#eventClock.isHeld }, this.#store);
       this.#postpone(decided.postponed);
       if (decided.decisions.length === 0) return;
       const bytes = this.#groups.launch(decided, this.#epoch);

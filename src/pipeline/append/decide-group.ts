@@ -7,7 +7,7 @@ import type { Append, AppendResult, DecidedAppend, DecisionFacts } from '../../d
 import { decide } from '../../domain/decide.ts';
 import type { DuplicatePart } from '../../domain/decide.ts';
 import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
-import { isStoreError, StoreError } from '../../domain/errors.ts';
+import { isStoreError, notServing, StoreError } from '../../domain/errors.ts';
 import { isSystemStream } from '../../domain/stream-metadata.ts';
 import type { Store } from '../../storage/store.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
@@ -33,18 +33,23 @@ export interface DecidedGroup {
   readonly postponed: readonly PendingAppend[];
 }
 
-/** Returns the time that an append's events get. `last` is the time of the newest event. */
-export type TimeOf = (append: Append, last: number) => number;
+/** The time that the events of a group get. */
+export interface GroupTime {
+  /** Returns that of an append. `last` is the time of the newest event. */
+  readonly of: (append: Append, last: number) => number;
+  /** Whether it is far behind the system clock, by which readers judge the age of events. */
+  readonly isHeld: boolean;
+}
 
 /**
- * Decides the group; accepted events get their time from `timeOf`. `facts` are what the group
+ * Decides the group; accepted events get their time from `time`. `facts` are what the group
  * needs, loaded after the last `dropApplied` of `inFlight`.
  */
 export function decideGroup(
   group: readonly PendingAppend[],
   inFlight: InFlightState,
   facts: DecisionFacts,
-  timeOf: TimeOf,
+  time: GroupTime,
   store: Store,
 ): DecidedGroup {
   const view = new DecisionOverlay(inFlight, facts, store.removals);
@@ -54,12 +59,12 @@ export function decideGroup(
   for (const pending of group) {
     if (pending.answered) continue;
     view.condition = pending.condition;
-    const createdAt = timeOf(pending.append, inFlight.lastCreatedAt);
+    const createdAt = time.of(pending.append, inFlight.lastCreatedAt);
     const decision = decide(pending.append, view, { nextPosition: inFlight.nextPosition, createdAt });
     pending.decided = decision.kind !== 'condition-unknown';
     switch (decision.kind) {
       case 'accepted': {
-        const refusal = refusalOf(pending, store);
+        const refusal = (time.isHeld ? refusalOfOldTime(pending.append, view) : null) ?? refusalOf(pending, store);
         if (refusal !== null) {
           decisions.push({ pending, answer: refusal });
           break;
@@ -83,6 +88,19 @@ export function decideGroup(
     }
   }
   return { decisions, accepted, postponed };
+}
+
+/** Events with an old time would expire early, or at once, in a stream with a maximum age. */
+function refusalOfOldTime({ streams }: Append, view: DecisionOverlay): StoreError | null {
+  const expiring = streams.find(
+    ({ streamId, createdAt }) =>
+      createdAt === undefined && !isSystemStream(streamId) && view.retention(streamId).maxAge !== null,
+  );
+  if (expiring === undefined) return null;
+  return notServing(
+    `the clock is far ahead of the newest event, so new events of stream "${expiring.streamId}" would get an old time and expire too early; ` +
+      'nothing was appended: retry when the clock has been steady for 15 minutes or, if it is right, restart the server with a larger --max-clock-step',
+  );
 }
 
 /** Why an append that is otherwise accepted must wait; null: it need not. */

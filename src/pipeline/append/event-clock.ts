@@ -75,6 +75,11 @@ export class EventClock {
     return micros;
   }
 
+  /** Whether the last result of {@link next} was behind the clock, which had jumped ahead. */
+  get isHeld(): boolean {
+    return this.#held;
+  }
+
   /**
    * The time of imported events that were created at `micros`: that time, unless it is before
    * `last` or in the future.

@@ -21,6 +21,8 @@ import { lastEvent, streamEvents } from './state/stream-reads.ts';
 
 /** Consumer groups in one store. */
 export const GROUPS_MAX = 10_000;
+/** {@link GROUPS_MAX} bounds the memory of definitions up to this size. */
+const SMALL_DEFINITION_BYTES = 6 * 1024;
 
 export class GroupDirectory {
   readonly #parts: GroupParts;
@@ -84,6 +86,7 @@ export class GroupDirectory {
         const message = `the store has ${this.#groupsMax} consumer groups, the most allowed: delete one first`;
         throw new StoreError('OVERLOADED', message, { queue: 'consumer groups', limit: this.#groupsMax });
       }
+      this.#checkMemory(bytesOf(definition));
       const { checkpoint: streamId } = groupStreams(name);
       const events = [checkpointEvent(checkpointAt(after), definition.settings)];
       const checkpoint: StreamAppend = { streamId, events, expectedVersion: { kind: 'no-stream' } };
@@ -133,6 +136,14 @@ export class GroupDirectory {
 
   get #pipeline(): EventPipeline {
     return this.#parts.pipeline;
+  }
+
+  /** Throws OVERLOADED when a large definition does not fit: they stay in memory. */
+  #checkMemory(bytes: number): void {
+    const limit = Math.floor(this.#parts.memory.limit / 2);
+    if (bytes <= SMALL_DEFINITION_BYTES || this.#charged + bytes <= limit) return;
+    const message = `the definitions of consumer groups may take ${limit} bytes of memory: use a smaller filter, or delete consumer groups`;
+    throw new StoreError('OVERLOADED', message, { queue: 'memory for definitions of consumer groups', limit });
   }
 
   /** Changes are made one after the other. */

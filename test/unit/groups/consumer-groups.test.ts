@@ -35,6 +35,20 @@ it('parks an event that crashes its only consumer each time', async () => {
   await expect.poll(() => subject.groups.status('g', signal)).toMatchObject({ parked: 1 });
 });
 
+it('refuses large definitions that do not fit into memory, but not small ones', async () => {
+  const subject = await openGroups();
+  const words = Array.from({ length: 32 }, (_, at) => String(at).padEnd(256, 'x'));
+  const query = { items: Array.from({ length: 32 }, () => ({ types: words, tags: words })) };
+  const create = (name: string): Promise<void> =>
+    subject.create(name, {}, { kind: 'all', filter: { kind: 'query', query }, includeSystem: false });
+  // Each takes a little more than 1 MiB, and definitions may have half of 64 MiB.
+  for (let at = 0; at < 31; at++) await create(`g${at}`);
+  await expect(create('more')).rejects.toMatchObject({ code: 'OVERLOADED' });
+  await subject.create('small');
+  await subject.groups.delete('g0');
+  await create('more');
+});
+
 it('reads once for listings at the same time', async () => {
   const subject = await openGroups(new ManualClock());
   await subject.create('g', {}, { kind: 'all', filter: null, includeSystem: false });

@@ -54,13 +54,10 @@ export class EventSource {
   async *follow(after: number | null, signal: AbortSignal): AsyncGenerator<SourceStep, void, undefined> {
     for await (const message of this.#pipeline.subscribe(this.#target(after), signal)) {
       switch (message.kind) {
-        case 'events': {
-          const last = this.#source.kind === 'stream' ? message.batch.lastRevision : message.batch.lastPosition;
-          const events = this.#events(message.batch);
-          for (const event of events) if (event.isErased) this.keys.claim(event, event.key);
-          yield { events, examined: last, isLive: null };
+        case 'events':
+          // A variable would keep the contents in memory until the next event arrives.
+          yield this.#step(message.batch);
           break;
-        }
         case 'confirmed':
           break;
         default: {
@@ -129,6 +126,12 @@ export class EventSource {
       if (!isNotFound(error)) throw error;
     }
     return { events, isEnd: true };
+  }
+
+  #step(batch: EventBatch): SourceStep {
+    const events = this.#events(batch);
+    for (const event of events) if (event.isErased) this.keys.claim(event, event.key);
+    return { events, examined: this.#source.kind === 'stream' ? batch.lastRevision : batch.lastPosition, isLive: null };
   }
 
   /** Begins at the first postponed event of a key. Other events may be among them. */

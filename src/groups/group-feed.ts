@@ -6,6 +6,7 @@ import { isStoreError } from '../domain/errors.ts';
 import { Backoff } from '../lib/backoff.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
+import { forEachArriving } from '../lib/for-each-arriving.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
@@ -99,23 +100,27 @@ export class GroupFeed {
   }
 
   async #follow(after: number | null): Promise<void> {
-    const { dispatcher, source, changed, hasRoom } = this.#parts;
+    const { dispatcher, source, changed } = this.#parts;
     const removed = this.#removed.next;
     removed.clear();
-    for await (const { events, examined, isLive } of source.follow(after, this.#stopped.signal)) {
+    await forEachArriving(source.follow(after, this.#stopped.signal), ({ events, examined, isLive }) => {
       for (const event of events) {
         dispatcher.read(removed.has(event.streamId) ? { ...event, content: null } : event);
       }
       if (examined !== null) dispatcher.examine(examined);
       this.isLive = isLive ?? this.isLive;
       changed();
-      while (!hasRoom() && !this.#stopped.signal.aborted) {
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve;
-        });
-      }
-      removed.clear();
+      return this.#untilRoom();
+    });
+  }
+
+  async #untilRoom(): Promise<void> {
+    while (!this.#parts.hasRoom() && !this.#stopped.signal.aborted) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
     }
+    this.#removed.next.clear();
   }
 
   async #loadMissing(): Promise<void> {

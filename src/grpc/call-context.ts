@@ -11,6 +11,7 @@ import type { CallGate } from './access/call-gate.ts';
 import { CallPlaces } from './admission/call-places.ts';
 import { CallTurns } from './admission/call-turns.ts';
 import { ExpendableStreams } from './admission/expendable-streams.ts';
+import type { KeptRequests } from './admission/kept-requests.ts';
 import type { FailureReporter } from './failure-reporter.ts';
 import type { RequestIntake } from './request-intake.ts';
 import type { ResponseMemory } from './response-memory.ts';
@@ -34,6 +35,8 @@ export interface CallMemory {
   readonly requests: ByteBudget;
   /** Requests that are arriving. */
   readonly intake: RequestIntake;
+  /** Requests that calls keep while they wait for their clients. */
+  readonly kept: KeptRequests;
   readonly responses: ResponseMemory;
   /**
    * The maximum number of calls at once. Includes calls that have ended but whose client has not
@@ -57,6 +60,8 @@ export class CallContext {
   /** Null: callers need not authenticate. */
   readonly gate: CallGate | null;
   readonly turns: CallTurns;
+  /** For messages. At most one of each call waits. */
+  readonly messageTurns: CallTurns;
   /** Taken by calls whose streams are open. */
   readonly places: CallPlaces;
   /** Streams that any client can keep open for free. Limited to a quarter of `places`. */
@@ -84,6 +89,7 @@ export class CallContext {
     this.places = new CallPlaces(callsMax);
     this.expendable = new ExpendableStreams(Math.ceil(callsMax / 4));
     this.turns = new CallTurns(parts.clock, callsMax);
+    this.messageTurns = new CallTurns(parts.clock, Infinity, Infinity);
   }
 
   /** The number of live calls. */

@@ -10,6 +10,7 @@ import { StoreError } from '../domain/errors.ts';
 import { InvariantViolation } from '../lib/assert.ts';
 import { callStatus, failureOf } from '../wire/status.ts';
 import type { CallStatus } from '../wire/status.ts';
+import { PacedListener } from './admission/paced-listener.ts';
 import type { CallContext } from './call-context.ts';
 import { callerOf, streamOf } from './call-stream.ts';
 import type { ServerCall } from './server-call.ts';
@@ -49,14 +50,15 @@ class DirectCall extends ServerInterceptingCall {
     // The client has reset the call already. The library would never report the end of such a call,
     // so its place would be lost.
     if (stream.destroyed || stream.closed) return;
-    const { memory, places } = this.#context;
-    if (places.isFullFor(callerOf(this.#base))) {
+    const { memory, places, messageTurns } = this.#context;
+    const caller = callerOf(this.#base);
+    if (places.isFullFor(caller)) {
       this.#base.sendStatus(tooManyCalls(places.max));
       return;
     }
     const call = this.#create(this.#base);
     memory?.intake.follow(stream, call);
-    this.#base.start(call);
+    this.#base.start(new PacedListener(call, messageTurns, caller));
     // It waited for its turn while the server began to stop. An endless call would delay the stop.
     if (this.#context.draining) call.drain();
   }

@@ -30,6 +30,7 @@ import { LeaderConnections } from './leader-connections.ts';
 import { directMethods } from './methods.ts';
 import type { ServedCluster } from './cluster-methods.ts';
 import type { MoreMethods } from './methods.ts';
+import { KeptRequests } from './admission/kept-requests.ts';
 import { receiveCalls } from './admission/new-calls.ts';
 import { RequestIntake } from './request-intake.ts';
 import { ResponseMemory } from './response-memory.ts';
@@ -236,6 +237,7 @@ function callContext(options: GrpcServerOptions, memory: ServerMemory, authentic
     memory: {
       requests,
       intake: new RequestIntake({ budget: requests, clock, messageBytesMax: requestBytesMax }),
+      kept: new KeptRequests(requests, clock),
       responses: new ResponseMemory(responses, clock),
       callsMax,
     },

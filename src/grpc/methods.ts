@@ -160,12 +160,14 @@ function eventStore(
     }),
     readAll: streaming({
       read: readAllRequest,
+      filter: ({ filter }) => filter,
       run: (request, signal, call) => pipelineOf(call).readAll(request, signal),
       encode: (batch) => batch.wire,
       endless: false,
     }),
     subscribe: streaming({
       read: readSubscribeRequest,
+      filter: (target) => (target.kind === 'all' ? target.filter : null),
       run: (request, signal, call) => pipelineOf(call).subscribe(request, signal),
       encode: (message) => encodeSubscriptionMessage(message, pipeline.identity),
       endless: true,

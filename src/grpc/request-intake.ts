@@ -15,7 +15,7 @@ import { StoreError } from '../domain/errors.ts';
 import type { ByteBudget } from '../lib/byte-budget.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import type { MessageDecoder } from './call-stream.ts';
-import { MessageAssembler } from './admission/message-assembler.ts';
+import { CHUNK_MESSAGES_MAX, MessageAssembler } from './admission/message-assembler.ts';
 
 /** The call that the requests belong to. */
 export interface IntakeCall {
@@ -115,6 +115,11 @@ export class RequestIntake {
     this.#forgetIfIdle(stream, arrival);
   }
 
+  /** Whether a message of the stream waits for memory. */
+  holdsBack(stream: ServerHttp2Stream): boolean {
+    return (this.#arrivals.get(stream)?.waiting ?? null) !== null;
+  }
+
   /**
    * Records that the call has ended and its status was sent. A client that is still sending a
    * message is told to stop.
@@ -156,7 +161,12 @@ export class RequestIntake {
 
   #count(stream: FollowedStream, call: IntakeCall, arrival: Arrival, chunk: Buffer): void {
     arrival.recentBytes += chunk.length;
-    for (let at = 0; at < chunk.length;) {
+    for (let at = 0, messages = 0; at < chunk.length; messages++) {
+      if (messages === CHUNK_MESSAGES_MAX) {
+        // The library resumes the stream when the call has taken these.
+        stream.pause().unshift(chunk.subarray(at));
+        break;
+      }
       if (arrival.headerBytes < HEADER_BYTES) {
         const copied = chunk.copy(arrival.header, arrival.headerBytes, at);
         arrival.headerBytes += copied;

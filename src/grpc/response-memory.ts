@@ -1,13 +1,17 @@
 /**
  * Counts the memory of responses that clients have not received yet. HTTP/2 lets a client delay a
  * response for any time. While other calls wait for this memory, the slowest clients are cut off.
- * Must not know what responses mean.
+ * Responses that are forwarded from the leader cannot wait, so stalled clients are also cut off when
+ * they hold too much together. Must not know what responses mean.
  */
+import { limits } from '../domain/limits.ts';
 import type { ByteBudget } from '../lib/byte-budget.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 
 /** A call with a response in flight. */
 export interface ReadingCall {
+  /** How much more may have arrived for it from elsewhere while its client stalls. */
+  readonly readAheadBytes: number;
   /** Ends the call and drops the part of the response that its client has not received. */
   cutOff(reason: string): void;
 }
@@ -15,7 +19,11 @@ export interface ReadingCall {
 /** Smaller responses are not counted; the limit on calls bounds their memory. */
 export const UNCOUNTED_RESPONSE_BYTES = 4 * 1024;
 
-const SWEEP_MILLIS = 1_000;
+const SWEEP_MILLIS = 250;
+/** A client that has taken nothing for this long is stalled. */
+const STALLED_MILLIS = 500;
+/** Stalled clients may hold the budget and this much, so that the largest events always pass. */
+const STALLED_BYTES = 3 * limits.eventBytes;
 /** While others wait for memory, a response may take this long ... */
 const TAKE_MILLIS = 3_000;
 /** ... plus the time for its bytes at this rate, in bytes per millisecond. */
@@ -62,8 +70,24 @@ export class ResponseMemory {
   #sweepLater(): CancelTimer {
     return this.#clock.setTimer(SWEEP_MILLIS, () => {
       if (this.budget.waiting > 0) this.#cutOffSlow();
+      this.#cutOffStalled();
       this.#cancelSweep = this.#pending.size > 0 ? this.#sweepLater() : null;
     });
+  }
+
+  #cutOffStalled(): void {
+    const now = this.#clock.monotonicMillis();
+    const newestFirst = [...this.#pending]
+      .filter(([, { since }]) => now - since >= STALLED_MILLIS)
+      .sort(([, a], [, b]) => b.since - a.since);
+    let room = this.budget.limit + STALLED_BYTES;
+    for (const [call, { bytes, since }] of newestFirst) {
+      room -= bytes + call.readAheadBytes;
+      if (room >= 0) continue;
+      call.cutOff(
+        `the client took no response for ${Math.round(now - since)} ms, and stalled clients hold too much memory`,
+      );
+    }
   }
 
   #cutOffSlow(): void {

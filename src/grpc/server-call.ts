@@ -12,8 +12,10 @@ import { status as Code } from '@grpc/grpc-js';
 import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { StoreError } from '../domain/errors.ts';
 import { invalidArgument } from '../domain/validate-text.ts';
+import { forEachArriving } from '../lib/for-each-arriving.ts';
 import { deadlineFromGrpc } from '../wire/call-deadline.ts';
 import { IdentifiedCall } from './access/identified-call.ts';
+import type { KeepingCall } from './admission/kept-requests.ts';
 import type { CallContext, LiveCall } from './call-context.ts';
 import { callerOf, decodeWith, streamOf, writeFramed } from './call-stream.ts';
 import type { MessageDecoder } from './call-stream.ts';
@@ -35,8 +37,9 @@ const CALLER_GONE = new StoreError('CANCELLED', 'the caller went away', {
 });
 
 /** A call of one method. It is also the listener that gets the events of grpc-js. */
-export abstract class ServerCall extends IdentifiedCall implements LiveCall, IntakeCall, ReadingCall {
+export abstract class ServerCall extends IdentifiedCall implements LiveCall, IntakeCall, KeepingCall, ReadingCall {
   readonly expiresAt: number | null = null;
+  readonly readAheadBytes: number = 0;
   readonly deadline: number;
   protected readonly context: CallContext;
   protected readonly method: string;
@@ -163,12 +166,47 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
    * counts small messages too, because a call may keep thousands of them.
    */
   protected collect(message: Uint8Array): void {
-    const bytes = COPIES * message.length;
-    if (!this.#ended && message.length <= UNCOUNTED_BYTES) {
-      this.context.memory?.requests.charge(bytes);
-      this.#held += this.context.memory === null ? 0 : bytes;
-    }
+    if (message.length <= UNCOUNTED_BYTES) this.collectDecoded(message.length);
     this.hold(message);
+  }
+
+  /** Counts objects that were decoded from a message, like a message of this length. */
+  protected collectDecoded(length: number): void {
+    if (this.#ended || this.context.memory === null) return;
+    this.context.memory.requests.charge(COPIES * length);
+    this.#held += COPIES * length;
+  }
+
+  /**
+   * To be called when the client decides how long the call keeps its requests, with each message.
+   * If they are large, the call is rejected when it is idle while others wait for memory.
+   */
+  protected keep(message: Uint8Array): void {
+    if (this.#keepsMuch) this.context.memory?.kept.keep(this, message.length);
+  }
+
+  /** Ends {@link keep}: the call no longer waits for its client. */
+  protected stopKeeping(): void {
+    this.context.memory?.kept.forget(this);
+  }
+
+  /**
+   * Throws OVERLOADED when requests exceed their memory and this call keeps large ones. The intake
+   * does not hold small messages back, and does not know how large decoded requests are.
+   */
+  protected checkMemory(): void {
+    const requests = this.context.memory?.requests;
+    if (requests === undefined || !this.#keepsMuch || requests.used <= requests.limit) return;
+    const details = { queue: 'memory for requests', limit: requests.limit };
+    throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
+  }
+
+  get #keepsMuch(): boolean {
+    return this.#held > UNCOUNTED_BYTES;
+  }
+
+  get isHeldBack(): boolean {
+    return this.context.memory?.intake.holdsBack(streamOf(this.#base)) === true;
   }
 
   /** Releases the memory of a request of this length, which was counted with {@link hold}. */
@@ -250,6 +288,29 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     });
   }
 
+  /**
+   * Sends the messages, and ends the call with success. The next message is produced while the last
+   * one is sent. Rejects as `messages` does, and when the call has ended.
+   */
+  protected async sendAll<Message>(
+    messages: AsyncIterable<Message>,
+    encode: (message: Message) => Uint8Array,
+    framed = false,
+  ): Promise<void> {
+    let flushed = Promise.resolve();
+    await forEachArriving(messages, async (message) => {
+      if (this.#ended) throw CALLER_GONE;
+      const bytes = encode(message);
+      // Counted however small it is: its source holds memory, so a stalled client must be cut off.
+      const waiting = this.#sent(Math.max(bytes.length, UNCOUNTED_RESPONSE_BYTES + 1));
+      await flushed;
+      flushed = this.sendFlushed(bytes, framed);
+      this.#taken(waiting);
+    });
+    await flushed;
+    this.succeed();
+  }
+
   /** Ends the call with success. The client still receives the messages that were sent before. */
   protected succeed(): void {
     if (this.#ended) return;
@@ -282,13 +343,14 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.context.remove(this);
     this.context.observer.callFinished(this.method, code, this.context.clock.monotonicMillis() - this.#startedAt);
     this.#release?.();
+    this.stopKeeping();
     if (this.#held > 0) this.context.memory?.requests.release(this.#held);
     this.#held = 0;
   }
 
   /** Counts the memory of a response. Returns the bytes to release when the client has it. */
   #sent(bytes: number): number {
-    if (bytes <= UNCOUNTED_RESPONSE_BYTES || this.#closed) return 0;
+    if ((bytes <= UNCOUNTED_RESPONSE_BYTES && this.readAheadBytes === 0) || this.#closed) return 0;
     this.#untaken += bytes;
     this.context.memory?.responses.sent(this, bytes);
     return bytes;

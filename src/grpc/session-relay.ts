@@ -6,6 +6,8 @@
  */
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { StoreError } from '../domain/errors.ts';
+import { limits } from '../domain/limits.ts';
+import { forEachArriving } from '../lib/for-each-arriving.ts';
 import type { CallContext } from './call-context.ts';
 import { asFailure } from './forwarder.ts';
 import type { Forwarder } from './forwarder.ts';
@@ -83,6 +85,8 @@ export class SessionRelay extends ServerCall {
       upstream.cancel();
       return;
     }
+    // The library would read 16 messages ahead, and has no option for that.
+    if (this.readAheadBytes > 0) Reflect.set(Reflect.get(upstream, '_readableState') as object, 'highWaterMark', 0);
     this.#upstream = upstream;
     if (this.#halfClosed) upstream.end();
     void this.#answer(upstream);
@@ -92,7 +96,7 @@ export class SessionRelay extends ServerCall {
   /** Relays the leader's responses. Never rejects. */
   async #answer(upstream: RawDuplex): Promise<void> {
     try {
-      for await (const message of upstream) await this.sendFlushed(message as Buffer);
+      await forEachArriving<Buffer>(upstream, (message) => this.sendFlushed(message));
     } catch (error) {
       this.fail(asFailure(error));
       return;
@@ -104,4 +108,10 @@ export class SessionRelay extends ServerCall {
   #endDrained(): void {
     this.fail(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
   }
+}
+
+/** A relayed call whose responses have events. */
+export class EventRelay extends SessionRelay {
+  /** The library receives the next message, and fills its window. */
+  override readonly readAheadBytes = limits.eventBytes + 2 * limits.responseBytes;
 }

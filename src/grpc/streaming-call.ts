@@ -4,9 +4,13 @@
  */
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { StoreError } from '../domain/errors.ts';
+import type { Filter } from '../domain/filter.ts';
 import type { CallContext } from './call-context.ts';
 import { ServerCall } from './server-call.ts';
 import type { ServedCall } from './access/identified-call.ts';
+
+/** A type or tag of a compiled query takes as much memory as a message of this length. */
+const QUERY_WORD_BYTES = 100;
 
 /** A method with a stream of responses. */
 export interface StreamingMethod<Request, Message> {
@@ -17,6 +21,8 @@ export interface StreamingMethod<Request, Message> {
    * aborted.
    */
   readonly run: (request: Request, signal: AbortSignal, call: ServedCall) => AsyncIterable<Message>;
+  /** The filter of a request, which the call keeps. Absent: requests have none. */
+  readonly filter?: (request: Request) => Filter | null;
   readonly encode: (message: Message) => Uint8Array;
   /** Whether the stream has no end of its own. The server then ends the call when it stops. */
   readonly endless: boolean;
@@ -41,6 +47,8 @@ export class StreamingCall<Request, Message> extends ServerCall {
     this.hold(message);
     try {
       const request = this.#definition.read(message);
+      this.#count(this.#definition.filter?.(request) ?? null);
+      this.keep(message);
       void this.#pump(request);
     } catch (error) {
       this.fail(error);
@@ -56,17 +64,17 @@ export class StreamingCall<Request, Message> extends ServerCall {
     this.fail(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
   }
 
+  #count(filter: Filter | null): void {
+    if (filter?.kind !== 'query') return;
+    const words = filter.query.items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0);
+    this.collectDecoded(words * QUERY_WORD_BYTES);
+    this.checkMemory();
+  }
+
   /** Never rejects. */
   async #pump(request: Request): Promise<void> {
     try {
-      let flushed = Promise.resolve();
-      for await (const message of this.#definition.run(request, this.signal, this)) {
-        await flushed;
-        if (this.ended) return;
-        flushed = this.sendFlushed(this.#definition.encode(message));
-      }
-      await flushed;
-      this.succeed();
+      await this.sendAll(this.#definition.run(request, this.signal, this), this.#definition.encode);
     } catch (error) {
       this.fail(error);
     }

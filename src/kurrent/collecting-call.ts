@@ -4,7 +4,6 @@
  * Invariant: the requests that a call keeps are counted, and have at most `limits.requestBytes`.
  */
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { countText, invalidArgument } from '../domain/validate-text.ts';
 import type { ServedCall } from '../grpc/access/identified-call.ts';
@@ -12,10 +11,13 @@ import type { CallContext } from '../grpc/call-context.ts';
 import { ServerCall } from '../grpc/server-call.ts';
 import type { CallFactory } from '../grpc/unary-call.ts';
 
+/** A decoded event takes as much memory as a message of this length, besides its bytes. */
+export const DECODED_EVENT_BYTES = 384;
+
 /** Collects the requests of one call. */
 export interface Collector {
-  /** Takes the next request. Throws StoreError when it is invalid. */
-  add(message: Uint8Array): void;
+  /** Takes the next request, and returns how many events it has. Throws StoreError. */
+  add(message: Uint8Array): number;
   /** All requests have arrived. Resolves to the response. May throw instead of rejecting. */
   run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array>;
 }
@@ -53,8 +55,9 @@ class CollectingCall extends ServerCall {
       if (this.#bytes > limits.requestBytes) {
         throw invalidArgument('request', 'is too large', `${countText(limits.requestBytes)} bytes in all messages`);
       }
-      checkRequestMemory(this.context);
-      this.#collector.add(message);
+      this.collectDecoded(DECODED_EVENT_BYTES * this.#collector.add(message));
+      this.checkMemory();
+      this.keep(message);
       this.#wantsMore = true;
       this.#readOn();
     } catch (error) {
@@ -69,6 +72,7 @@ class CollectingCall extends ServerCall {
     }
     // The library reports a half-close too when the client has cancelled the call.
     if (this.ended || this.isCallerGone) return;
+    this.stopKeeping();
     try {
       this.#collector.run(this.signal, this).then(this.#answer, this.#refuse);
     } catch (error) {
@@ -99,14 +103,4 @@ class CollectingCall extends ServerCall {
   readonly #refuse = (error: unknown): void => {
     this.fail(error);
   };
-}
-
-/**
- * Throws OVERLOADED when requests exceed their memory. To be called before a call waits for more
- * messages to keep, because the intake does not hold small ones back.
- */
-export function checkRequestMemory({ memory }: CallContext): void {
-  if (memory === null || memory.requests.used <= memory.requests.limit) return;
-  const details = { queue: 'memory for requests', limit: memory.requests.limit };
-  throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
 }

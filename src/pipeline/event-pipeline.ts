@@ -65,6 +65,7 @@ export interface AllRead {
 
 /**
  * Events in the requested order. `wire` is a complete ReadResponse message and is never modified.
+ * Use a batch of a subscription before asking for the next message, which may empty it.
  */
 export interface EventBatch {
   readonly wire: Uint8Array;

@@ -188,7 +188,11 @@ function openPipeline(settings: Settings, { clock, logger }: ServerContext, part
       group: { ...group, bytesMax: node.groupBytesMax ?? group.bytesMax },
       unappliedBytesMax: memory.replication,
     },
-    subscribe: { observer: createSubscriptionMetrics(registry), settings: { windowBytesMax: memory.subscriptions } },
+    subscribe: {
+      observer: createSubscriptionMetrics(registry),
+      settings: { windowBytesMax: memory.subscriptions },
+      memory: accounts.responses,
+    },
   });
 }
 

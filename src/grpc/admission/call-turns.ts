@@ -32,13 +32,18 @@ export class CallTurns {
   /** Waiting work. The first one has the next turn. */
   readonly #waiting = new Map<Caller, Work[]>();
   readonly #places: CallPlaces;
+  readonly #aloneAfter: number;
   #draining = false;
   #newest: Caller | null = null;
   /** Pieces of work of the newest caller since another caller had any. */
   #inARow = ALONE_AFTER;
 
-  /** `waitingMax`: how much work may wait; see {@link isFullFor}. */
-  constructor(clock: Clock, waitingMax = Infinity) {
+  /**
+   * `waitingMax`: how much work may wait; see {@link isFullFor}. `aloneAfter`: Infinity for work of
+   * which other callers may have none although they are active.
+   */
+  constructor(clock: Clock, waitingMax = Infinity, aloneAfter = ALONE_AFTER) {
+    this.#aloneAfter = aloneAfter;
     this.#slices = new WorkSlices(clock, SLICE_MILLIS);
     this.#places = new CallPlaces(waitingMax);
   }
@@ -75,7 +80,7 @@ export class CallTurns {
     if (caller === this.#newest) this.#inARow += 1;
     else this.#inARow = this.#newest === null ? ALONE_AFTER : 0;
     this.#newest = caller;
-    return this.#inARow < ALONE_AFTER;
+    return this.#inARow < this.#aloneAfter;
   }
 
   async #drain(): Promise<void> {

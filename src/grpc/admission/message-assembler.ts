@@ -13,6 +13,12 @@ const HEADER_BYTES = 5;
  */
 const TRUSTED_BYTES = 256 * 1024;
 
+/**
+ * The library queues an object for each message of a chunk, which may have thousands of them. So
+ * only this many are taken, and the request intake puts the rest of the chunk back into the stream.
+ */
+export const CHUNK_MESSAGES_MAX = 64;
+
 export class MessageAssembler {
   readonly #bytesMax: number;
   /** Length of the current message with its header; null until the header is complete. */
@@ -28,12 +34,12 @@ export class MessageAssembler {
   }
 
   /**
-   * Takes the next chunk. Returns the messages that it completes, with their headers. Throws when a
-   * message is too large.
+   * Takes the next chunk. Returns the messages that it completes, with their headers, and ignores
+   * what follows {@link CHUNK_MESSAGES_MAX} of them. Throws when a message is too large.
    */
   write(chunk: Buffer): Buffer[] {
     const complete: Buffer[] = [];
-    for (let at = 0; at < chunk.length;) {
+    for (let at = 0; at < chunk.length && complete.length < CHUNK_MESSAGES_MAX;) {
       this.#length ??= this.#readLength(chunk.subarray(at));
       const end = this.#length === null ? chunk.length : Math.min(chunk.length, at + this.#length - this.#arrived);
       this.#add(chunk.subarray(at, end));

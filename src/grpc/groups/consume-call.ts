@@ -111,14 +111,17 @@ export class ConsumeCall extends ServerCall {
   async #deliver(group: string, consumer: GroupConsumer, first: ConsumeResponse['kind']): Promise<void> {
     try {
       await this.sendFlushed(ConsumeResponse.encode({ kind: first }).finish());
-      while (!this.ended) {
-        const dispatched = await consumer.next();
-        await checkDeliveries(this, group, consumer, dispatched);
-        await this.sendFlushed(encodeDeliveries(dispatched, this.context.clock.monotonicMillis()));
-      }
+      while (!this.ended) await this.#deliverNext(group, consumer);
     } catch (error) {
       // A consumer that has left gets nothing more.
       if (!this.ended) this.fail(error);
     }
+  }
+
+  /** A function of its own, so that the events are not kept while it waits for the next ones. */
+  async #deliverNext(group: string, consumer: GroupConsumer): Promise<void> {
+    const dispatched = await consumer.next();
+    await checkDeliveries(this, group, consumer, dispatched);
+    await this.sendFlushed(encodeDeliveries(dispatched, this.context.clock.monotonicMillis()));
   }
 }

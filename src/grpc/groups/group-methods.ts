@@ -13,7 +13,7 @@ import {
 import type { ServedCall } from '../access/identified-call.ts';
 import { leaderCalls } from '../forwarded-method.ts';
 import type { Forwarder } from '../forwarder.ts';
-import { SessionRelay } from '../session-relay.ts';
+import { EventRelay } from '../session-relay.ts';
 import type { CallFactory, UnaryMethod } from '../unary-call.ts';
 import { ConsumeCall } from './consume-call.ts';
 import { readCreateGroup, readGroupName, readListGroups, readUpdateGroup } from './group-request.ts';
@@ -42,7 +42,7 @@ export function groupMethods(groups: ConsumerGroups, forwarder: Forwarder | null
     consume: (base, context, name) =>
       forwarder === null || forwarder.leads
         ? new ConsumeCall(base, context, name, groups)
-        : new SessionRelay(base, context, name, path, forwarder),
+        : new EventRelay(base, context, name, path, forwarder),
   };
 }
 

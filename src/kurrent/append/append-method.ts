@@ -37,16 +37,16 @@ class AppendCollector implements Collector {
     this.#parts = parts;
   }
 
-  add(message: Uint8Array): void {
+  add(message: Uint8Array): number {
     const { content } = decodeRequest(AppendReq, message);
     if (content?.$case === 'options') {
       this.#options = content.options;
-    } else if (content?.$case === 'proposedMessage') {
-      this.#events.push(readProposedEvent(content.proposedMessage));
-      validateCount(this.#events.length, 0, limits.eventsPerAppend, 'events', () => 'proposed_message');
-    } else {
-      throw invalidArgument('content', 'has no field set', 'options or proposed_message');
+      return 0;
     }
+    if (content === undefined) throw invalidArgument('content', 'has no field set', 'options or proposed_message');
+    this.#events.push(readProposedEvent(content.proposedMessage));
+    validateCount(this.#events.length, 0, limits.eventsPerAppend, 'events', () => 'proposed_message');
+    return 1;
   }
 
   async run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array> {

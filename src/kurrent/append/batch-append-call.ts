@@ -23,7 +23,7 @@ import type { CallFactory } from '../../grpc/unary-call.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
-import { checkRequestMemory } from '../collecting-call.ts';
+import { DECODED_EVENT_BYTES } from '../collecting-call.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { readExpectedVersion } from '../expected-version.ts';
 import { MessageBuffer } from '../message-buffer.ts';
@@ -53,7 +53,7 @@ const OVERHEAD_BYTES = 512;
 /** An append of which a part has arrived. */
 interface OpenAppend extends BatchedAppend {
   readonly events: ProposedEvent[];
-  /** Total length of its messages. */
+  /** Total length of its messages, with what was counted for their decoded events. */
   length: number;
   /** Its estimated memory. */
   bytes: number;
@@ -121,7 +121,9 @@ class BatchAppendCall extends ServerCall {
     const key = isAlone ? '' : readUuid(decodeRequest(UUID, correlationId), 'correlation_id').toLowerCase();
     const append = this.#open.get(key) ?? begin(correlationId, options);
     const bytes = message.length + OVERHEAD_BYTES * (1 + events.length);
-    append.length += message.length;
+    const decoded = DECODED_EVENT_BYTES * events.length;
+    this.collectDecoded(decoded);
+    append.length += message.length + decoded;
     append.bytes += bytes;
     this.#bytes += bytes;
     if (this.#inFlight === 0 && this.#bytes > limits.requestBytes) {
@@ -132,10 +134,12 @@ class BatchAppendCall extends ServerCall {
     append.invalid ??= invalid;
     if (isFinal) {
       this.#open.delete(key);
+      if (this.#open.size === 0) this.stopKeeping();
       append.cancelTimer?.();
       this.#run(append);
     } else {
-      checkRequestMemory(this.context);
+      this.checkMemory();
+      this.keep(message);
       this.#open.set(key, append);
       validateCount(this.#open.size, 0, IN_FLIGHT_MAX, 'appends without a final message', () => 'request');
       append.cancelTimer ??= this.context.clock.setTimer(this.context.unaryMillisMax, this.#timeOut);

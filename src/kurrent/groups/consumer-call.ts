@@ -160,28 +160,32 @@ class ConsumerCall extends ServerCall {
   }
 
   /** Sends what the consumer gets. Never rejects. */
-  async #deliver({ consumer, target, form }: Joined): Promise<void> {
-    const pipeline = this.#parts.pipelineOf(this);
+  async #deliver(joined: Joined): Promise<void> {
+    const { target } = joined;
     try {
       await this.sendFlushed(confirmation(nameOf(target)));
-      while (!this.ended) {
-        const deliveries = await consumer.next();
-        await checkDeliveries(this, nameOf(target), consumer, deliveries);
-        // Otherwise the acknowledgement of a retry would settle the overdue delivery instead.
-        this.#expire(consumer);
-        for (const dispatched of deliveries) {
-          const { id, message } = await encodeDelivery(dispatched, form, pipeline, this.signal);
-          this.#held.add(id, dispatched.delivery, dispatched.dueAt);
-          await this.sendFlushed(message);
-        }
-        this.#sweepLater(consumer);
-      }
+      while (!this.ended) await this.#deliverNext(joined);
     } catch (error) {
       // A consumer that has left gets nothing more.
       if (this.ended) return;
       const isDropped = isStoreError(error) && error.is('NOT_SERVING');
       this.fail(isDropped ? subscriptionDropped(target, error.message) : error);
     }
+  }
+
+  /** A function of its own, so that the events are not kept while it waits for the next ones. */
+  async #deliverNext({ consumer, target, form }: Joined): Promise<void> {
+    const pipeline = this.#parts.pipelineOf(this);
+    const deliveries = await consumer.next();
+    await checkDeliveries(this, nameOf(target), consumer, deliveries);
+    // Otherwise the acknowledgement of a retry would settle the overdue delivery instead.
+    this.#expire(consumer);
+    for (const dispatched of deliveries) {
+      const { id, message } = await encodeDelivery(dispatched, form, pipeline, this.signal);
+      this.#held.add(id, dispatched.delivery, dispatched.dueAt);
+      await this.sendFlushed(message);
+    }
+    this.#sweepLater(consumer);
   }
 
   /** Ids of events that the client does not hold are ignored: they are late. */

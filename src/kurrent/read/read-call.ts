@@ -30,6 +30,7 @@ class ReadCall extends ServerCall {
 
   onReceiveMessage(message: Uint8Array): void {
     this.hold(message);
+    this.keep(message);
     void this.#answer(message);
   }
 
@@ -51,14 +52,7 @@ class ReadCall extends ServerCall {
         request.kind === 'subscription'
           ? subscriptionAnswers(this.#parts, request, this.signal, this)
           : readAnswers(this.#parts, request, this.signal, this);
-      let flushed = Promise.resolve();
-      for await (const messages of answers) {
-        await flushed;
-        if (this.ended) return;
-        flushed = this.sendFlushed(messages, true);
-      }
-      await flushed;
-      this.succeed();
+      await this.sendAll(answers, (messages) => messages, true);
     } catch (error) {
       this.fail(error);
     }

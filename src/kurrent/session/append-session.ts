@@ -31,7 +31,7 @@ class SessionCollector implements Collector {
     this.#parts = parts;
   }
 
-  add(message: Uint8Array): void {
+  add(message: Uint8Array): number {
     const { stream, records, expectedRevision } = decodeRequest(AppendRequest, message);
     this.#records += records.length;
     validateCount(this.#records, 0, limits.eventsPerAppend, 'events in total', () => 'records');
@@ -40,6 +40,7 @@ class SessionCollector implements Collector {
     if (this.#streams.has(stream)) throw streamRepeated(stream);
     const expectedVersion = toExpectedVersion(expectedRevision);
     this.#streams.set(stream, { streamId: stream, events: records.map(this.#toEvent), expectedVersion });
+    return records.length;
   }
 
   async run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array> {

@@ -5,6 +5,7 @@
  */
 import type { CompiledFilter } from '../../domain/compiled-filter.ts';
 import type { StoreError } from '../../domain/errors.ts';
+import type { ByteBudget } from '../../lib/byte-budget.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { WorkSlices } from '../../lib/work-slices.ts';
@@ -20,6 +21,7 @@ import type { ConsistencyParts } from '../read/consistency.ts';
 import { Operations } from '../read/operation.ts';
 import { FilterRegistry } from './filter-registry.ts';
 import { LiveHub } from './live-hub.ts';
+import { LiveMemory } from './live-memory.ts';
 import { Subscription } from './subscription.ts';
 import { subscriptionSettings } from './subscription-settings.ts';
 import type { SubscriptionSettings } from './subscription-settings.ts';
@@ -52,6 +54,12 @@ export interface SubscriptionOptions {
   readonly observer?: SubscriptionObserver;
   /** Time slices in which long work shares the event loop. Default: slices of their own. */
   readonly slices?: WorkSlices;
+  /**
+   * The memory for responses, which large live batches wait for. With it, a batch is emptied when
+   * the next message is requested: the loops that have passed it on still refer to it, and would
+   * keep its whole group in memory. Default: memory is not counted.
+   */
+  readonly memory?: ByteBudget;
 }
 
 /** An open subscription: its filter, and how it ends. */
@@ -74,7 +82,8 @@ export function createSubscriptions(store: Store, options: SubscriptionOptions =
   const settings = subscriptionSettings(options.settings ?? {});
   const slices = options.slices ?? new WorkSlices(clock);
   const hub = new LiveHub(store, settings, clock, observer);
-  const context = { store, hub, settings, observer, slices };
+  const memory = options.memory === undefined ? null : new LiveMemory(options.memory, clock);
+  const context = { store, hub, settings, observer, slices, memory };
   const parts = { store, clock, contact, waitMillis: settings.endWaitMillis };
   const operations = new Operations('subscriptions', settings.subscriptionsMax);
   const filters = new FilterRegistry(settings.regexInstructionsMax);

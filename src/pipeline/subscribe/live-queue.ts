@@ -51,6 +51,21 @@ export class LiveQueue {
     return this.#entries[this.#head]?.events ?? null;
   }
 
+  /**
+   * About how large the next batch will be, if batches have at most `bytesMax` bytes or one event.
+   */
+  batchBytes(bytesMax: number): number {
+    const first = this.oldest;
+    if (first === null) return 0;
+    const ordinal = Math.max(first.runs[this.#pair] ?? 0, this.#ordinal);
+    let bytes = 0;
+    for (let at = this.#head; at < this.#entries.length && bytes < bytesMax; at += 1) {
+      const { append, runs } = defined(this.#entries[at], 'an entry').events;
+      bytes += append.wireLength(runs[0] ?? 0, runs.at(-1) ?? 0);
+    }
+    return Math.max(Math.min(bytes, bytesMax), first.append.wireLength(ordinal, ordinal + 1));
+  }
+
   /** Whether an event of the stream waits. */
   holds(streamId: string): boolean {
     for (let at = this.#head; at < this.#entries.length; at += 1) {

@@ -19,6 +19,8 @@ import { BatchBuilder } from '../read/batch-builder.ts';
 import { CatchUpPass } from './catch-up-pass.ts';
 import type { LiveConsumer, LiveEvents } from './live-consumer.ts';
 import type { LiveHub } from './live-hub.ts';
+import { UNCOUNTED_BATCH_BYTES } from './live-memory.ts';
+import type { LiveMemory, Reserving } from './live-memory.ts';
 import { LiveQueue } from './live-queue.ts';
 import { Progress } from './progress.ts';
 import type { SubscriptionSettings } from './subscription-settings.ts';
@@ -30,11 +32,14 @@ export interface SubscriptionContext {
   readonly settings: SubscriptionSettings;
   readonly observer: SubscriptionObserver;
   readonly slices: WorkSlices;
+  /** Null: live batches are not counted. */
+  readonly memory: LiveMemory | null;
 }
 
 /** Live appends that are checked for visibility at once. */
 const CHECKED_MAX = 1024;
 const NONE: ReadonlySet<string> = new Set();
+const NO_BYTES = new Uint8Array(0);
 
 type Phase = 'new' | 'catching-up' | 'live' | 'behind';
 
@@ -56,6 +61,9 @@ export class Subscription implements LiveConsumer {
   /** The position at which the live queue begins, while attached. */
   #liveFrom = 0;
   #wake: (() => void) | null = null;
+  #reserving: Reserving | null = null;
+  /** The last batch, if it is emptied with the next request. See `SubscriptionOptions.memory`. */
+  #lent: { wire: Uint8Array } | null = null;
   #asking = false;
   /** Whether the consumer has asked for a message since the last turn. */
   #asked = false;
@@ -82,14 +90,17 @@ export class Subscription implements LiveConsumer {
     assert(!this.#asking, 'a subscription is asked for one message at a time');
     this.#asking = true;
     this.#asked = true;
+    if (this.#lent !== null) this.#lent.wire = NO_BYTES;
+    this.#lent = null;
     try {
       for (;;) {
         if (this.#ended !== null) throw this.#ended;
         const step = this.#step();
         const message = step instanceof Promise ? await step : step;
         // A message that was read before the subscription ended is dropped.
-        if (message !== null && this.#isOpen()) return message;
-        if (message === null && this.#phase === 'live' && this.#queue.length === 0) await this.#untilWoken();
+        if (!this.#isOpen()) continue;
+        if (message !== null) return message;
+        if (this.#phase === 'live' && this.#queue.length === 0) await this.#untilWoken();
       }
     } finally {
       this.#asking = false;
@@ -155,8 +166,31 @@ export class Subscription implements LiveConsumer {
 
   #step(): SubscriptionMessage | null | Promise<SubscriptionMessage | null> {
     if (this.#phase === 'catching-up') return this.#catchUp();
+    const { memory } = this.#context;
+    const isLarge = memory !== null && this.#phase === 'live' && this.#batchBytes > UNCOUNTED_BATCH_BYTES;
+    return isLarge ? this.#takeLarge(memory) : this.#take();
+  }
+
+  #take(): SubscriptionMessage | null | Promise<SubscriptionMessage | null> {
     const mustCheck = this.#phase === 'live' && this.#visibility !== null && this.#queue.length > 0;
     return mustCheck ? this.#takeVisible(this.#visibility) : this.#ready();
+  }
+
+  get #batchBytes(): number {
+    return this.#queue.batchBytes(this.#context.settings.batchBytesMax);
+  }
+
+  async #takeLarge(memory: LiveMemory): Promise<SubscriptionMessage | null> {
+    const { slices } = this.#context;
+    // An append wakes all its subscribers at once.
+    if (slices.over) await slices.next();
+    const bytes = this.#batchBytes;
+    if (bytes === 0) return null;
+    this.#reserving = memory.reserve(bytes);
+    if (this.#reserving !== null && !(await this.#reserving.reserved)) this.fallBehind();
+    this.#reserving = null;
+    // More events may have arrived in the meantime.
+    return this.#batchBytes > 2 * bytes ? null : this.#take();
   }
 
   /** The next message that is available without waiting; null when there is none. */
@@ -235,6 +269,7 @@ export class Subscription implements LiveConsumer {
   }
 
   #events(batch: EventBatch): SubscriptionMessage {
+    if (this.#context.memory !== null) this.#lent = batch;
     this.#progress.delivered(batch);
     this.#checkpointDue = false;
     return { kind: 'events', batch };
@@ -252,6 +287,7 @@ export class Subscription implements LiveConsumer {
     this.#detach?.();
     this.#detach = null;
     this.#queue.clear();
+    this.#reserving?.cancel();
   }
 
   #releasePass(): void {

@@ -6,14 +6,18 @@ import { SeededRandom } from '../../support/seeded-random.ts';
 import { memoryCase, repeat } from '../memory-case.ts';
 import type { Attack } from '../memory-case.ts';
 import { sendBombs } from './compressed-bombs.ts';
+import { sendCostly } from './costly-requests.ts';
 import { appendLarge } from './large-appends.ts';
+import { fanOut } from './large-fan-out.ts';
 import { subscribeMany } from './subscription-storm.ts';
 import { leaveUnfinished } from './unfinished-requests.ts';
 import { leaveResponses } from './untaken-responses.ts';
 
 const ATTACKS = [
   ['bombs', sendBombs],
+  ['costly requests', sendCostly],
   ['large appends', appendLarge],
+  ['fan-out', fanOut],
   ['subscriptions', subscribeMany],
   ['unfinished requests', leaveUnfinished],
   ['untaken responses', leaveResponses],

@@ -22,6 +22,8 @@ export interface DeliveriesOptions {
 }
 
 const WINDOW = 100;
+/** A consumer may ask for this many events at once. */
+export const WINDOW_MAX = 1_000_000;
 
 /**
  * Yields deliveries, which must be settled. Ending the iteration leaves the consumer group. Rejects
@@ -109,7 +111,7 @@ export class Deliveries implements AsyncIterable<Delivery> {
     if (onInterruption !== undefined) checkFunction(onInterruption, 'onInterruption');
     const consumer = {
       group: checkText(this.#group, 'group'),
-      window: checkWhole(window, 'window', 1),
+      window: checkWhole(window, 'window', 1, WINDOW_MAX),
       name: checkText(name, 'name'),
     };
     const opened = await this.#caller.duplex(ConsumerGroupsService.consume.path);

@@ -6,10 +6,10 @@ import { inspect } from 'node:util';
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/deadline.ts';
-import { checkFunction, checkOptionalWhole, checkOptions } from '../arguments.ts';
+import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
 import type { RecordedEvent } from '../recorded-event.ts';
-import { Deliveries } from './deliveries.ts';
+import { Deliveries, WINDOW_MAX } from './deliveries.ts';
 import type { DeliveriesOptions } from './deliveries.ts';
 import type { Delivery, Refusal } from './delivery.ts';
 
@@ -173,7 +173,7 @@ export class Worker {
 function checkArguments(handler: Handler, options: ConsumeOptions): void {
   checkFunction(handler, 'handler');
   checkOptions(options, 'options');
-  checkOptionalWhole(options.concurrency, 'concurrency', 1);
+  checkWhole(options.concurrency ?? CONCURRENCY, 'concurrency', 1, WINDOW_MAX / 2);
   checkOptionalWhole(options.handlerMillisMax, 'handlerMillisMax', 1);
   if (options.onError !== undefined) checkFunction(options.onError, 'onError');
 }

@@ -64,6 +64,17 @@ function wrongExpectedVersion({ details }: StoreError<'WRONG_EXPECTED_VERSION'>)
   });
 }
 
+/**
+ * NOT_LEADER for the method that lists persistent subscriptions. The Python SDK takes the usual
+ * code for an empty list, and recognises this text instead. Other SDKs follow the trailers.
+ */
+export function listNotLeader(error: StoreError<'NOT_LEADER'>): Error {
+  const { exception, ...leader } = notLeader(error).trailers;
+  return exception === undefined
+    ? error
+    : new CompatibleError(Code.UNAVAILABLE, 'Server Is Not Ready', exception, leader);
+}
+
 /** Clients connect to the leader. While none is known, they try again or ask for the members. */
 function notLeader({ message, details }: StoreError<'NOT_LEADER'>): KnownError {
   const leader = details.endpoint === null ? null : parseHostPort(details.endpoint);

@@ -21,6 +21,7 @@ import {
 import type { PersistentSubscriptionsService } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { lastRevision } from '../append/run-append.ts';
+import { listNotLeader } from '../error-status.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../stream-name.ts';
 import { consumerMethod } from './consumer-call.ts';
@@ -74,7 +75,10 @@ export function groupMethods(
     }),
     list: unary({
       read: readListedStream,
-      run: (stream, signal, call) => listed(parts, groups, stream, signal, call),
+      run: (stream, signal, call) =>
+        listed(parts, groups, stream, signal, call).catch((error: unknown) => {
+          throw isStoreError(error) && error.is('NOT_LEADER') ? listNotLeader(error) : error;
+        }),
       encode: (subscriptions) => ListResp.encode({ subscriptions }).finish(),
     }),
     replayParked: unary({

@@ -5,6 +5,7 @@
 import { compileFilter, matchesFilter } from '../domain/compiled-filter.ts';
 import type { CompiledFilter } from '../domain/compiled-filter.ts';
 import type { GroupSettings, GroupSource } from '../domain/consumer-group.ts';
+import { isStoreError } from '../domain/errors.ts';
 import type { EventBatch, EventPipeline, SubscriptionStart, SubscriptionTarget } from '../pipeline/event-pipeline.ts';
 import { readSummaries } from '../storage/event-summaries.ts';
 import type { EventSummary } from '../storage/event-summaries.ts';
@@ -50,8 +51,28 @@ export class EventSource {
     this.keys = new EventKeys(settings);
   }
 
-  /** Follows the events after a place. Rejects as {@link EventPipeline.subscribe} does. */
+  /**
+   * Follows the events after a place. Rejects as {@link EventPipeline.subscribe} does, but waits
+   * for a revision that the stream has not reached: a consumer group may begin there.
+   */
   async *follow(after: number | null, signal: AbortSignal): AsyncGenerator<SourceStep, void, undefined> {
+    try {
+      yield* this.#steps(after, signal);
+    } catch (error) {
+      if (after === null || this.#source.kind !== 'stream' || !isStoreError(error) || !error.is('BEYOND_END'))
+        throw error;
+      const { end } = error.details;
+      for await (const { events, examined, isLive } of this.#steps(end === 0 ? null : end - 1, signal)) {
+        yield {
+          events: events.filter(({ place }) => place > after),
+          examined: Math.max(after, examined ?? after),
+          isLive,
+        };
+      }
+    }
+  }
+
+  async *#steps(after: number | null, signal: AbortSignal): AsyncGenerator<SourceStep, void, undefined> {
     for await (const message of this.#pipeline.subscribe(this.#target(after), signal)) {
       switch (message.kind) {
         case 'events': {

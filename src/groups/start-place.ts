@@ -7,8 +7,14 @@ import type { StoreIdentity } from '../domain/store-identity.ts';
 import type { EventPipeline, SubscriptionStart } from '../pipeline/event-pipeline.ts';
 import { decoded, lastEvent, LINEARIZABLE } from './state/stream-reads.ts';
 
-/** Where a consumer group begins. `time`: with the first event created at or after it. */
-export type GroupStart = SubscriptionStart | { readonly kind: 'time'; readonly micros: number };
+/**
+ * Where a consumer group begins. `time`: with the first event created at or after it. `revision`:
+ * with this revision of its stream, which need not exist yet.
+ */
+export type GroupStart =
+  | SubscriptionStart
+  | { readonly kind: 'time'; readonly micros: number }
+  | { readonly kind: 'revision'; readonly revision: number };
 
 /**
  * The place before the first event to deliver; null when that is the first of all. Rejects as a
@@ -22,7 +28,9 @@ export async function startPlace(
   signal: AbortSignal,
 ): Promise<number | null> {
   // Also checks the filter, the place and the store.
-  const next = await nextPosition(pipeline, source, start.kind === 'time' ? END : start, store, signal);
+  const checked = start.kind === 'time' || start.kind === 'revision' ? END : start;
+  const next = await nextPosition(pipeline, source, checked, store, signal);
+  if (start.kind === 'revision') return before(start.revision);
   if (start.kind === 'beginning') return null;
   if (start.kind === 'after') return start.value;
   if (source.kind === 'stream') return placeInStream(pipeline, source.streamId, start, signal);

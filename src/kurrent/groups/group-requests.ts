@@ -5,9 +5,8 @@
 import { randomUUID } from 'node:crypto';
 import { validateGroupSettings, validateGroupSource } from '../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource } from '../../domain/consumer-group.ts';
-import { invalidArgument } from '../../domain/validate-text.ts';
-import type { NewGroup } from '../../groups/consumer-groups.ts';
-import type { SubscriptionStart } from '../../pipeline/event-pipeline.ts';
+import { invalidArgument, validateInteger } from '../../domain/validate-text.ts';
+import type { GroupStart, NewGroup } from '../../groups/consumer-groups.ts';
 import { CreateReq, UpdateReq } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type {
   CreateReq_Options as CreateOptions,
@@ -32,7 +31,7 @@ export function readCreate(message: Uint8Array): NewGroup {
   const { target, first, settings, annotation } = readOptions(options);
   const source = sourceOf(target, options?.streamOption);
   validateGroupSource(source, 'options');
-  return { name: nameOf(target), source, start: startAt(first), settings, annotation, id: randomUUID() };
+  return { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
 }
 
 function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']): GroupSource {
@@ -94,9 +93,13 @@ function earlierFirst(revision: bigint): FirstPlace {
   return revision >= BigInt(Number.MAX_SAFE_INTEGER) ? 'end' : Number(revision);
 }
 
-function startAt(first: FirstPlace): SubscriptionStart {
+/** Clients may name a future revision. A future position is one of another store, and fails. */
+function startAt(first: FirstPlace, source: GroupSource): GroupStart {
   if (first === 'end') return { kind: 'end' };
-  return first === 'start' || first === 0 ? { kind: 'beginning' } : { kind: 'after', value: first - 1 };
+  if (first === 'start' || first === 0) return { kind: 'beginning' };
+  if (source.kind === 'all') return { kind: 'after', value: first - 1 };
+  validateInteger(first, 0, () => 'options.stream.revision');
+  return { kind: 'revision', revision: first };
 }
 
 function filterOf(option: CreateOptions['streamOption']): Extract<GroupSource, { kind: 'all' }>['filter'] {

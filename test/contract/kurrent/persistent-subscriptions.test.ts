@@ -65,6 +65,30 @@ describe.each(packages)('%s', (name) => {
     await second.unsubscribe();
   });
 
+  it.each([0, 1])('begin at a revision that a stream of %i events does not have yet', async (count) => {
+    const client = await connect();
+    if (count > 0) await client.appendToStream('s', events(count));
+    await client.createPersistentSubscriptionToStream('s', 'g', streamSettings(sdk, { startFrom: 4n }));
+    expect((await client.getPersistentSubscriptionToStreamInfo('s', 'g')).settings).toMatchObject({ startFrom: 4n });
+    const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'g');
+    const consumed = consume(consumer);
+    await new Promise((resolve) => consumer.on('confirmation', resolve));
+    for (const more of [2 - count, 3, 1]) await client.appendToStream('s', events(more));
+    await eventually('the last event', () => revisions(consumed).includes(5));
+    expect(revisions(consumed)).toEqual([4, 5]);
+    await consumer.unsubscribe();
+  });
+
+  it('cannot begin at a position that the store has not reached', async () => {
+    const client = await connect();
+    const startFrom = { commit: 9n, prepare: 9n };
+    const creations = [
+      client.createPersistentSubscriptionToAll('g', allSettings(sdk, { startFrom })),
+      client.createPersistentSubscriptionToStream('$ce-s', 'g', streamSettings(sdk, { startFrom: 9n })),
+    ];
+    for (const failed of await Promise.all(creations.map(failure))) expect(String(failed)).toContain('beyond the end');
+  });
+
   it('deliver a refused or overdue event again before the next one, to a single consumer', async () => {
     const client = await connect();
     await client.appendToStream('s', events(2));

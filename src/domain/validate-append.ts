@@ -134,9 +134,11 @@ function validatePart(part: StreamAppend, place: Place, checked: CheckedEvents):
   return copied ? { ...part, events: canonical } : part;
 }
 
+/** The limit in the details of the error for an append that has too many bytes. */
+export const APPEND_BYTES_LIMIT = `${countText(limits.appendBytes)} bytes of data, metadata, types, content types and tags`;
+
 function tooLarge(prefix: string): Error {
-  const limit = `${countText(limits.appendBytes)} bytes of data, metadata, types, content types and tags`;
-  return invalidArgument(`${prefix}events`, 'are too large in total', limit);
+  return invalidArgument(`${prefix}events`, 'are too large in total', APPEND_BYTES_LIMIT);
 }
 
 /**

@@ -5,6 +5,7 @@
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { APPEND_BYTES_LIMIT } from '../../domain/validate-append.ts';
 import { varintLength } from '../../lib/varint.ts';
 import type { CallStatus } from '../../wire/status.ts';
 import {
@@ -74,7 +75,7 @@ function detailOf(
   if (error.is('DEADLINE_EXCEEDED')) return ['Timeout', Timeout.encode({}).finish()];
   if (error.is('INVALID_ARGUMENT')) {
     // eslint-disable-next-line @typescript-eslint/no-deprecated -- no other detail has the message
-    if (error.details.field !== 'events') return ['BadRequest', BadRequest.encode({ message }).finish()];
+    if (error.details.limit !== APPEND_BYTES_LIMIT) return ['BadRequest', BadRequest.encode({ message }).finish()];
     const maxAppendSize = limits.appendBytes;
     return ['MaximumAppendSizeExceeded', MaximumAppendSizeExceeded.encode({ maxAppendSize }).finish()];
   }

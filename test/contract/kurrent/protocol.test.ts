@@ -161,6 +161,21 @@ describe('BatchAppend', () => {
     });
   });
 
+  it.each([
+    ['MaximumAppendSizeExceeded', '67,108,864 bytes', 's', 5, 13 * 2 ** 20],
+    ['BadRequest', '10,000 events', 's', 10_001, 1],
+    ['BadRequest', 'do not set metadata', '$$s', 1, 1],
+  ])('answers %s with "%s"', async (type, text, stream, length, bytes) => {
+    const client = streamsClient((await compatibleService()).address);
+    const data = Buffer.alloc(bytes);
+    const proposedMessages = Array.from({ length }, () => proposed(randomUUID(), { data }));
+    const { answers } = await batchAppend(client, [batch(randomUUID(), stream, { proposedMessages })]);
+    const details = [{ typeUrl: `type.googleapis.com/event_store.client.${type}` }];
+    expect(answers).toMatchObject([
+      { result: { error: { details, message: expect.stringContaining(text) as string } } },
+    ]);
+  });
+
   it('ends when the first message of an append has no options', async () => {
     const client = streamsClient((await compatibleService()).address);
     expect(await batchAppend(client, [batch(randomUUID(), null)])).toMatchObject({

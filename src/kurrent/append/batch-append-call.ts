@@ -1,7 +1,8 @@
 /**
  * BatchAppend: many appends in flight on one call. The messages of an append have its correlation
  * id; the last one says so. Each append is answered as soon as its outcome is known, and a rejected
- * one does not end the call.
+ * one does not end the call. Neither does one that is still undecided at its deadline: it is
+ * answered then, and may be stored later.
  *
  * The call ends with an append that its client will send again: its outcome is unknown, or this
  * member cannot decide it now. Clients then reconnect, to the leader if they learn about it, and
@@ -21,10 +22,11 @@ import type { CallContext } from '../../grpc/call-context.ts';
 import { ServerCall } from '../../grpc/server-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
-import type { CancelTimer } from '../../lib/clock.ts';
+import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { UUID } from '../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { checkRequestMemory } from '../collecting-call.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
+import type { CallStatus } from '../../wire/status.ts';
 import { readExpectedVersion } from '../expected-version.ts';
 import { MessageBuffer } from '../message-buffer.ts';
 import { checkLeader } from '../parts.ts';
@@ -33,6 +35,8 @@ import { readStreamName } from '../stream-name.ts';
 import { readUuid } from '../uuid.ts';
 import { writeFailure, writeOutcome } from './batch-answer.ts';
 import type { BatchedAppend } from './batch-answer.ts';
+import { BatchDeadlines } from './batch-deadlines.ts';
+import type { Due } from './batch-deadlines.ts';
 import { readBatchRequest } from './batch-request.ts';
 import type { BatchOptions } from './batch-request.ts';
 import { runAppend } from './run-append.ts';
@@ -51,7 +55,7 @@ const ANSWERS_BYTES = 2048;
 const OVERHEAD_BYTES = 512;
 
 /** An append of which a part has arrived. */
-interface OpenAppend extends BatchedAppend {
+interface OpenAppend extends BatchedAppend, Due {
   readonly events: ProposedEvent[];
   /** Total length of its messages. */
   length: number;
@@ -72,6 +76,7 @@ class BatchAppendCall extends ServerCall {
   readonly #parts: StoreParts;
   /** Appends whose last message has not arrived, by correlation id. */
   readonly #open = new Map<string, OpenAppend>();
+  readonly #deadlines: BatchDeadlines<OpenAppend>;
   /** Appends whose last message has arrived, but whose answer the transport has not accepted. */
   #inFlight = 0;
   /** Those of them that are not answered. */
@@ -89,6 +94,7 @@ class BatchAppendCall extends ServerCall {
   constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, parts: StoreParts) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#parts = parts;
+    this.#deadlines = new BatchDeadlines(context.clock, this.#answerLate);
     context.add(this);
     this.signal.addEventListener('abort', this.#dropOpen, { once: true });
   }
@@ -119,7 +125,7 @@ class BatchAppendCall extends ServerCall {
     // Most appends have one message, and need no key.
     const isAlone = isFinal && this.#open.size === 0;
     const key = isAlone ? '' : readUuid(decodeRequest(UUID, correlationId), 'correlation_id').toLowerCase();
-    const append = this.#open.get(key) ?? begin(correlationId, options);
+    const append = this.#open.get(key) ?? begin(correlationId, options, this.context.clock);
     const bytes = message.length + OVERHEAD_BYTES * (1 + events.length);
     append.length += message.length;
     append.bytes += bytes;
@@ -155,9 +161,10 @@ class BatchAppendCall extends ServerCall {
   #run(append: OpenAppend): void {
     this.#inFlight += 1;
     this.#unanswered += 1;
+    this.#deadlines.add(append);
     this.#decide(append).then(
       (outcome) => {
-        writeOutcome(this.#answers, append, outcome);
+        if (this.#deadlines.settle(append)) writeOutcome(this.#answers, append, outcome);
         this.#sendSoon(append);
       },
       (error: unknown) => {
@@ -167,7 +174,9 @@ class BatchAppendCall extends ServerCall {
   }
 
   /** An async function turns what it throws into a rejection. */
-  async #decide({ options, events, invalid }: OpenAppend): Promise<AppendOutcome> {
+  async #decide(append: OpenAppend): Promise<AppendOutcome> {
+    const { options, events, invalid } = append;
+    if (this.#deadlines.isLate(append)) throw deadlinePassed();
     if (invalid !== undefined) throw invalid;
     checkLeader(this.#parts, this);
     const streamId = readStreamName(options.streamIdentifier);
@@ -176,14 +185,26 @@ class BatchAppendCall extends ServerCall {
   }
 
   #refuse(append: OpenAppend, error: unknown): void {
+    const isInTime = this.#deadlines.settle(append);
     if (this.ended || (isStoreError(error) && BREAKING.has(error.code))) {
       this.#flush();
       this.fail(error);
       return;
     }
-    const status = this.errorStatus(error, this.context.failures.report(error, this.method, this.peer));
-    writeFailure(this.#answers, append, error, status);
+    const status = this.#statusOf(error);
+    if (isInTime) writeFailure(this.#answers, append, error, status);
     this.#sendSoon(append);
+  }
+
+  /** The append counts towards the limits until it is decided. */
+  readonly #answerLate = (append: OpenAppend): void => {
+    const [answer, error] = [new MessageBuffer(), deadlinePassed()];
+    writeFailure(answer, append, error, this.#statusOf(error));
+    this.send(answer.take(), () => undefined, true);
+  };
+
+  #statusOf(error: unknown): CallStatus {
+    return this.errorStatus(error, this.context.failures.report(error, this.method, this.peer));
   }
 
   #sendSoon(append: OpenAppend): void {
@@ -247,7 +268,13 @@ class BatchAppendCall extends ServerCall {
   }
 }
 
-function begin(correlationId: Uint8Array, options: BatchOptions | undefined): OpenAppend {
+function begin(correlationId: Uint8Array, options: BatchOptions | undefined, clock: Clock): OpenAppend {
   if (options === undefined) throw invalidArgument('options', 'must be set in the first message of an append');
-  return { correlationId, options, events: [], length: 0, bytes: 0, invalid: undefined };
+  const dueAt = options.deadlineMillis + (options.isRelative ? clock.nowMicros() / 1000 : 0);
+  return { correlationId, options, dueAt, events: [], length: 0, bytes: 0, invalid: undefined };
+}
+
+function deadlinePassed(): StoreError {
+  const reason = "the deadline of the append has passed by the server's clock";
+  return new StoreError('DEADLINE_EXCEEDED', reason, { reason });
 }

@@ -1,6 +1,6 @@
 /**
  * Decodes the requests of BatchAppend. Written by hand, because the generated code copies all
- * bytes, and builds bigints for the correlation id and the deadline. Knows the field numbers of
+ * bytes, and builds bigints for the correlation id. Knows the field numbers of
  * BatchAppendReq (streams.proto). Bytes are views into the message.
  */
 import type { ProposedEvent } from '../../domain/event.ts';
@@ -14,8 +14,13 @@ import { asBuffer, decodeRequest, skip } from '../../wire/request-reader.ts';
 import type { RequestReader } from '../../wire/request-reader.ts';
 import { readProposedEvent } from './proposed-event.ts';
 
-/** The options of an append. Its client enforces the deadline. */
-export type BatchOptions = Omit<BatchAppendReq_Options, 'deadlineOption'>;
+/** The options of an append. */
+export interface BatchOptions extends Omit<BatchAppendReq_Options, 'deadlineOption'> {
+  /** Infinity: there is no deadline. */
+  deadlineMillis: number;
+  /** Whether the deadline counts from the arrival of the request, and not from the epoch. */
+  isRelative: boolean;
+}
 
 export interface BatchRequest {
   /** The message UUID, which the answer repeats. */
@@ -59,13 +64,21 @@ function decode(reader: RequestReader): BatchRequest {
 }
 
 function readOptions(reader: RequestReader, end: number): BatchOptions {
-  const options: BatchOptions = { streamIdentifier: undefined, expectedStreamPosition: undefined };
+  const options: BatchOptions = {
+    streamIdentifier: undefined,
+    expectedStreamPosition: undefined,
+    deadlineMillis: Infinity,
+    isRelative: false,
+  };
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) {
       options.streamIdentifier = readIdentifier(reader, reader.nestedEnd(end));
     } else if (tag === 16) {
       options.expectedStreamPosition = { $case: 'streamPosition', streamPosition: BigInt(reader.uint64()) };
+    } else if (tag === 50 || tag === 58) {
+      options.deadlineMillis = readMillis(reader, reader.nestedEnd(end));
+      options.isRelative = tag === 58;
     } else {
       options.expectedStreamPosition = STATES.get(tag) ?? options.expectedStreamPosition;
       skip(reader, tag);
@@ -73,6 +86,19 @@ function readOptions(reader: RequestReader, end: number): BatchOptions {
   }
   reader.expectEnd(end);
   return options;
+}
+
+/** Reads a Timestamp or a Duration, which have the same fields. */
+function readMillis(reader: RequestReader, end: number): number {
+  let [seconds, nanos] = [0, 0];
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 8) seconds = Number(reader.int64());
+    else if (tag === 16) nanos = reader.int32();
+    else skip(reader, tag);
+  }
+  reader.expectEnd(end);
+  return seconds * 1000 + nanos / 1_000_000;
 }
 
 function readIdentifier(reader: RequestReader, end: number): StreamIdentifier {

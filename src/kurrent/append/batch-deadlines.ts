@@ -1,0 +1,51 @@
+/**
+ * Watches the deadlines of the appends of one BatchAppend call. One timer serves all of them,
+ * because a timer for each append would be a large part of its cost.
+ */
+import type { Clock } from '../../lib/clock.ts';
+
+const SWEEP_MILLIS = 100;
+
+/** An append with a deadline. */
+export interface Due {
+  /** Milliseconds since the epoch. */
+  readonly dueAt: number;
+}
+
+/** Invariant: each append is either settled in time or reported as late, never both. */
+export class BatchDeadlines<Append extends Due> {
+  readonly #clock: Clock;
+  readonly #onLate: (append: Append) => void;
+  readonly #waiting = new Set<Append>();
+  #isSweeping = false;
+
+  /** `onLate` is called up to {@link SWEEP_MILLIS} after a deadline. */
+  constructor(clock: Clock, onLate: (append: Append) => void) {
+    this.#clock = clock;
+    this.#onLate = onLate;
+  }
+
+  /** Whether the deadline has passed. */
+  isLate({ dueAt }: Due): boolean {
+    return dueAt * 1000 <= this.#clock.nowMicros();
+  }
+
+  /** Begins to watch an append. */
+  add(append: Append): void {
+    this.#waiting.add(append);
+    if (this.#isSweeping) return;
+    this.#isSweeping = true;
+    this.#clock.setTimer(SWEEP_MILLIS, this.#sweep);
+  }
+
+  /** Stops watching an append. Returns false if it was reported as late. */
+  settle(append: Append): boolean {
+    return this.#waiting.delete(append);
+  }
+
+  readonly #sweep = (): void => {
+    for (const append of this.#waiting) if (this.isLate(append) && this.settle(append)) this.#onLate(append);
+    this.#isSweeping = this.#waiting.size > 0;
+    if (this.#isSweeping) this.#clock.setTimer(SWEEP_MILLIS, this.#sweep);
+  };
+}

@@ -1,6 +1,7 @@
 /**
  * Delete and Tombstone. Clients get an error where our own API succeeds: for a stream that is
- * already tombstoned, and for a deleted one that was expected to exist.
+ * already tombstoned, and for a deleted one that was expected to exist. Deleting a stream that has
+ * only metadata succeeds, and changes nothing.
  */
 import type { Append } from '../../domain/append.ts';
 import { isStoreError, StoreError, streamTombstoned } from '../../domain/errors.ts';
@@ -62,6 +63,10 @@ async function runDeletion(
     return result.lastPosition;
   } catch (error) {
     if (!isStoreError(error)) throw error;
+    if (error.is('STREAM_NOT_FOUND') && ['any', 'no-stream'].includes(deletion.expectedVersion.kind)) {
+      const metadata = await lastEvent(parts.pipeline, metadataStreamOf(streamId), signal);
+      if (metadata !== null) return metadata.position;
+    }
     if (deletion.expectedVersion.kind === 'revision' && error.is('WRONG_EXPECTED_VERSION')) {
       throw await withLastRevision(parts, error, signal);
     }

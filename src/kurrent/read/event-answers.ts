@@ -37,16 +37,26 @@ export class EventAnswers {
     this.#copier = form.derived === null ? new EventCopier(form.structured) : null;
   }
 
-  /** A message for each event. In bounded parts, because small links may point to large events. */
-  async *encode({ wire, count }: EventBatch): Answers {
+  /**
+   * A message for each event. In bounded parts, because small links may point to large events.
+   * `following`: the message to send after the event at a position, if any.
+   */
+  async *encode({ wire, count }: EventBatch, following?: (position: number) => ReadResp['content']): Answers {
     const out = new MessageBuffer(this.#copier === null ? 0 : wire.length + count * GROWTH_BYTES);
     const events = new FieldReader(wire, 0, wire.length);
+    const add = (content: ReadResp['content']): void => {
+      if (content !== undefined) out.add(ReadResp.encode({ content }).finish());
+    };
     let converted = 0;
     while (events.step()) {
-      if (this.#copier?.copy(wire, events.start, events.end, out) === true) continue;
+      if (this.#copier?.copy(wire, events.start, events.end, out) === true) {
+        add(following?.(this.#copier.position));
+        continue;
+      }
       const stored = readEvent(wire, events.start, events.end);
       const event = await resolvedEvent(stored, this.#form, this.#pipeline, this.#signal);
-      out.add(ReadResp.encode({ content: { $case: 'event', event } }).finish());
+      add({ $case: 'event', event });
+      add(following?.(stored.position));
       converted += 1;
       if (out.length >= limits.responseBytes || converted % CONVERTED_MAX === 0) yield out.take();
     }

@@ -4,7 +4,7 @@
  */
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import type { SubscriptionMessage } from '../../pipeline/event-pipeline.ts';
-import type { ReadResp_CaughtUp as CaughtUp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
+import type { ReadResp, ReadResp_CaughtUp as CaughtUp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { lastBatch } from '../append/run-append.ts';
 import type { StoreParts } from '../parts.ts';
 import { wirePosition, writePosition } from '../position.ts';
@@ -57,8 +57,7 @@ class SubscriptionAnswers {
         const { batch } = message;
         this.#revision =
           this.#request.derived === null ? batch.lastRevision : Number(writePosition(batch.lastPosition));
-        yield* this.#events.encode(batch);
-        yield* this.#checkpoint(batch.lastPosition);
+        yield* this.#events.encode(batch, (position) => this.#checkpointAt(position));
         return;
       }
       case 'checkpoint':
@@ -74,12 +73,17 @@ class SubscriptionAnswers {
     }
   }
 
-  /** Empty when too few positions were examined since the last one. */
   #checkpoint(position: number | null): Uint8Array[] {
+    const content = position === null ? undefined : this.#checkpointAt(position);
+    return content === undefined ? [] : [answer(content)];
+  }
+
+  /** Undefined when too few positions were examined since the last one. */
+  #checkpointAt(position: number): ReadResp['content'] {
     const { checkpointEvery } = this.#request;
-    if (checkpointEvery === null || position === null || position - this.#reported < checkpointEvery) return [];
+    if (checkpointEvery === null || position - this.#reported < checkpointEvery) return undefined;
     this.#reported = position;
-    return [answer({ $case: 'checkpoint', checkpoint: { ...wirePosition(position), timestamp: this.#now } })];
+    return { $case: 'checkpoint', checkpoint: { ...wirePosition(position), timestamp: this.#now } };
   }
 
   async #caughtUp(position: number | null): Promise<Uint8Array[]> {

@@ -170,6 +170,16 @@ describe.each(packages)('%s', (name) => {
     return { events, failed };
   };
 
+  it('deletes a stream that has only metadata, unless it expects events', async () => {
+    const client = await connect();
+    const conflict = { type: 'wrong-expected-version' };
+    await expect(client.deleteStream('s', expecting('no_stream'))).rejects.toMatchObject(conflict);
+    const { position } = await client.setStreamMetadata('s', { cacheControl: 10 });
+    for (const state of ['no_stream', 'any'])
+      expect(await client.deleteStream('s', expecting(state))).toEqual({ position });
+    await expect(client.deleteStream('s', expecting(0n))).rejects.toMatchObject(conflict);
+  });
+
   it('subscribes to a stream: events that exist, then new ones', async () => {
     const client = await connect();
     await client.appendToStream('s', [event(0), event(1)]);
@@ -214,6 +224,28 @@ describe.each(packages)('%s', (name) => {
     await eventually('a checkpoint', () => checkpoints.length > 0);
     expect(checkpoints[0]).toBeGreaterThanOrEqual(4n);
     for (const subscription of subscriptions) await subscription.unsubscribe();
+  });
+
+  it('gets a checkpoint after each interval, even within one append', async () => {
+    const client = await connect();
+    await client.appendToStream(
+      's',
+      Array.from({ length: 9 }, (_, number) => event(number)),
+    );
+    const seen: string[] = [];
+    const checkpointReached = (_: unknown, { commit }: { commit: bigint }): void => void seen.push(`at ${commit}`);
+    const filter = sdk.streamNameFilter({
+      prefixes: ['s'],
+      maxSearchWindow: 2,
+      checkpointInterval: 2,
+      checkpointReached,
+    });
+    const subscription = client.subscribeToAll({ filter, fromPosition: 'start' });
+    subscription.on('data', ({ commitPosition }: { commitPosition: bigint }) => void seen.push(String(commitPosition)));
+    await eventually('the last event', () => seen.includes('9'));
+    expect(seen.filter((one) => one.startsWith('at'))).toEqual(['at 4', 'at 8']);
+    expect(seen.indexOf('at 4')).toBeGreaterThan(seen.indexOf('4'));
+    await subscription.unsubscribe();
   });
 
   it('resolves links', async () => {

@@ -36,8 +36,10 @@ export class Dispatcher {
   readonly #open = new OpenEvents();
   readonly #delayed = new Set<Entry>();
   #missing: number[] = [];
-  /** Events that wait for {@link load}. */
-  #loading = 0;
+  /** The places of events that wait for {@link load}. */
+  readonly #loading = new Set<number>();
+  /** The lowest of them; null: not computed since they have changed. */
+  #firstLoading: number | null = null;
   /** The last place that was examined. -1: none. */
   #examined: number;
   /** No place above it was ever delivered or settled. */
@@ -268,7 +270,8 @@ export class Dispatcher {
   load(place: number, event: Pick<SourceEvent, 'streamId' | 'content'> | null): void {
     const entry = this.#open.get(place);
     if (entry?.state !== 'loading') return;
-    this.#loading -= 1;
+    this.#loading.delete(place);
+    this.#firstLoading = null;
     if (event === null) {
       this.#settle(entry);
       return;
@@ -313,8 +316,9 @@ export class Dispatcher {
       } else if (entry.content === null) {
         entry.state = 'loading';
         this.#missing.push(entry.place);
-        this.#loading += 1;
-      } else if (this.#loading > 0 && this.#settings.strategy === 'single') {
+        this.#loading.add(entry.place);
+        if (this.#firstLoading !== null) this.#firstLoading = Math.min(this.#firstLoading, entry.place);
+      } else if (this.#loading.size > 0 && !isKeyed(this.#settings) && this.#isLoadingBefore(entry)) {
         // It must not overtake a retry whose content is being read again.
         this.#queue.putBack(entry);
         return null;
@@ -322,6 +326,11 @@ export class Dispatcher {
         return entry;
       }
     }
+  }
+
+  #isLoadingBefore({ place }: Entry): boolean {
+    this.#firstLoading ??= this.#loading.values().reduce((a, b) => Math.min(a, b), Infinity);
+    return this.#firstLoading < place;
   }
 
   #send(holder: Holder, entry: Entry, now: number): Dispatched {

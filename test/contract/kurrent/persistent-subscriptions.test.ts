@@ -89,17 +89,20 @@ describe.each(packages)('%s', (name) => {
     for (const failed of await Promise.all(creations.map(failure))) expect(String(failed)).toContain('beyond the end');
   });
 
-  it('deliver a refused or overdue event again before the next one, to a single consumer', async () => {
-    const client = await connect();
-    await client.appendToStream('s', events(2));
-    const settings = { startFrom: 'start', messageTimeout: 1, consumerStrategyName: 'DispatchToSingle' };
-    await client.createPersistentSubscriptionToStream('s', 'g', streamSettings(sdk, settings));
-    const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'g', { bufferSize: 1 });
-    const consumed = consume(consumer, (one) => one.retryCount === 0 && consumer.nack('retry', '', one));
-    await eventually('three deliveries', () => consumed.deliveries.length >= 3);
-    expect(revisions(consumed).slice(0, 3)).toEqual([0, 0, 0]);
-    await consumer.unsubscribe();
-  });
+  it.each(['DispatchToSingle', 'RoundRobin'])(
+    '%s: a refused or overdue event comes before the next one',
+    async (consumerStrategyName) => {
+      const client = await connect();
+      await client.appendToStream('s', events(2));
+      const settings = { startFrom: 'start', messageTimeout: 1, consumerStrategyName };
+      await client.createPersistentSubscriptionToStream('s', 'g', streamSettings(sdk, settings));
+      const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'g', { bufferSize: 1 });
+      const consumed = consume(consumer, (one) => one.retryCount === 0 && consumer.nack('retry', '', one));
+      await eventually('three deliveries', () => consumed.deliveries.length >= 3);
+      expect(revisions(consumed).slice(0, 3)).toEqual([0, 0, 0]);
+      await consumer.unsubscribe();
+    },
+  );
 
   it('retry, park, skip and replay events', async () => {
     const client = await connect();

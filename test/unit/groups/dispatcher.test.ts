@@ -92,3 +92,19 @@ it('keeps an erased event in memory that was read again for another key', () => 
   for (let looks = 0; looks < 3; looks++) dispatcher.postpone();
   expect(dispatcher.counts.open).toBe(2);
 });
+
+it.each(['round-robin', 'single'] as const)('waits only for earlier events that are read again (%s)', (strategy) => {
+  const dispatcher = dispatcherWith({ strategy }, [10]);
+  const delivered = (): unknown[] => dispatcher.dispatch(0).map(({ content }) => content[0]);
+  for (const place of [0, 1]) dispatcher.read(eventAt(place));
+  for (const { delivery } of dispatcher.dispatch(0))
+    dispatcher.refuse(1, delivery, { kind: 'retry', delayMillis: 0 }, '', 0);
+  dispatcher.read(eventAt(2));
+  expect(delivered()).toEqual([]);
+  expect(dispatcher.takeMissing()).toEqual([0, 1]);
+  // Without free memory, a content that is not delivered at once is dropped again.
+  dispatcher.load(0, eventAt(0));
+  expect(delivered()).toEqual([0]);
+  dispatcher.load(1, eventAt(1));
+  expect(delivered()).toEqual([1, 2]);
+});

@@ -76,7 +76,16 @@ export interface EventBatch {
 }
 
 export type SubscriptionTarget = (
-  | { readonly kind: 'stream'; readonly streamId: string; readonly start: SubscriptionStart }
+  | {
+      readonly kind: 'stream';
+      readonly streamId: string;
+      readonly start: SubscriptionStart;
+      /**
+       * Whether a tombstone also ends the subscription while it is live, with STREAM_TOMBSTONED. By
+       * default, only a read of the store finds the tombstone.
+       */
+      readonly endsAtTombstone?: boolean;
+    }
   | {
       readonly kind: 'all';
       readonly filter: Filter | null;

@@ -129,7 +129,9 @@ export class Subscription implements LiveConsumer {
   }
 
   removed(streamId: string): void {
-    if (this.#queue.holds(streamId)) this.fallBehind();
+    const target = this.#target;
+    const isWatched = target.kind === 'stream' && target.endsAtTombstone === true && target.streamId === streamId;
+    if (isWatched || this.#queue.holds(streamId)) this.fallBehind();
   }
 
   turn(): void {

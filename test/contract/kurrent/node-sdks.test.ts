@@ -197,6 +197,19 @@ describe.each(packages)('%s', (name) => {
     for (const subscription of [after, fromEnd, missing]) await subscription.unsubscribe();
   });
 
+  it('keeps a subscription through a deletion of its stream, and ends it at a tombstone', async () => {
+    const client = await connect();
+    const { events, failed } = collected(client.subscribeToStream('s'));
+    await client.appendToStream('s', event(0));
+    await eventually('an event', () => events.length === 2);
+    await client.deleteStream('s');
+    await client.appendToStream('s', event(1));
+    await eventually('the next event', () => events.length === 3);
+    await client.tombstoneStream('s');
+    await eventually('the end of the subscription', () => failed.length > 0);
+    expect([events, failed]).toMatchObject([['confirmed', 's 0', 's 1'], [{ type: 'stream-deleted' }]]);
+  });
+
   it('subscribes to the whole store with filters, and gets checkpoints', async () => {
     const client = await connect();
     const checkpoints: bigint[] = [];

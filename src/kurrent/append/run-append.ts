@@ -65,7 +65,7 @@ function appendNothing(streamId: string, expected: ExpectedVersion, revision: nu
  * Whether events that exist already are not right after the expected version. Then this is not a
  * retry of an append that succeeded.
  */
-async function isRepeatedElsewhere(
+export async function isRepeatedElsewhere(
   pipeline: CallerPipeline,
   { streamId, expectedVersion }: StreamAppend,
   { firstRevision }: AppendResult,

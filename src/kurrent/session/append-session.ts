@@ -2,6 +2,8 @@
  * AppendSession: one atomic append to several streams, which arrive one per message.
  */
 import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
+import { StoreError } from '../../domain/errors.ts';
+import { describeVersion } from '../../domain/expected-version.ts';
 import { limits } from '../../domain/limits.ts';
 import { validateTransaction } from '../../domain/validate-append.ts';
 import { validateCount, validateUserStreamId } from '../../domain/validate-text.ts';
@@ -9,6 +11,7 @@ import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { AppendRequest, AppendSessionResponse } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
+import { isRepeatedElsewhere, lastRevision } from '../append/run-append.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
 import type { StoreParts } from '../parts.ts';
@@ -44,8 +47,22 @@ class SessionCollector implements Collector {
 
   async run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array> {
     const append: Append = validateTransaction({ streams: [...this.#streams.values()], condition: null });
-    return encodeResults(append, await this.#parts.pipelineOf(call).append(append, signal));
+    const results = await this.#parts.pipelineOf(call).append(append, signal);
+    const { pipeline } = this.#parts;
+    for (const [at, part] of append.streams.entries()) {
+      const result = results[at];
+      if (result?.duplicate === true && (await isRepeatedElsewhere(pipeline, part, result, signal))) {
+        throw repeatedElsewhere(part, await lastRevision(pipeline, part.streamId, signal));
+      }
+    }
+    return encodeResults(append, results);
   }
+}
+
+function repeatedElsewhere({ streamId, expectedVersion }: StreamAppend, actualRevision: number | null): StoreError {
+  const expected = describeVersion(expectedVersion);
+  const message = `stream "${streamId}" has these events already, but not after the expected version (${expected})`;
+  return new StoreError('WRONG_EXPECTED_VERSION', message, { streamId, expected, actualRevision });
 }
 
 function encodeResults({ streams }: Append, results: readonly AppendResult[]): Uint8Array {

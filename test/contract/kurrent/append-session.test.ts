@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { eventsOf, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
-import type { SdkClient } from '../../support/kurrent/node-sdk.ts';
 
 interface StreamPart {
   readonly streamName: string;
@@ -10,13 +9,9 @@ interface StreamPart {
   readonly events: readonly unknown[];
 }
 
-interface MultiClient extends SdkClient {
-  multiStreamAppend(parts: readonly StreamPart[]): Promise<unknown>;
-}
-
 it('append to several streams, or to none', async () => {
   const sdk = await loadSdk('@kurrent/kurrentdb-client');
-  const client = sdkClient(sdk, (await compatibleService()).address) as MultiClient;
+  const client = sdkClient(sdk, (await compatibleService()).address);
   const part = (streamName: string, expectedState: string | bigint, count = 1): StreamPart => ({
     streamName,
     expectedState,

@@ -294,6 +294,12 @@ describe.each(packages)('%s', (name) => {
     expect(read[0]).toMatchObject({ id: theirs.id, type: 'Placed', contentType: 'application/json', position: 0 });
     await own.setStreamMetadata('s', { maxCount: 1 });
     expect((await client.getStreamMetadata('s')).metadata).toMatchObject({ maxCount: 1 });
+    await client.setStreamMetadata('s', { maxAge: 60, truncateBefore: 1, acl: { readRoles: ['ann'] } });
+    expect((await own.streamMetadata('s')).metadata).toMatchObject({
+      maxAgeSeconds: 60,
+      truncateBefore: 1,
+      acl: { read: ['ann'] },
+    });
     await client.deleteStream('s');
     expect((await own.streamMetadata('s')).deleted).toBe(true);
   });

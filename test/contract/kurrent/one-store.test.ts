@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { Expected } from '../../../src/client/index.ts';
 import { leaderAndFollower } from '../../support/cql/cql-subjects.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
-import { compatibleProtocol, outcomeOf, ownProtocol } from '../../support/kurrent/both-protocols.ts';
+import { compatibleProtocol, outcomeOf, ownProtocol, sessionProtocol } from '../../support/kurrent/both-protocols.ts';
 import type { PlainEvent, Protocol } from '../../support/kurrent/both-protocols.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
@@ -28,6 +28,11 @@ async function protocols(engine = 'memory'): Promise<Record<(typeof WAYS)[number
   };
 }
 
+async function throughSession(): Promise<Protocol> {
+  const sdk = await loadSdk('@kurrent/kurrentdb-client');
+  return sessionProtocol(sdk, sdkClient(sdk, (await compatibleService()).address));
+}
+
 const event = (isJson = true): PlainEvent => ({ id: randomUUID(), isJson, text: `é${randomUUID()}` });
 
 /** For a stream that is missing, at revision 1, deleted after revision 1, and tombstoned. */
@@ -39,8 +44,8 @@ const TABLE: readonly (readonly [Expected, ...(number | string)[]])[] = [
   [0, 'conflict', 'conflict', 'conflict', 'tombstoned'],
 ];
 
-it.each(WAYS)('%s: expected versions and repetitions follow the table', async (way) => {
-  const protocol = (await protocols())[way];
+it.each([...WAYS, 'AppendSession'] as const)('%s: expected versions and repetitions follow the table', async (way) => {
+  const protocol = way === 'AppendSession' ? await throughSession() : (await protocols())[way];
   for (const [expected, ...outcomes] of TABLE) {
     for (const [state, outcome] of outcomes.entries()) {
       const stream = `${expected} ${state}`;
@@ -55,6 +60,10 @@ it.each(WAYS)('%s: expected versions and repetitions follow the table', async (w
   await protocol.append('s', [a, b, c], 'no-stream');
   expect(await protocol.append('s', [b], 0)).toBe(1);
   expect(await outcomeOf(protocol.append('s', [c, event()], 1))).toBe('conflict');
+  expect(await protocol.append('s', [b, c], 'any')).toBe(2);
+  // Our own API recognises a repetition by its ids alone.
+  for (const elsewhere of [1, 'no-stream'] as const)
+    expect(await outcomeOf(protocol.append('s', [b], elsewhere))).toBe(way === 'own' ? 1 : 'conflict');
 });
 
 /** The model of a stream. */

@@ -208,8 +208,14 @@ describe.each(packages)('%s', (name) => {
     expect(names).toEqual(['mailer', 's::g']);
     await client.appendToStream('s', events(1));
     const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'mailer');
-    const consumed = consume(consumer, (delivery) => consumer.ack(delivery));
+    const consumed = consume(consumer);
     await eventually('an event', () => consumed.deliveries.length === 1);
+    await consumer.nack('park', 'not now', ...consumed.deliveries);
+    const parked = (): Promise<unknown[]> => Array.fromAsync(own.groups.parked('mailer'));
+    await eventually('a parked event', async () => (await parked()).length === 1);
+    expect(await parked()).toMatchObject([{ reason: 'not now' }]);
+    expect(await own.groups.replay('mailer')).toBe(1);
+    await eventually('the replayed event', () => consumed.deliveries.length === 2);
     await consumer.unsubscribe();
   });
 });

@@ -31,7 +31,7 @@ export interface Protocol {
 
 const FAILURES: Readonly<Record<string, string>> = {
   ...{ WRONG_EXPECTED_VERSION: 'conflict', EVENT_ID_CONFLICT: 'conflict', 'wrong-expected-version': 'conflict' },
-  ...{ STREAM_TOMBSTONED: 'tombstoned', 'stream-deleted': 'tombstoned' },
+  ...{ STREAM_TOMBSTONED: 'tombstoned', 'stream-deleted': 'tombstoned', 'stream-tombstoned': 'tombstoned' },
   ...{ STREAM_NOT_FOUND: 'missing', 'stream-not-found': 'missing' },
 };
 
@@ -45,6 +45,24 @@ export function outcomeOf<T>(work: Promise<T>): Promise<T | string> {
 
 function contentOf({ id, isJson, text }: PlainEvent) {
   return { id, type: 't', data: isJson ? [text] : Buffer.from(text), metadata: { text } };
+}
+
+function stateOf(expected: Expected): bigint | string {
+  return typeof expected === 'number' ? BigInt(expected) : expected.replace('-', '_');
+}
+
+/** Appends through AppendSession, which adds fields to the metadata of events. */
+export function sessionProtocol(sdk: Sdk, client: SdkClient): Protocol {
+  return {
+    ...compatibleProtocol(sdk, client, true),
+    append: async (streamName, events, expected) => {
+      const made = events.map((event) => sdk.jsonEvent(contentOf(event)));
+      const { responses } = await client.multiStreamAppend([
+        { streamName, expectedState: stateOf(expected), events: made },
+      ]);
+      return Number(responses[0]?.revision);
+    },
+  };
 }
 
 export function ownProtocol(client: GraveyarClient): Protocol {
@@ -72,7 +90,7 @@ export function compatibleProtocol(sdk: Sdk, client: SdkClient, batches: boolean
   const options = batches ? {} : { credentials: { username: 'u', password: 'p' } };
   return {
     append: async (stream, events, expected) => {
-      const state = expecting(typeof expected === 'number' ? BigInt(expected) : expected.replace('-', '_'));
+      const state = expecting(stateOf(expected));
       const made = events.map((event) =>
         event.isJson ? sdk.jsonEvent(contentOf(event)) : sdk.binaryEvent(contentOf(event)),
       );

@@ -48,6 +48,10 @@ export interface SdkClient {
   appendToStream(stream: string, events: unknown, options?: Options): Promise<SdkAppended>;
   /** Only in the newer package. */
   appendRecords(records: readonly unknown[], checks?: readonly unknown[]): Promise<unknown>;
+  /** Likewise. */
+  multiStreamAppend(
+    parts: readonly unknown[],
+  ): Promise<{ readonly responses: readonly { readonly revision: bigint }[] }>;
   readStream(stream: string, options?: Options): AsyncIterable<SdkResolved>;
   readAll(options?: Options): AsyncIterable<SdkResolved>;
   deleteStream(stream: string, options?: Options): Promise<{ readonly position?: SdkPosition }>;

@@ -108,7 +108,8 @@ describe.each([
   }
 
   it.each(sdks)('$name passes the documented scenarios', async ({ name }) => {
-    const program = start(commandOf(name, 'scenarios', isInPods ? discovering() : listing('esdb')));
+    const command = commandOf(name, 'scenarios', isInPods ? discovering() : listing('esdb'));
+    const program = start([...command, urlOf('kurrentdb', `localhost:${follower}`)]);
     running.set(name, program);
     await program.reached();
     const [, , scenarios = ''] = documented(name)[0] ?? [];

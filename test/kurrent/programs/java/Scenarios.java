@@ -20,7 +20,13 @@ public class Scenarios {
     stream = name + "-1";
     streams();
     subscriptions();
-    groups(KurrentDBPersistentSubscriptionsClient.create(settings));
+    var groups = KurrentDBPersistentSubscriptionsClient.create(settings);
+    groups(groups);
+    all(groups);
+    redirection(KurrentDBConnectionString.parseOrThrow(args[2]));
+    var refused = failure(() -> KurrentDBProjectionManagementClient.from(client).list().get());
+    assert String.valueOf(refused).contains("UNIMPLEMENTED");
+    System.out.println("projections");
     client.multiStreamAppend(List.of(part("a"), part("b")).iterator()).get();
     assert ids(name + "b").size() == 1;
     System.out.println("session\nwaiting");
@@ -87,6 +93,35 @@ public class Scenarios {
     groups.restartSubsystem().get();
     groups.deleteToStream(stream, "g").get();
     System.out.println("groups");
+  }
+
+  static void all(KurrentDBPersistentSubscriptionsClient groups) throws Exception {
+    var newest = client.readAll(ReadAllOptions.get().backwards().fromEnd().maxCount(1000)).get().getEvents();
+    var own = newest.stream().map(ResolvedEvent::getEvent).filter(event -> event.getStreamId().equals(stream)).toList();
+    assert own.size() == 3 && own.get(0).getRevision() == 2;
+    var filter = SubscriptionFilter.newBuilder().withStreamNameRegularExpression("^" + stream + "$").build();
+    var options = CreatePersistentSubscriptionToAllOptions.get().startFrom(own.get(1).getPosition()).filter(filter);
+    groups.createToAll(name, options).get();
+    var seen = new LinkedBlockingQueue<ResolvedEvent>();
+    var consumer = groups.subscribeToAll(name, new PersistentSubscriptionListener() {
+      @Override public void onEvent(PersistentSubscription subscription, int retries, ResolvedEvent event) {
+        seen.add(event);
+      }
+    }).get();
+    assert seen.take().getEvent().getEventId().equals(own.get(1).getEventId());
+    consumer.stop();
+    System.out.println("all");
+  }
+
+  static void redirection(KurrentDBClientSettings follower) throws Exception {
+    var lister = KurrentDBPersistentSubscriptionsClient.create(follower);
+    var listed = new ArrayList<PersistentSubscriptionToAllInfo>();
+    while (failure(() -> listed.addAll(lister.listToAll().get())) != null) Thread.sleep(200);
+    assert listed.stream().anyMatch(info -> info.getGroupName().equals(name));
+    var writer = KurrentDBClient.create(follower);
+    var one = event();
+    while (failure(() -> writer.appendToStream(name + "_redirected", one).get()) != null) Thread.sleep(200);
+    System.out.println("redirection");
   }
 
   static EventData event() {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import * as sdk from '@kurrent/kurrentdb-client';
 
-const [url, name] = process.argv.slice(2);
+const [url, name, follower] = process.argv.slice(2);
 let client = sdk.KurrentDBClient.connectionString(url);
 const [stream, other] = [`${name}-1`, `${name}_other`];
 const event = () => sdk.jsonEvent({ type: 'Counted', data: {} });
@@ -56,6 +56,29 @@ assert.equal((await client.listPersistentSubscriptionsToStream(stream))[0].setti
 await client.restartPersistentSubscriptionSubsystem();
 await client.deletePersistentSubscriptionToStream(stream, 'g');
 console.log('groups');
+
+const newest = client.readAll({ direction: 'backwards', fromPosition: 'end', maxCount: 1000 });
+const own = [];
+for await (const { event } of newest) if (event.streamId === stream) own.push(event);
+assert.deepEqual([own[0].revision, own.length], [2n, 3]);
+const fromOwn = sdk.persistentSubscriptionToAllSettingsFromDefaults({ startFrom: own[1].position });
+await client.createPersistentSubscriptionToAll(name, fromOwn, {
+  filter: sdk.streamNameFilter({ regex: `^${stream}$` }),
+});
+const ofAll = client.subscribeToPersistentSubscriptionToAll(name);
+assert.equal((await once(ofAll, 'data'))[0].event.id, first[1].id);
+await ofAll.unsubscribe();
+console.log('all');
+
+const [lister, writer] = [follower, follower].map((to) => sdk.KurrentDBClient.connectionString(to));
+let listed;
+await until(async () => (listed = await lister.listPersistentSubscriptionsToAll()));
+assert(listed.some(({ groupName }) => groupName === name));
+await until(() => writer.appendToStream(`${name}_redirected`, first, { streamState: 'no_stream' }));
+console.log('redirection');
+
+await assert.rejects(client.listProjections(), /UNIMPLEMENTED/);
+console.log('projections');
 
 await client.multiStreamAppend(
   [...'ab'].map((end) => ({ streamName: name + end, expectedState: 'no_stream', events: [event()] })),

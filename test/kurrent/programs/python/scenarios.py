@@ -5,7 +5,7 @@ from unittest import TestCase
 from kurrentdbclient import KurrentDBClient, exceptions, StreamState
 from kurrentdbclient.events import NewEvent, NewEvents, NewRecord, StreamStateCheck
 
-url, name = sys.argv[1:]
+url, name, follower = sys.argv[1:]
 client = KurrentDBClient(uri=url)
 stream, other = f"{name}-1", f"{name}_other"
 raises = TestCase().assertRaises
@@ -62,6 +62,28 @@ with client.read_subscription_to_stream("g", stream) as consumer:
 assert [info.max_retry_count for info in client.list_subscriptions_to_stream(stream)] == [3]
 client.delete_subscription("g", stream)
 print("groups")
+
+own = [e for e in client.read_all(backwards=True, limit=1000) if e.stream_name == stream]
+assert [e.stream_position for e in own] == [2, 1, 0]
+client.create_subscription_to_all(
+    name, commit_position=own[1].commit_position, filter_include=[stream], filter_by_stream_name=True
+)
+with client.read_subscription_to_all(name) as consumer:
+    assert next(consumer).id == first[1].id
+print("all")
+
+# This SDK repeats a redirected call by itself.
+assert name in [info.group_name for info in KurrentDBClient(uri=follower).list_subscriptions()]
+KurrentDBClient(uri=follower).append_to_stream(name + "_redirected", current_version=StreamState.NO_STREAM, events=first)
+print("redirection")
+
+with raises(exceptions.GrpcError) as refused:
+    client.list_all_projection_statistics()
+assert "UNIMPLEMENTED" in str(refused.exception)
+print("projections")
+
+assert [member.state for member in client.read_gossip()].count("NODE_STATE_LEADER") == 1
+print("gossip")
 
 client.multi_append_to_stream([NewEvents(name + end, [event()], StreamState.NO_STREAM) for end in "ab"])
 assert len(client.get_stream(name + "b")) == 1

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,7 +17,7 @@ import (
 
 var (
 	ctx    = context.Background()
-	client = must(k.NewClient(must(k.ParseConnectionString(os.Args[1]))))
+	client = connect(os.Args[1])
 	name   = os.Args[2]
 	stream = name + "-1"
 )
@@ -25,6 +26,10 @@ func main() {
 	streams()
 	subscriptions()
 	groups()
+	all()
+	redirection()
+	projections()
+	gossip()
 	transactions()
 	fmt.Println("waiting")
 	fmt.Scanln()
@@ -86,6 +91,55 @@ func groups() {
 	fmt.Println("groups")
 }
 
+func all() {
+	newest := must(client.ReadAll(ctx, k.ReadAllOptions{Direction: k.Backwards, From: k.End{}}, 1000))
+	var own []*k.RecordedEvent
+	for next, err := newest.Recv(); err == nil; next, err = newest.Recv() {
+		if next.Event.StreamID == stream {
+			own = append(own, next.Event)
+		}
+	}
+	check(len(own) == 3 && own[0].EventNumber == 2)
+	filter := &k.SubscriptionFilter{Type: k.StreamFilterType, Regex: "^" + stream + "$"}
+	options := k.PersistentAllSubscriptionOptions{StartFrom: own[1].Position, Filter: filter}
+	must(0, client.CreatePersistentSubscriptionToAll(ctx, name, options))
+	consumer := must(client.SubscribeToPersistentSubscriptionToAll(ctx, name, k.SubscribeToPersistentSubscriptionOptions{}))
+	check(consumer.Recv().EventAppeared.Event.Event.EventID == own[1].EventID)
+	consumer.Close()
+	fmt.Println("all")
+}
+
+func redirection() {
+	lister, writer, one := connect(os.Args[3]), connect(os.Args[3]), event()
+	until(func() bool {
+		listed, err := lister.ListPersistentSubscriptionsToAll(ctx, k.ListPersistentSubscriptionsOptions{})
+		check(err != nil || slices.ContainsFunc(listed, func(info k.PersistentSubscriptionInfo) bool { return info.GroupName == name }))
+		return err == nil
+	})
+	until(func() bool {
+		_, err := writer.AppendToStream(ctx, name+"_redirected", k.AppendToStreamOptions{StreamState: k.NoStream{}}, one)
+		return err == nil
+	})
+	fmt.Println("redirection")
+}
+
+func projections() {
+	_, err := k.NewProjectionClientFromExistingClient(client).ListAll(ctx, k.GenericProjectionOptions{})
+	check(err != nil && strings.Contains(err.Error(), "Unimplemented"))
+	fmt.Println("projections")
+}
+
+func gossip() {
+	leaders := 0
+	for _, member := range must(client.Gossip(ctx)) {
+		if member.State.String() == "Leader" {
+			leaders++
+		}
+	}
+	check(leaders == 1)
+	fmt.Println("gossip")
+}
+
 func transactions() {
 	a, b, events := name+"a", name+"b", slices.Values([]k.EventData{event()})
 	must(client.MultiStreamAppend(ctx, slices.Values([]k.AppendStreamRequest{
@@ -98,6 +152,10 @@ func transactions() {
 	must(client.AppendRecords(ctx, records, k.StreamStateCheck{Stream: stream, ExpectedState: k.Revision(2)}))
 	check(len(must(ids(b))) == 3)
 	fmt.Println("records")
+}
+
+func connect(url string) *k.Client {
+	return must(k.NewClient(must(k.ParseConnectionString(url))))
 }
 
 func event() k.EventData {

@@ -14,7 +14,13 @@ async fn main() -> std::result::Result<(), Box<dyn std::error::Error>> {
     streams(&client, &args[2], stream).await?;
     subscriptions(&client, stream).await?;
     groups(&client, stream).await?;
+    all(&client, &args[2], stream).await?;
+    redirection(args[3].parse()?, &args[2]).await?;
+    let refused = ProjectionClient::from(client.clone()).restart_subsystem(&Default::default()).await;
+    assert!(matches!(refused, Err(Error::UnsupportedFeature)));
+    println!("projections");
     users(client.clone().into()).await?;
+    operations(client.clone().into()).await?;
     println!("waiting");
     std::io::stdin().read_line(&mut String::new())?;
     let last = event();
@@ -83,6 +89,41 @@ async fn groups(client: &Client, stream: &str) -> Result<()> {
     Ok(())
 }
 
+async fn all(client: &Client, name: &str, stream: &str) -> Result<()> {
+    let options = ReadAllOptions::default().position(StreamPosition::End).backwards().max_count(1000);
+    let mut newest = client.read_all(&options).await?;
+    let mut own = vec![];
+    while let Some(resolved) = newest.next().await? {
+        own.extend(resolved.event.filter(|event| event.stream_id() == stream));
+    }
+    assert_eq!(own.iter().map(|event| event.revision).collect::<Vec<_>>(), [2, 1, 0]);
+    let options = PersistentSubscriptionToAllOptions::default()
+        .start_from(StreamPosition::Position(own[1].position))
+        .filter(SubscriptionFilter::on_stream_name().regex(format!("^{stream}$")));
+    client.create_persistent_subscription_to_all(name, &options).await?;
+    let mut consumer = client.subscribe_to_persistent_subscription_to_all(name, &Default::default()).await?;
+    assert_eq!(consumer.next().await?.get_original_event().id, own[1].id);
+    println!("all");
+    Ok(())
+}
+
+async fn redirection(follower: ClientSettings, name: &str) -> std::result::Result<(), Box<dyn std::error::Error>> {
+    let (lister, writer, one) = (Client::new(follower.clone())?, Client::new(follower)?, event());
+    let listed = loop {
+        match lister.list_persistent_subscriptions_to_all(&Default::default()).await {
+            Err(Error::NotLeaderException(_)) => sleep(PAUSE).await,
+            other => break other?,
+        }
+    };
+    assert!(listed.iter().any(|info| info.group_name == name));
+    while let Err(error) = writer.append_to_stream(format!("{name}_redirected"), &Default::default(), one.clone()).await {
+        assert!(matches!(error, Error::NotLeaderException(_)));
+        sleep(PAUSE).await;
+    }
+    println!("redirection");
+    Ok(())
+}
+
 async fn users(client: operations::Client) -> Result<()> {
     let options = &Default::default();
     client.create_user("ann", "password 1", "Ann", vec![], options).await?;
@@ -91,8 +132,16 @@ async fn users(client: operations::Client) -> Result<()> {
     client.change_user_password("ann", "password 2", "password 3", options).await?;
     assert_eq!(client.user_details("ann", options).await?.next().await?.unwrap().groups, ["$ops"]);
     client.delete_user("ann", options).await?;
-    client.restart_persistent_subscriptions(options).await?;
     println!("users");
+    Ok(())
+}
+
+async fn operations(client: operations::Client) -> Result<()> {
+    let options = &Default::default();
+    assert_eq!(client.server_version().await?.version().major(), 26);
+    client.restart_persistent_subscriptions(options).await?;
+    assert!(matches!(client.start_scavenge(1, 0, options).await, Err(Error::UnsupportedFeature)));
+    println!("operations");
     Ok(())
 }
 

@@ -3,7 +3,7 @@
  * Node SDK of the compatible API, in turns on one server.
  *
  * That SDK is slower than the server, which then commits smaller groups, at a higher cost for each
- * append. So our SDK is also measured at the same rate.
+ * append. So our SDK is also measured at the same rate, and BatchAppend with a faster client.
  *
  * Usage: npm run bench:kurrent -- [appends in a round] [rounds]
  */
@@ -14,6 +14,7 @@ import { startServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { pause } from '../support/within.ts';
 import { loadNodePackage } from '../tooling/kurrent/node-packages.ts';
+import { loadBatchAppend } from './batch-append-load.ts';
 import { childUsage, totalCpuMillis } from './child-usage.ts';
 import { median } from './median.ts';
 
@@ -66,20 +67,27 @@ const loads = Object.entries({
   'append, our SDK': () => appendAll((stream) => own.append(stream, [EVENT])),
   'append, BatchAppend': appendWithOther,
   'append, our SDK at the same rate': appendAtSameRate,
+  'append, BatchAppend, messages written together': async () => {
+    await loadBatchAppend(server.address, appends, IN_FLIGHT, Buffer.from(JSON.stringify(EVENT.data)));
+    return appends;
+  },
   'read, our SDK': () => count(own.readAll({ limit: READ_EVENTS })),
   'read, compatible': () => count(other.readAll({ maxCount: READ_EVENTS })),
-}).map(([name, load]) => ({ name, load, micros: [] as number[] }));
+}).map(([name, load]) => ({ name, load, micros: [] as number[], rates: [] as number[] }));
 
 // Round 0 warms up.
 for (let round = 0; round <= rounds; round++) {
-  for (const { load, micros } of loads) {
-    const before = totalCpuMillis(childUsage());
+  for (const { load, micros, rates } of loads) {
+    const [before, started] = [totalCpuMillis(childUsage()), performance.now()];
     const done = await load();
-    if (round > 0) micros.push((1000 * (totalCpuMillis(childUsage()) - before)) / done);
+    if (round === 0) continue;
+    rates.push((1000 * done) / (performance.now() - started));
+    micros.push((1000 * (totalCpuMillis(childUsage()) - before)) / done);
   }
 }
-for (const { name, micros } of loads) {
-  console.log(`${name}: ${median(micros).toFixed(1)} µs (rounds: ${micros.map((one) => one.toFixed(1)).join(', ')})`);
+for (const { name, micros, rates } of loads) {
+  const each = micros.map((one) => one.toFixed(1)).join(', ');
+  console.log(`${name}: ${median(micros).toFixed(1)} µs (rounds: ${each}), ${median(rates).toFixed(0)} a second`);
 }
 own.close();
 await other.dispose();

@@ -65,17 +65,44 @@ describe.each(packages)('%s', (name) => {
     await second.unsubscribe();
   });
 
-  it('deliver a refused or overdue event again before the next one, to a single consumer', async () => {
+  it.each([0, 1])('begin at a revision that a stream of %i events does not have yet', async (count) => {
     const client = await connect();
-    await client.appendToStream('s', events(2));
-    const settings = { startFrom: 'start', messageTimeout: 1, consumerStrategyName: 'DispatchToSingle' };
-    await client.createPersistentSubscriptionToStream('s', 'g', streamSettings(sdk, settings));
-    const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'g', { bufferSize: 1 });
-    const consumed = consume(consumer, (one) => one.retryCount === 0 && consumer.nack('retry', '', one));
-    await eventually('three deliveries', () => consumed.deliveries.length >= 3);
-    expect(revisions(consumed).slice(0, 3)).toEqual([0, 0, 0]);
+    if (count > 0) await client.appendToStream('s', events(count));
+    await client.createPersistentSubscriptionToStream('s', 'g', streamSettings(sdk, { startFrom: 4n }));
+    expect((await client.getPersistentSubscriptionToStreamInfo('s', 'g')).settings).toMatchObject({ startFrom: 4n });
+    const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'g');
+    const consumed = consume(consumer);
+    await new Promise((resolve) => consumer.on('confirmation', resolve));
+    for (const more of [2 - count, 3, 1]) await client.appendToStream('s', events(more));
+    await eventually('the last event', () => revisions(consumed).includes(5));
+    expect(revisions(consumed)).toEqual([4, 5]);
     await consumer.unsubscribe();
   });
+
+  it('cannot begin at a position that the store has not reached', async () => {
+    const client = await connect();
+    const startFrom = { commit: 9n, prepare: 9n };
+    const creations = [
+      client.createPersistentSubscriptionToAll('g', allSettings(sdk, { startFrom })),
+      client.createPersistentSubscriptionToStream('$ce-s', 'g', streamSettings(sdk, { startFrom: 9n })),
+    ];
+    for (const failed of await Promise.all(creations.map(failure))) expect(String(failed)).toContain('beyond the end');
+  });
+
+  it.each(['DispatchToSingle', 'RoundRobin'])(
+    '%s: a refused or overdue event comes before the next one',
+    async (consumerStrategyName) => {
+      const client = await connect();
+      await client.appendToStream('s', events(2));
+      const settings = { startFrom: 'start', messageTimeout: 1, consumerStrategyName };
+      await client.createPersistentSubscriptionToStream('s', 'g', streamSettings(sdk, settings));
+      const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'g', { bufferSize: 1 });
+      const consumed = consume(consumer, (one) => one.retryCount === 0 && consumer.nack('retry', '', one));
+      await eventually('three deliveries', () => consumed.deliveries.length >= 3);
+      expect(revisions(consumed).slice(0, 3)).toEqual([0, 0, 0]);
+      await consumer.unsubscribe();
+    },
+  );
 
   it('retry, park, skip and replay events', async () => {
     const client = await connect();
@@ -181,8 +208,14 @@ describe.each(packages)('%s', (name) => {
     expect(names).toEqual(['mailer', 's::g']);
     await client.appendToStream('s', events(1));
     const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'mailer');
-    const consumed = consume(consumer, (delivery) => consumer.ack(delivery));
+    const consumed = consume(consumer);
     await eventually('an event', () => consumed.deliveries.length === 1);
+    await consumer.nack('park', 'not now', ...consumed.deliveries);
+    const parked = (): Promise<unknown[]> => Array.fromAsync(own.groups.parked('mailer'));
+    await eventually('a parked event', async () => (await parked()).length === 1);
+    expect(await parked()).toMatchObject([{ reason: 'not now' }]);
+    expect(await own.groups.replay('mailer')).toBe(1);
+    await eventually('the replayed event', () => consumed.deliveries.length === 2);
     await consumer.unsubscribe();
   });
 });

@@ -84,11 +84,13 @@ export function openAll(
   store: Store,
   filter: CompiledFilter | null,
   direction: ScanPlan['direction'],
-): Pick<ScanPlan, 'open' | 'removals'> {
+): Pick<ScanPlan, 'open' | 'isIndexed' | 'removals'> {
   const removals = (): number => store.removals;
-  if (filter?.scope === 'query') return { open: (from) => store.readQuery(filter.query, from, direction), removals };
+  if (filter?.scope === 'query') {
+    return { open: (from) => store.readQuery(filter.query, from, direction), isIndexed: true, removals };
+  }
   const streamPrefix = filter?.filter.kind === 'stream-prefix' ? filter.filter.prefix : '';
-  return { open: (from) => store.readAll(from, direction, streamPrefix), removals };
+  return { open: (from) => store.readAll(from, direction, streamPrefix), isIndexed: streamPrefix !== '', removals };
 }
 
 /** The first position to read. Below 0, or at least `end`, when there is none. */

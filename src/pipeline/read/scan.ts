@@ -19,6 +19,8 @@ import type { Runs } from './selection.ts';
 export interface ScanPlan {
   /** Begins a pass over the store, at the append that contains `from`. */
   readonly open: (from: number) => AsyncIterable<readonly StoredAppend[]>;
+  /** Whether `open` leaves out appends that cannot match the filter. */
+  readonly isIndexed: boolean;
   /** The current `Store.removals`. */
   readonly removals: () => number;
   /** Whether to include events of system streams. */
@@ -40,7 +42,7 @@ export interface ScanPlan {
 
 /**
  * `batch` is null when a chunk of the store had no matching event. `looked` is the position of the
- * last event examined.
+ * last event examined, but never that of a hidden event that an index has found.
  */
 export interface ScanStep {
   readonly batch: EventBatch | null;
@@ -52,6 +54,7 @@ export const wholeScan = {
   direction: 'forwards',
   by: 'position',
   from: 0,
+  isIndexed: false,
   includeSystem: true,
   visibility: null,
   untilPosition: null,
@@ -142,6 +145,7 @@ class ChunkScan {
   readonly #testsAtOnce: number;
   #tests = 0;
   #remaining: number;
+  #looked: number;
   /** The end or the limit of the plan was reached. */
   ended = false;
 
@@ -150,6 +154,7 @@ class ChunkScan {
     this.#builder = new BatchBuilder(plan.batchBytesMax);
     this.#testsAtOnce = testsAtOnce(plan.filter);
     this.#remaining = plan.limit ?? Number.MAX_SAFE_INTEGER;
+    this.#looked = plan.direction === 'forwards' ? plan.from - 1 : plan.from + 1;
   }
 
   /**
@@ -157,7 +162,7 @@ class ChunkScan {
    * Leaves out the `hidden` streams.
    */
   *steps(chunk: readonly StoredAppend[], hidden: ReadonlySet<string>): Generator<ScanStep | null, void, undefined> {
-    let looked: number | null = null;
+    let hasLooked = false;
     for (const append of chunk) {
       const { untilPosition } = this.#plan;
       if (untilPosition !== null && append.firstPosition >= untilPosition) {
@@ -166,10 +171,12 @@ class ChunkScan {
       }
       const isHidden = hidden.size > 0 && hidden.has(append.streamId);
       if (!isHidden && !this.#takeWhole(append)) yield* this.#take(append);
-      looked = this.#lastLooked(append);
+      // Otherwise a checkpoint would reveal that a hidden event matches the filter, and where.
+      if (!isHidden || !this.#plan.isIndexed) this.#looked = this.#lastLooked(append);
+      hasLooked = true;
       if (this.ended) break;
     }
-    if (looked !== null) yield { batch: this.#builder.take(), looked };
+    if (hasLooked) yield { batch: this.#builder.take(), looked: this.#looked };
   }
 
   /**

@@ -111,7 +111,9 @@ export class Subscription implements LiveConsumer {
 
   offer(events: LiveEvents): void {
     if (events.append.isSystem && !this.#wantsSystem) return;
-    if (this.#phase === 'live' && this.#queue.length === 0) this.#progress.advance(events.append.firstPosition);
+    // The position of an append that may be hidden must not reach the consumer with `fell-behind`.
+    const isNext = this.#phase === 'live' && this.#queue.length === 0 && this.#visibility === null;
+    if (isNext) this.#progress.advance(events.append.firstPosition);
     if (!this.#queue.offer(events)) {
       this.fallBehind();
       return;

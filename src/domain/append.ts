@@ -47,6 +47,11 @@ export type MetadataChange = 'set' | 'delete' | 'tombstone';
 export interface AppendCondition {
   readonly query: Query;
   readonly afterPosition: number | null;
+  /**
+   * Whether the caller may not read a stream. Its events then do not count. May reject, which fails
+   * the append. Default: all streams count.
+   */
+  readonly hides?: (streamId: string) => Promise<boolean>;
 }
 
 /** Fails the append unless a stream is in this state. The append need not write to the stream. */

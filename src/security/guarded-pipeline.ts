@@ -68,8 +68,10 @@ export class GuardedPipeline implements CallerPipeline {
     return this.#parts.pipeline.identity;
   }
 
-  append(request: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+  append(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
     const { pipeline } = this.#parts;
+    const { condition } = asked;
+    const request = condition === null ? asked : { ...asked, condition: { ...condition, hides: this.#hides } };
     let allowed: Promise<unknown> | null;
     try {
       const caughtUp = pipeline.identity === null ? null : this.#parts.caughtUp(signal);
@@ -155,6 +157,8 @@ export class GuardedPipeline implements CallerPipeline {
     },
   };
 
+  readonly #hides = async (streamId: string): Promise<boolean> => !(await this.#may(NEEDS.read, streamId));
+
   /** Answers at once unless the stream's ACL must be loaded. */
   #may(need: StreamNeed, streamId: string): boolean | Promise<boolean> {
     const rights = this.#caller.rights();
@@ -181,8 +185,8 @@ export class GuardedPipeline implements CallerPipeline {
     const rights = this.#caller.rights();
     this.#caller.spend(append);
     if (isAdministrator(rights)) return null;
-    // Its answer covers all streams. Ignoring those that the caller may not read would break the
-    // rule that the condition protects.
+    // A condition ignores what the caller may not read. With a grant for only some streams, it would
+    // silently miss most of the store.
     if (condition !== null && !mayTouchAll(rights, 'read')) {
       throw this.#caller.refuse('read', 'all streams, because of the condition');
     }

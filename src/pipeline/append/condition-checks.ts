@@ -114,8 +114,11 @@ export class ConditionChecks {
       for (const append of chunk) {
         if (append.firstPosition >= end) return true;
         for (let at = Math.max(0, checkedEnd - append.firstPosition); at < append.count; at += TESTS_AT_ONCE) {
-          condition.match = firstMatch(query, append, at, Math.min(at + TESTS_AT_ONCE, append.count));
-          if (condition.match !== null) return false;
+          const match = firstMatch(query, append, at, Math.min(at + TESTS_AT_ONCE, append.count));
+          if (match !== null && (condition.hidden === null || !(await condition.ignores(append.streamId)))) {
+            condition.match = match;
+            return false;
+          }
           if (!this.#slices.over) continue;
           await this.#slices.next();
           if (pending.answered) return false;

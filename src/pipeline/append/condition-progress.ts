@@ -5,8 +5,14 @@
 import type { AppendCondition } from '../../domain/append.ts';
 import { CompiledQuery } from '../../domain/compiled-query.ts';
 
+/** Hidden streams that one condition remembers. */
+const HIDDEN_MAX = 64;
+
 export class ConditionProgress {
   readonly query: CompiledQuery;
+  /** Streams that are known to be hidden from the caller. Null: all streams count. */
+  readonly hidden: Set<string> | null;
+  readonly #hides: AppendCondition['hides'];
   /** No event between the condition's position and this one (exclusive) matches. */
   checkedEnd: number;
   /** The position of a matching event; null while none is known. */
@@ -18,8 +24,22 @@ export class ConditionProgress {
   /** Whether the store was searched. Then only few events are left to check. */
   searched = false;
 
-  constructor({ query, afterPosition }: AppendCondition) {
+  constructor({ query, afterPosition, hides }: AppendCondition) {
+    this.#hides = hides;
+    this.hidden = hides === undefined ? null : new Set();
     this.query = new CompiledQuery(query);
     this.checkedEnd = afterPosition === null ? 0 : afterPosition + 1;
+  }
+
+  /**
+   * Whether the events of the stream do not count. Remembers such streams, so that their newer
+   * events need no further search.
+   */
+  async ignores(streamId: string): Promise<boolean> {
+    if (this.hidden?.has(streamId) === true) return true;
+    if ((await this.#hides?.(streamId)) !== true) return false;
+    if (this.hidden?.size === HIDDEN_MAX) this.hidden.clear();
+    this.hidden?.add(streamId);
+    return true;
   }
 }

@@ -72,11 +72,11 @@ export class DecisionOverlay implements DecisionView {
     if (condition.checkedEnd < condition.searchEnd) return 'unknown';
     const given = condition.searched ? this.#tests : Math.min(this.#tests, TESTS_AT_FIRST);
     const tests = { left: given };
-    const match = recent.match(condition.query, condition.checkedEnd, tests);
+    const match = recent.match(condition.query, condition.checkedEnd, tests, condition.hidden);
     this.#tests -= given - tests.left;
     if (match === 'too-many') return 'unknown';
-    if (match === null || this.#removals === 0) return match;
-    // Only the store knows whether retention of its stream has removed the event.
+    if (match === null || (this.#removals === 0 && condition.hidden === null)) return match;
+    // Only the store knows whether retention has removed the event, or whether an ACL hides it.
     condition.searchEnd = match + 1;
     return 'unknown';
   }

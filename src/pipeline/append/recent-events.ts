@@ -14,7 +14,7 @@ import type { QueryItem } from '../../domain/query.ts';
 /** Limits of one generation. */
 export interface GenerationBounds {
   readonly events: number;
-  /** UTF-16 code units of their types and tags. */
+  /** UTF-16 code units of their types, tags and stream ids. */
   readonly characters: number;
 }
 
@@ -22,6 +22,7 @@ const DEFAULT_GENERATION: GenerationBounds = { events: 16_384, characters: 4 << 
 
 interface PlacedFacts {
   readonly position: number;
+  readonly streamId: string;
   readonly type: string;
   readonly tags: readonly string[];
   /**
@@ -46,7 +47,7 @@ class Generation {
 
   add(facts: PlacedFacts): void {
     this.events += 1;
-    this.characters += facts.type.length;
+    this.characters += facts.type.length + facts.streamId.length;
     addTo(this.#byType, facts.type, facts);
     for (const tag of facts.tags) {
       this.characters += tag.length;
@@ -104,7 +105,7 @@ export class RecentEvents {
   }
 
   /** Adds the events of the newest decided append. */
-  add({ firstPosition, events }: DecidedAppend): void {
+  add({ streamId, firstPosition, events }: DecidedAppend): void {
     if (this.#young === null) return;
     if (this.#young.events >= this.#bounds.events || this.#young.characters >= this.#bounds.characters) {
       this.#old = this.#young;
@@ -113,16 +114,21 @@ export class RecentEvents {
       this.#asked = false;
     }
     for (const [ordinal, { type, tags }] of events.entries()) {
-      this.#young?.add({ position: firstPosition + ordinal, type, tags, testedBy: 0 });
+      this.#young?.add({ position: firstPosition + ordinal, streamId, type, tags, testedBy: 0 });
     }
   }
 
   /**
    * The position of an event at or after `from` that the query matches; null when there is none.
    * `from` must not be below {@link start}. Each tested event uses up one of `tests`; returns
-   * `too-many` when none are left.
+   * `too-many` when none are left. Events of `ignored` streams do not match.
    */
-  match(query: CompiledQuery, from: number, tests: { left: number }): number | null | 'too-many' {
+  match(
+    query: CompiledQuery,
+    from: number,
+    tests: { left: number },
+    ignored: ReadonlySet<string> | null = null,
+  ): number | null | 'too-many' {
     this.#checks += 1;
     for (const generation of [this.#young, this.#old]) {
       if (generation === null) continue;
@@ -136,7 +142,7 @@ export class RecentEvents {
             facts.testedBy = this.#checks;
             if (tests.left <= 0) return 'too-many';
             tests.left -= 1;
-            if (query.test(facts)) return facts.position;
+            if (query.test(facts) && ignored?.has(facts.streamId) !== true) return facts.position;
           }
         }
       }

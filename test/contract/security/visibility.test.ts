@@ -1,6 +1,6 @@
 // What reads of all, subscriptions, listings and conditions show, and that they end in time.
 import { describe, expect, it, vi } from 'vitest';
-import { PermissionDeniedError } from '../../../src/client/index.ts';
+import { AppendConditionFailedError, PermissionDeniedError } from '../../../src/client/index.ts';
 import type { GraveyarClient, RecordedEvent, SubscriptionMessage } from '../../../src/client/index.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
@@ -85,6 +85,42 @@ describe('what a caller may not read', () => {
     await ann.transaction(parts);
     await admin.access.setUser('ann', { roles: ['writer'] });
     await ann.transaction(parts, { condition });
+  });
+
+  it('fails no condition, if an ACL hides it or it is in a system stream', async () => {
+    const { ann, admin } = await scene();
+    await admin.access.setUser('ann', { roles: ['writer'] });
+    const parts = [{ streamId: 'own-1', events: [{ type: 'own' }] }];
+    const unless = (client: GraveyarClient, type: string): Promise<unknown> =>
+      client.transaction(parts, { condition: { query: { items: [{ types: [type], tags: [] }] } } });
+    const [user] = await admin.readStream('$users').toArray();
+    await unless(ann, user?.type ?? '');
+    await expect(unless(admin, user?.type ?? '')).rejects.toThrow(AppendConditionFailedError);
+
+    await admin.setStreamMetadata('hidden', { acl: { read: [] } });
+    // Begins to keep the newest events in memory.
+    await unless(ann, 'secret');
+    await admin.append('hidden', [{ type: 'secret' }]);
+    await unless(ann, 'secret');
+    await expect(unless(admin, 'secret')).rejects.toThrow(AppendConditionFailedError);
+    const { firstPosition } = await admin.append('foreign-1', [{ type: 'secret' }]);
+    await admin.append('hidden', [{ type: 'secret' }]);
+    await expect(unless(ann, 'secret')).rejects.toMatchObject({ position: firstPosition });
+  });
+
+  it('does not delay a condition for as long as such events are appended', async () => {
+    const { ann, admin, pipeline } = await scene();
+    await admin.access.setUser('ann', { roles: ['writer'] });
+    await admin.setStreamMetadata('hidden', { acl: { read: [] } });
+    await admin.append('hidden', [{ type: 'secret' }]);
+    const lookUp = pipeline.acls.of.bind(pipeline.acls);
+    vi.spyOn(pipeline.acls, 'of').mockImplementation(async (streamId) => {
+      // Each search of the store is overtaken by a newer match.
+      if (streamId === 'hidden') await admin.append('hidden', [{ type: 'secret' }]);
+      return lookUp(streamId);
+    });
+    const condition = { query: { items: [{ types: ['secret'], tags: [] }] } };
+    expect(await ann.transaction([{ streamId: 'own-1', events: [EVENT] }], { condition })).toBeDefined();
   });
 });
 

@@ -259,7 +259,10 @@ export interface AppendTransactionRequest {
   deletions: DeleteStreamRequest[];
 }
 
-/** Fails the transaction when an event after a position matches the query. */
+/**
+ * Fails the transaction when an event after a position matches the query. Events that the caller
+ * may not read do not count.
+ */
 export interface AppendCondition {
   /** The events to look for. */
   query:

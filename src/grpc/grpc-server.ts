@@ -21,6 +21,7 @@ import type { CallObserver } from '../telemetry/call-observer.ts';
 import { noCallObserver } from '../telemetry/call-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { CallGate } from './access/call-gate.ts';
+import { followClientCertificates } from './access/client-certificates.ts';
 import { CallContext } from './call-context.ts';
 import { directInterceptor, registerDirectMethods } from './direct-methods.ts';
 import { FailureReporter } from './failure-reporter.ts';
@@ -163,6 +164,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   registerDirectMethods(server, methods);
   receiveCalls(server, context.turns);
   const injector = server.createConnectionInjector(serverCredentials(options.tls ?? null));
+  followClientCertificates(server, clock, access?.audit ?? null);
   const plain = options.tlsOptional === true ? server.createConnectionInjector(serverCredentials(null)) : null;
   const gate = new ConnectionGate({
     max: options.connectionsMax ?? 10_000,

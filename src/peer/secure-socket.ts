@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import type { SecureContextOptions, Server, TLSSocket } from 'node:tls';
 import { StoreError } from '../domain/errors.ts';
+import { failedHandshake } from '../net/failed-handshake.ts';
 import { MEMBER_TLS_PARAMETERS } from '../net/tls-parameters.ts';
 import type { TlsMaterial, TlsSource } from '../net/tls-source.ts';
 import { HANDSHAKE_MILLIS } from './limits.ts';
@@ -95,13 +96,8 @@ export class IncomingTls {
       socket.on('error', () => undefined).destroy();
     });
     this.#server.on('tlsClientError', (error, socket) => {
-      // Prefer the authorization error: after a refused certificate, `error` says only that the
-      // socket was closed.
-      const problem = socket.authorizationError as Error | string | undefined;
-      refused(
-        socket.remoteAddress ?? '',
-        problem === undefined ? error.message : `its certificate is refused: ${String(problem)}`,
-      );
+      const { address, reason } = failedHandshake(error, socket);
+      refused(address, reason);
     });
   }
 

@@ -62,6 +62,7 @@ describe('members with TLS', () => {
     a.transport.setPeers([plain.peer]);
     plain.transport.setPeers([a.peer]);
     await eventually('both to be refused', () => a.unreachable.includes(2) && plain.unreachable.includes(1));
+    await eventually('the reason', () => a.warnings.some((warning) => warning.includes('wrong version number')));
     expect([a.received, plain.received, a.connected, plain.connected]).toEqual([[], [], [], []]);
   });
 });

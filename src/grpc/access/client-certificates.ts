@@ -1,0 +1,54 @@
+/**
+ * Follows the client certificates of connections: reports those that the handshake has refused, and
+ * closes a connection when its certificate expires. TLS itself checks a certificate only once, and
+ * not at all when a session is resumed.
+ */
+import type { Http2SecureServer, ServerHttp2Session } from 'node:http2';
+import type { TLSSocket } from 'node:tls';
+import type { Server } from '@grpc/grpc-js';
+import { defined } from '../../lib/assert.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { failedHandshake } from '../../net/failed-handshake.ts';
+import type { Audit } from '../../security/audit.ts';
+
+/** How long calls may continue after the certificate of their connection has expired. */
+export const EXPIRED_CALLS_MILLIS = 5_000;
+
+/**
+ * Follows the connections of the newest connection injector of `server`. The library has no public
+ * access to them.
+ */
+export function followClientCertificates(server: Server, clock: Clock, audit: Audit | null): void {
+  const listeners = Reflect.get(server, 'http2Servers') as ReadonlyMap<Http2SecureServer, unknown>;
+  const listener = defined([...listeners.keys()].at(-1), "the HTTP/2 server of grpc-js's injector");
+  listener.on('tlsClientError', (error: Error, socket: TLSSocket) => {
+    const { address, reason, isCertificate } = failedHandshake(error, socket);
+    // Other failures are mostly the probes of load balancers.
+    if (!isCertificate) return;
+    audit?.refused({ caller: null, address, method: 'TLS handshake', target: reason, forwarded: false, client: null });
+  });
+  listener.on('session', (session) => {
+    closeAtExpiry(session, clock);
+  });
+}
+
+function closeAtExpiry(session: ServerHttp2Session, clock: Clock): void {
+  if (session.encrypted !== true || session.destroyed) return;
+  const certificate = (session.socket as TLSSocket).getPeerX509Certificate();
+  if (certificate === undefined) return;
+  const left = certificate.validToDate.getTime() - clock.nowMicros() / 1000;
+  if (left < 0) {
+    session.destroy();
+    return;
+  }
+  let cancel = clock.setTimer(left, () => {
+    // The client connects again, with its renewed certificate.
+    session.close();
+    cancel = clock.setTimer(EXPIRED_CALLS_MILLIS, () => {
+      session.destroy();
+    });
+  });
+  session.once('close', () => {
+    cancel();
+  });
+}

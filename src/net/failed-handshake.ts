@@ -1,0 +1,25 @@
+/**
+ * Explains why a TLS server has not accepted a connection.
+ */
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+
+export interface FailedHandshake {
+  /** Of the other side; empty if it is not known. */
+  readonly address: string;
+  readonly reason: string;
+  /** Whether the other side's certificate was missing or refused. */
+  readonly isCertificate: boolean;
+}
+
+/** Takes the arguments of the event `tlsClientError`. */
+export function failedHandshake(error: Error, socket: TLSSocket): FailedHandshake {
+  // A closed socket has lost its address. The TCP socket below it has kept the one that was read.
+  const address = socket.remoteAddress ?? (socket as { readonly _parent?: Socket })._parent?.remoteAddress ?? '';
+  // After a refused certificate, `error` says only that the socket was closed.
+  const problem = socket.authorizationError as Error | string | null;
+  if (problem !== null)
+    return { address, reason: `its certificate is refused: ${String(problem)}`, isCertificate: true };
+  const isMissing = (error as NodeJS.ErrnoException).code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE';
+  return { address, reason: isMissing ? 'it has no certificate' : error.message, isCertificate: isMissing };
+}

@@ -66,6 +66,7 @@ async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
   }
   restartWithSettings(settings.memoryLimit);
   const logger = createLogger(settings, terminal);
+  const auditLogger = createLogger({ ...settings, logLevel: 'info' }, terminal);
   endOnUnhandledErrors(logger);
   collectByHeapSize(settings.memoryLimit ?? availableMemory());
   // Loads RocksDB, so only the commands that need it import it.
@@ -73,7 +74,7 @@ async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
   const { clock, interrupted } = terminal;
   const onFatal = (error: unknown): never => endProcess(logger, error);
   const start = (fatalDamage: StoreError | null): Promise<Stoppable> =>
-    startServer(settings, { logger, clock, environment, interrupted, onFatal, fatalDamage });
+    startServer(settings, { logger, auditLogger, clock, environment, interrupted, onFatal, fatalDamage });
   let next: Next = { kind: 'again', fatalDamage: null };
   let running: Stoppable | null = null;
   const stopReloading = terminal.onReload?.(() => {

@@ -42,6 +42,8 @@ export interface AccessControlOptions {
   readonly pipeline: ComposedPipeline;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Gets the lines of the audit. Default: `logger`. */
+  readonly auditLogger?: Logger | undefined;
   /** Whether callers must authenticate. If not, every caller may do everything. */
   readonly required: boolean;
   /** The password of the first administrator, if there has never been a user. Null: none. */
@@ -99,15 +101,15 @@ export class AccessControl {
   #isCurrent = false;
 
   /** Follows the store until {@link stop}. The caller owns the pipeline. */
-  constructor({ pipeline, clock, logger, required, ...options }: AccessControlOptions) {
+  constructor({ pipeline, clock, logger, auditLogger = logger, required, ...options }: AccessControlOptions) {
     const { adminPassword = null, operatorToken = null, hasher = new PasswordHasher(), jwt = null } = options;
     const directory = this.#directory;
     this.required = required;
     this.#limits = options.limits ?? new UserLimits(NO_USER_LIMITS, clock);
     this.#pipeline = pipeline;
     this.#clock = clock;
-    this.#trail = new AuditTrail({ pipeline, clock, logger, stream: options.auditStream ?? null });
-    this.audit = new Audit(logger, clock, options.auditScope ?? 'administration', this.#trail);
+    this.#trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
+    this.audit = new Audit(auditLogger, clock, options.auditScope ?? 'administration', this.#trail);
     const follow = (name: AccessStream): SystemStream =>
       pipeline.follow(name, (event) => {
         this.#first.stepDown();
@@ -188,9 +190,20 @@ export class AccessControl {
   }
 
   /** Counts a call of the caller until the returned function is called. See {@link UserLimits}. */
-  enter({ user, by }: Caller, connection: ClientConnection): () => void {
+  enter(caller: Caller, connection: ClientConnection): () => void {
     // A cluster under load must remain repairable.
-    return by === 'operator-token' ? () => undefined : this.#limits.enter(user, connection);
+    if (caller.by === 'operator-token') return () => undefined;
+    return this.#audited(caller, () => this.#limits.enter(caller.user, connection));
+  }
+
+  /** Counts for the audit when `spend` throws, because the caller has reached a limit. */
+  #audited<T>(caller: Caller, spend: () => T): T {
+    try {
+      return spend();
+    } catch (error) {
+      this.audit.limited(caller, caller.address);
+      throw error;
+    }
   }
 
   /**
@@ -239,7 +252,9 @@ export class AccessControl {
       expiresAt: caller.expiresAt,
       rights: () => this.#rights(caller),
       spend: (append) => {
-        this.#limits.append(caller.user, append);
+        this.#audited(caller, () => {
+          this.#limits.append(caller.user, append);
+        });
       },
       refuse: (action, target) => this.#refuse(caller, call, action, target),
     };
@@ -249,6 +264,7 @@ export class AccessControl {
   readonly stop = (): void => {
     this.#stopped.abort(notServing('the server is stopping'));
     this.#first.stop();
+    this.audit.stop();
     this.#trail.stop();
     this.#keys?.stop();
     for (const stream of Object.values(this.#streams)) stream.stop();

@@ -7,6 +7,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import type { AuditTrail } from './audit-trail.ts';
 import type { Caller } from './caller.ts';
+import { RefusalCounts } from './refusal-counts.ts';
 
 /** What is audited besides refusals and administrative calls. */
 export type AuditScope = 'administration' | 'appends' | 'everything';
@@ -31,8 +32,11 @@ export interface AuditEntry {
   readonly client: string | null;
 }
 
-/** Refusals that are logged each second. A client can cause any number of them. */
-const REFUSALS_MAX = 100;
+/**
+ * Refusals of users that get a line each second, and as many of callers without credentials. A
+ * client can cause any number of them, so the rest is counted.
+ */
+export const REFUSALS_MAX = 100;
 /** Longest target in an entry, in characters. */
 const TARGET_MAX = 500;
 
@@ -40,33 +44,47 @@ export class Audit {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #scope: AuditScope;
-  readonly #trail: AuditTrail;
+  readonly #trail: Pick<AuditTrail, 'record'>;
+  readonly #counts: RefusalCounts;
   #second = 0;
-  #refusals = 0;
+  #refusals = { users: 0, strangers: 0 };
 
-  constructor(logger: Logger, clock: Clock, scope: AuditScope, trail: AuditTrail) {
+  constructor(logger: Logger, clock: Clock, scope: AuditScope, trail: Pick<AuditTrail, 'record'>) {
     this.#logger = logger;
     this.#clock = clock;
     this.#scope = scope;
     this.#trail = trail;
+    this.#counts = new RefusalCounts(clock, (fields) => {
+      this.#write(fields);
+    });
   }
 
   /** Writes the line of an administrative call. */
   called(entry: AuditEntry): void {
-    this.#write(entry);
+    this.#write(fieldsOf(entry));
   }
 
-  /** Writes the line of a refusal, unless there are too many. */
+  /** Writes the line of a refusal, or counts it if there are too many. */
   refused(entry: Omit<AuditEntry, 'outcome'>): void {
     const second = Math.floor(this.#clock.monotonicMillis() / 1000);
     if (second !== this.#second) {
-      const left = this.#refusals - REFUSALS_MAX;
-      if (left > 0) this.#logger.warn('audit: refusals left out', { count: left });
       this.#second = second;
-      this.#refusals = 0;
+      this.#refusals = { users: 0, strangers: 0 };
     }
-    this.#refusals += 1;
-    if (this.#refusals <= REFUSALS_MAX) this.#write({ ...entry, outcome: 'denied' });
+    const kind = entry.caller === null ? 'strangers' : 'users';
+    this.#refusals[kind] += 1;
+    if (this.#refusals[kind] <= REFUSALS_MAX) this.#write(fieldsOf({ ...entry, outcome: 'denied' }));
+    else this.#counts.add(entry.caller, entry.address, 'denied');
+  }
+
+  /** Counts a request that has exceeded a limit of its user, or of logins. */
+  limited(caller: Caller | null, address: string): void {
+    this.#counts.add(caller, address, 'limited');
+  }
+
+  /** Writes the counts that are still open. */
+  stop(): void {
+    this.#counts.flush();
   }
 
   /** Whether any appends or reads are audited. */
@@ -76,12 +94,11 @@ export class Audit {
 
   /** Records a use of streams, if it is audited. */
   used(use: Use, entry: AuditEntry): void {
-    if (use === 'change') this.#write(entry);
+    if (use === 'change') this.#write(fieldsOf(entry));
     else if (this.#scope === 'everything' || use === 'append') this.#trail.record(fieldsOf(entry), false);
   }
 
-  #write(entry: AuditEntry): void {
-    const fields = fieldsOf(entry);
+  #write(fields: LogFields): void {
     this.#logger.info('audit', fields);
     this.#trail.record(fields, true);
   }

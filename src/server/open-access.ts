@@ -16,6 +16,7 @@ import { jwtOptions } from './jwt-options.ts';
 export interface AccessParts {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly auditLogger: Logger | undefined;
   readonly pipeline: ComposedPipeline;
   readonly node: Pick<ReplicatedNode, 'admin'>;
   readonly adminPassword: string | null;

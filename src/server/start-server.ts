@@ -57,6 +57,8 @@ import { reportRisks } from './report-risks.ts';
 /** The process-wide parts that a server uses. */
 export interface ServerContext {
   readonly logger: Logger;
+  /** Gets the lines of the audit, whatever the level of `logger` is. Default: `logger`. */
+  readonly auditLogger?: Logger;
   readonly clock: Clock;
   /** The process's environment, which has the address of the Kubernetes API server. */
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -74,7 +76,7 @@ export interface ServerContext {
  * Rejects with an error that `describeFailure` can explain.
  */
 export async function startServer(settings: Settings, context: ServerContext): Promise<Stoppable> {
-  const { logger, clock } = context;
+  const { logger, auditLogger, clock } = context;
   const startedAt = clock.monotonicMillis();
   const label = leaderLabel(settings, context);
   const registry = new MetricsRegistry();
@@ -117,7 +119,16 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const stopMarking = markTime({ pipeline, store: node.store, clock, leads: () => node.admin.leader().self });
     started.push(() => groups.stop(), stopMarking);
 
-    const access = openAccess(settings, { clock, logger, pipeline, node, adminPassword, operatorToken, registry });
+    const access = openAccess(settings, {
+      clock,
+      logger,
+      auditLogger,
+      pipeline,
+      node,
+      adminPassword,
+      operatorToken,
+      registry,
+    });
     started.push(access.stop);
 
     const served = { pipeline, groups, node, tls, access, risks };

@@ -89,11 +89,16 @@ export function prettyLine(line: string): string {
   const { time, level, message, error, ...fields } = JSON.parse(line) as Record<string, unknown>;
   const word = String(level);
   const clock = String(time).slice(11, 23);
-  const pairs = Object.entries(fields).map(([key, value]) => ` ${key}=${plain(value)}`);
+  const pairs = Object.entries(fields).map(([key, value]) => ` ${key}=${printable(plain(value))}`);
   const head = `${clock} ${COLOURS[word] ?? ''}${word.padEnd(5)}\u001b[0m ${String(message)}${pairs.join('')}\n`;
   if (error === undefined) return head;
   const { stack, message: reason } = (error ?? {}) as { stack?: unknown; message?: unknown };
   return `${head}      ${plain(stack ?? reason ?? error).replaceAll('\n', '\n      ')}\n`;
+}
+
+/** Clients choose some values. They must not begin a line of their own, or control the terminal. */
+function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }
 
 function plain(value: unknown): string {

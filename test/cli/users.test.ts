@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { eventually } from '../support/eventually.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
 import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
 import type { CommandResult, ServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -38,6 +39,22 @@ function as(env: Record<string, string>, args: readonly string[], input?: string
 function graveyar(...args: string[]): Promise<CommandResult> {
   return as(ADMIN, args);
 }
+
+it('the audit is logged whatever the log level is', { timeout: 200_000 }, async () => {
+  const [port = 0] = await freePorts(1);
+  const flags = ['--port', `${port}`, '--metrics-port', '0', '--authentication', '--log-level', 'error'];
+  const client = new GraveyarClient(`127.0.0.1:${port}`, { connectMillis: 150_000, deadlineMillis: 150_000 });
+  onTestFinished(() => client.close());
+  const [{ stderr }] = await Promise.all([
+    runGraveyar(['serve', '--data-directory', join(scratch.path, 'quiet'), ...flags], {
+      stopWhen: /"audit"/,
+      timeoutMillis: 150_000,
+    }),
+    client.access.users().catch(String),
+  ]);
+  expect(stderr).toContain('"outcome":"denied"');
+  expect(stderr).not.toContain('"serving"');
+});
 
 describe('a server that requires authentication', () => {
   it('is managed by its administrator, and used with passwords and tokens', async () => {

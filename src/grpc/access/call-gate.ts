@@ -119,6 +119,8 @@ export class CallGate {
       if (isStoreError(error) && error.is('UNAUTHENTICATED')) {
         const target = this.#access.targetOfLogin(authorization);
         this.#access.audit.refused({ method, forwarded, client, caller: null, address, target });
+      } else if (isStoreError(error) && error.is('OVERLOADED')) {
+        this.#access.audit.limited(null, address);
       }
       throw error;
     };

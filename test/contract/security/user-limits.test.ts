@@ -46,6 +46,14 @@ it('limits the appends of a user per second, and not those of others', async () 
   await admin.append('s', [EVENT]);
 });
 
+it('counts the requests over a limit in the audit log', async () => {
+  const { as, audit } = await withLimit('appendsPerSecond', 1);
+  await as().append('s', [EVENT]);
+  await refusalOf(as());
+  const line = { user: 'admin', by: 'password', address: '127.0.0.1', outcome: 'limited', refusals: 1 };
+  await expect.poll(() => audit, PATIENCE).toEqual([line]);
+});
+
 it('limits the bytes that a user appends per second, but not the size of one append', async () => {
   const { as, clock } = await withLimit('appendBytesPerSecond', 1_024);
   const admin = as();

@@ -1,0 +1,47 @@
+// A flood of refusals cannot hide one: each has a line, or is counted for its user and address.
+import { expect, it } from 'vitest';
+import { Audit, REFUSALS_MAX } from '../../../src/security/audit.ts';
+import type { Caller } from '../../../src/security/caller.ts';
+import { COUNTS_MAX } from '../../../src/security/refusal-counts.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
+import type { LogFields } from '../../../src/telemetry/logger.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
+
+const EVE: Caller = { user: 'eve', by: 'token', proof: '', expiresAt: Infinity, address: 'home' };
+
+function scene() {
+  const [clock, lines] = [new ManualClock(), [] as LogFields[]];
+  const logger = { ...silentLogger, info: (_: string, fields: LogFields = {}) => void lines.push(fields) };
+  const audit = new Audit(logger, clock, 'administration', { record: () => undefined });
+  const refuse = (caller: Caller | null, address: string, times = 1): void => {
+    for (let n = 0; n < times; n++) {
+      audit.refused({ caller, address, method: 'm', target: 't', forwarded: false, client: null });
+    }
+  };
+  return { clock, lines, audit, refuse };
+}
+
+it('has a line for a user while strangers flood it, and counts the rest without a later refusal', () => {
+  const { clock, lines, refuse } = scene();
+  refuse(null, 'far', REFUSALS_MAX + 7);
+  refuse(EVE, 'home');
+  expect(lines).toHaveLength(REFUSALS_MAX + 1);
+  expect(lines.at(-1)).toMatchObject({ user: 'eve', target: 't', outcome: 'denied' });
+  refuse(EVE, 'home', REFUSALS_MAX + 1);
+  lines.length = 0;
+  clock.advance(1_000);
+  expect(lines).toEqual([
+    { user: 'eve', by: 'token', address: 'home', outcome: 'denied', refusals: 2 },
+    { user: null, by: null, address: 'far', outcome: 'denied', refusals: 7 },
+  ]);
+});
+
+it('counts the refusals of too many addresses together, and reports them when it stops', () => {
+  const { lines, audit, refuse } = scene();
+  refuse(null, 'far', REFUSALS_MAX);
+  lines.length = 0;
+  for (let n = 0; n < COUNTS_MAX + 3; n++) refuse(null, `address ${n}`);
+  audit.stop();
+  expect(lines).toHaveLength(COUNTS_MAX + 1);
+  expect(lines.at(-1)).toMatchObject({ address: 'others', refusals: 3 });
+});

@@ -25,3 +25,25 @@ export function certificateProblem(certificate: PeerCertificate, host: string | 
   if (host === null || checkServerIdentity(host, certificate) === undefined) return null;
   return `it is valid for ${names}, not for ${host}`;
 }
+
+/**
+ * Returns why the holder of `other` belongs to another cluster, or null. If a wildcard in the
+ * member's `own` certificate covers its `host`, that wildcard names the cluster, and `other` needs a
+ * name within it. Clusters may share an authority, and names like `localhost`.
+ */
+export function clusterProblem(own: Names, host: string, other: Names): string | null {
+  const wildcard = wildcardOf(host.toLowerCase());
+  if (!dnsNames(own).includes(wildcard) || dnsNames(other).map(wildcardOf).includes(wildcard)) return null;
+  return `it has no name within ${wildcard}, so it belongs to another cluster`;
+}
+
+type Names = Pick<PeerCertificate, 'subjectaltname'>;
+
+function wildcardOf(name: string): string {
+  return name.replace(/^[^.]*/, '*');
+}
+
+/** Node quotes names with special characters, and escapes commas in them. */
+function dnsNames({ subjectaltname = '' }: Names): readonly string[] {
+  return subjectaltname.split(', ').flatMap((entry) => /^DNS:([^"]+)$/.exec(entry)?.[1]?.toLowerCase() ?? []);
+}

@@ -4,7 +4,7 @@
  * disk, and invalid input ends only its own connection.
  */
 import type { Socket } from 'node:net';
-import type { TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 import type { TransportReceivers } from '../cluster/transport.ts';
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { InvariantViolation } from '../lib/assert.ts';
@@ -36,7 +36,7 @@ import {
   RECORDS_PAYLOAD_MAX,
 } from './limits.ts';
 import { answerMember } from './member-requests.ts';
-import { certificateProblem } from './member-certificate.ts';
+import { certificateProblem, clusterProblem } from './member-certificate.ts';
 import { PeerRegistry } from './peer-registry.ts';
 import { IncomingTls } from './secure-socket.ts';
 
@@ -158,6 +158,7 @@ export class PeerServer {
     const { clock } = this.#options;
     const never = new AbortController().signal;
     const first = await withDeadline(clock, HANDSHAKE_MILLIS, never, timedOut, (signal) => connection.next(signal));
+    if (secured !== null) checkCluster(secured, host.self().introduction.member.peerAddress);
     if (first.kind === FrameKind.GuestRequest) {
       const answer = await withDeadline(clock, GUEST_MILLIS, never, timedOut, () =>
         answerGuest(first.payload, host, (address) => {
@@ -182,10 +183,7 @@ export class PeerServer {
   #checkCertificate(secured: TLSSocket | null, address: string): void {
     if (secured === null) return;
     const { host = '' } = parseHostPort(address) ?? {};
-    const problem = certificateProblem(secured.getPeerCertificate(), host);
-    if (problem === null) return;
-    const reason = `the caller's certificate is refused: ${problem}`;
-    throw new StoreError('MEMBERSHIP_REFUSED', reason, { reason });
+    refuseCertificate(certificateProblem(secured.getPeerCertificate(), host));
   }
 
   #note(error: unknown, address: string): void {
@@ -230,6 +228,19 @@ async function serveMember(
       throw new StoreError('MEMBERSHIP_REFUSED', reason, { reason });
     }
   }
+}
+
+/** Applies to guests too: a member that waits for a cluster accepts the first offer. */
+function checkCluster(secured: TLSSocket, ownAddress: string): void {
+  const { host = '' } = parseHostPort(ownAddress) ?? {};
+  const own = (secured.getCertificate() ?? {}) as Partial<PeerCertificate>;
+  refuseCertificate(clusterProblem(own, host, secured.getPeerCertificate()));
+}
+
+function refuseCertificate(problem: string | null): void {
+  if (problem === null) return;
+  const reason = `the caller's certificate is refused: ${problem}`;
+  throw new StoreError('MEMBERSHIP_REFUSED', reason, { reason });
 }
 
 function timedOut(): Error {

@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import { describe, expect, it } from 'vitest';
+import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
 import { certificateProblem } from '../../../src/peer/member-certificate.ts';
 import type { TlsMaterial } from '../../../src/net/tls-source.ts';
 import { clusterCertificates } from '../../support/processes/cluster-certificates.ts';
@@ -64,6 +65,37 @@ describe('members with TLS', () => {
     await eventually('both to be refused', () => a.unreachable.includes(2) && plain.unreachable.includes(1));
     await eventually('the reason', () => a.warnings.some((warning) => warning.includes('wrong version number')));
     expect([a.received, plain.received, a.connected, plain.connected]).toEqual([[], [], [], []]);
+  });
+});
+
+describe('clusters that share an authority', () => {
+  const period = { from: new Date(Date.now() - 3_600_000), until: new Date(Date.now() + 3_600_000) };
+  const authority = createAuthority({ name: 'shared', ...period });
+  const tlsOf = (name: string): TlsMaterial => {
+    const hosts = ['localhost', name];
+    const { certificate, key } = issueCertificate(authority, {
+      name: 'a',
+      hosts,
+      purposes: ['server', 'client'],
+      ...period,
+    });
+    return { cert: Buffer.from(certificate), key: Buffer.from(key), ca: Buffer.from(authority.certificate) };
+  };
+
+  it.each([
+    ['*.store-peers.shop.svc', true],
+    ['store-2-0.store-peers.shop.svc', true],
+    ['*.store-peers.other.svc', false],
+    ['*.evil.store-peers.shop.svc', false],
+  ])('a waiting member takes an offer from %s: %j', async (name, isOwn) => {
+    const waiting = await startMember({ id: 2, clusterId: null, tls: tlsOf('*.store-peers.shop.svc') });
+    const { introduction } = waiting.self;
+    const own = { ...introduction.member, peerAddress: 'store-1-0.store-peers.shop.svc:4002' };
+    waiting.self = { ...waiting.self, introduction: { ...introduction, member: own } };
+    (await member(1, tlsOf(name))).transport.setPeers([waiting.peer]);
+    const isRefused = (): boolean => waiting.warnings.some((warning) => warning.includes('belongs to another cluster'));
+    await eventually('a decision', () => waiting.adopted.length > 0 || isRefused());
+    expect([waiting.adopted.length > 0, isRefused()]).toEqual([isOwn, !isOwn]);
   });
 });
 

@@ -6,6 +6,7 @@ import {
   AddLearnerResponse,
   BootstrapRequest,
   DiscardRequest,
+  HealRequest,
   GetErasureRequest,
   GetErasureResponse,
   ClusterService,
@@ -129,6 +130,15 @@ export class ClusterClient {
     return this.#caller.unary(ClusterService.discard.path, request, ignored, options);
   }
 
+  /**
+   * Has the leader make a quarantined member discard its data and join again. Resolves when the new
+   * member is a learner; it gets the old vote when it has caught up. Safe to repeat.
+   */
+  heal(memberId: number, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array => HealRequest.encode({ memberId: checkId(memberId) }).finish();
+    return this.#caller.unary(ClusterService.heal.path, request, ignored, options);
+  }
+
   /** Adds the member at a peer address as a learner. With `memberId`, only if it has that id. */
   addLearner(peerAddress: string, options: AddLearnerOptions = {}): Promise<ClusterMember> {
     const request = (): Uint8Array =>
@@ -145,7 +155,7 @@ export class ClusterClient {
   }
 
   /**
-   * Creates an invitation for one new process (`graveyar serve --join … --join-token …`). It is
+   * Creates an invitation for one new process (`graveyar serve --join-token-file …`). It is
    * valid for an hour by default, for a week at most. Only this answer contains the token.
    */
   invite(options: InviteOptions = {}): Promise<Invitation> {

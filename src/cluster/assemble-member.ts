@@ -102,8 +102,9 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     discard: () => {
       discard(null);
     },
+    heal: (id, own): Promise<void> => healing.order(id, own),
   });
-  const healing = new Healing({ ...parts, admin, signal });
+  const healing: Healing = new Healing({ ...parts, admin, leadership, signal });
   const keyRotation = new KeyRotation({ ...parts, admin, signal });
   const joins = new JoinRequests({ ...parts, discovery, admin, signal });
   const selfDescription = new SelfDescription({ ...parts, joins, signal });

@@ -98,7 +98,7 @@ export interface LeaderHint {
   readonly self: boolean;
 }
 
-/** Lets one process join the cluster (`--join-token`). */
+/** Lets one process join the cluster (`--join-token-file`). */
 export interface InvitationToken {
   readonly token: string;
   /** Microseconds since the epoch. */
@@ -139,6 +139,13 @@ export interface ClusterAdmin {
    * quarantined, and while it leads.
    */
   discard(memberId: number): Promise<void>;
+
+  /**
+   * Makes the quarantined member `memberId` discard its data and join again. Resolves when the new
+   * member is a learner, which later gets the old vote. MEMBERSHIP_REFUSED when the member is not
+   * quarantined, or when its data may still be needed.
+   */
+  heal(memberId: number, signal: AbortSignal): Promise<void>;
 
   /**
    * Invites one process to join, within `validMillis` from now. The token is returned only once,

@@ -139,7 +139,7 @@ function copyOf({ fileSystem, path }: DataPlaces): ConfigurationCopy {
 function beyondRepair({ path }: DataPlaces, damage: StoreError, hasTransport: boolean): StoreError {
   if (!damage.is('STORAGE_CORRUPT')) return damage;
   const rejoin = hasTransport
-    ? '; if the cluster has other members, start this one with an empty data directory, --join and --join-token instead'
+    ? '; if the cluster has other members, start this one with an empty data directory, --join and --join-token-file instead'
     : '';
   const advice =
     `run "graveyar check ${path}" to see the damage, and restore the directory from a backup or another copy${rejoin}. ` +

@@ -64,10 +64,15 @@ export class SelfRepair {
     return healsItself && !this.#isOver && kind !== undefined && kind !== 'diverged-log' && !driver.leading;
   }
 
-  /** The leader answered with this invitation, or with none. */
-  invited(token: string | null): void {
-    if (token === null || !this.isWanted) return;
+  /**
+   * The leader answered with this invitation, or with none. One that this member has not `asked`
+   * for is an administrator's order.
+   */
+  invited(token: string | null, asked: boolean): void {
+    if (token === null || this.#isOver) return;
     const { quarantine, driver, addresses, discard, logger } = this.#parts;
+    const mayObey = quarantine.reason !== null && !(driver.leading && quarantine.hasSoundLog);
+    if (!(asked ? this.isWanted : mayObey)) return;
     const others = driver.configuration.members.filter(({ id }) => id !== driver.id);
     const known = new Set([...others.map(({ peerAddress }) => peerAddress), ...addresses]);
     this.#isOver = true;

@@ -17,6 +17,7 @@ import {
   DiscardRequest,
   GetErasureRequest,
   GetErasureResponse,
+  HealRequest,
   InviteRequest,
   InviteResponse,
   ListMembersResponse,
@@ -88,6 +89,7 @@ export function clusterMethods({
     getErasure: atLeader('getErasure', getErasure, true),
     bootstrap: unary(changes.bootstrap),
     discard: unary(changes.discard),
+    heal: atLeader('heal', changes.heal, true),
     addLearner: atLeader('addLearner', changes.addLearner, false),
     invite: atLeader('invite', changes.invite, false),
     rotateKey: atLeader('rotateKey', changes.rotateKey, true),
@@ -108,6 +110,7 @@ export function clusterMethods({
 interface Changes {
   readonly bootstrap: UnaryMethod<readonly [string, number], void>;
   readonly discard: UnaryMethod<number, void>;
+  readonly heal: UnaryMethod<number, void>;
   readonly addLearner: UnaryMethod<readonly [string, number | undefined], MemberStatus>;
   readonly invite: UnaryMethod<number, InvitationToken>;
   readonly rotateKey: UnaryMethod<null, void>;
@@ -132,6 +135,12 @@ function changesOf(admin: ClusterAdmin): Changes {
     discard: {
       read: (message) => required('member_id', decodeRequest(DiscardRequest, message).memberId),
       run: (id) => admin.discard(id),
+      target: String,
+      encode,
+    },
+    heal: {
+      read: (message) => required('member_id', decodeRequest(HealRequest, message).memberId),
+      run: (id, signal) => admin.heal(id, signal),
       target: String,
       encode,
     },

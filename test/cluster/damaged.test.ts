@@ -60,6 +60,40 @@ describe('a member whose state cannot be opened', { timeout: 300_000 }, () => {
     expect(await cluster.client({ discover: false }, [node]).readStream('s').toArray()).toHaveLength(4);
   });
 
+  it('is healed by one command with authentication, although it cannot read its users', async () => {
+    const credentials = { username: 'admin', password: 'correct horse' };
+    const file = join(directory.path, 'password');
+    await writeFile(file, credentials.password);
+    const flags = ['--authentication', '--admin-password-file', file];
+    cluster = await startCluster(directory.path, 3, { flags, client: { credentials } });
+    const client = cluster.client();
+    await client.append('s', [{ type: 't' }]);
+    const node = await cluster.leader();
+    const before = await client.cluster.members();
+    await expect(client.cluster.heal(before[0]?.id ?? 0)).rejects.toThrow('no quarantined member with this id');
+    await node.stop();
+    await flipBits(join(node.dataDirectory, 'state'), /^MANIFEST-/);
+    await node.start();
+    const leader = await cluster.leader(
+      (members) =>
+        members.filter(({ healthy }) => healthy === true).length === 2 &&
+        members.some(({ quarantine }) => quarantine !== null),
+    );
+
+    const env = { GRAVEYAR_USERNAME: credentials.username, GRAVEYAR_PASSWORD: credentials.password };
+    const healed = await runGraveyar(['cluster', 'rejoin', node.name, '--address', leader.address], {
+      env,
+      timeoutMillis: 200_000,
+    });
+    expect(healed.stdout, healed.stderr).toMatch(/^node-\d has rejoined with new data/);
+    await cluster.leader(
+      (members) => members.length === 3 && members.every(({ healthy, role }) => healthy === true && role !== 'learner'),
+    );
+    expect(await cluster.client({ discover: false }, [node]).readStream('s').toArray()).toHaveLength(1);
+    const audited = { method: 'graveyar.v1.Cluster/Heal', user: 'admin', outcome: 'ok' };
+    expect(cluster.nodes.flatMap((one) => one.process?.log ?? [])).toContainEqual(expect.objectContaining(audited));
+  });
+
   it('heals itself with --heal rejoin', async () => {
     cluster = await startCluster(directory.path, 3, { flags: ['--heal', 'rejoin'] });
     const client = cluster.client();

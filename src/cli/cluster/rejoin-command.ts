@@ -1,7 +1,7 @@
 /**
  * `graveyar cluster rejoin`: repairs a quarantined member. The member discards its data and joins
  * again under a new id. The other members replicate the data to it, and it replaces its old self as
- * a voter.
+ * a voter. If the member cannot authenticate the command, the leader does all this instead.
  *
  * Invariant: the command can be repeated after any interruption and continues where it stopped. For
  * a learner that was just removed, it prints the command that continues.
@@ -30,6 +30,8 @@ Example:
 /** How long the member may take to restart with an empty data directory. */
 const START_MILLIS = 60_000;
 const PAUSE_MILLIS = 500;
+/** A member that cannot read its users keeps a call waiting, and then has it repeated. */
+const ANSWER_MILLIS = 4_000;
 
 interface RejoinFlags extends ServerFlags {
   readonly json?: boolean;
@@ -56,7 +58,19 @@ async function rejoin(client: GraveyarClient, name: string, flags: RejoinFlags, 
     withClient({ ...flags, address: clientAddress }, terminal, work, { discover: false });
   const members = await client.cluster.members();
   const old = quarantinedMember(members, name) ?? (await emptiedMember(members, name, at));
-  await at(old, (own) => discardData(own, old));
+  const isDiscarded = await at(old, (own) => discardData(own, old));
+  const added = await (isDiscarded ? replace : healThroughLeader)(client, old, flags.wait, terminal);
+  if (flags.json === true) await writeJson(terminal.stdout, { removed: old.id, added: added.id });
+  else await write(terminal.stdout, `${old.name} has rejoined with new data as member ${added.id} (was ${old.id})\n`);
+}
+
+/** Adds the emptied member again, in place of its old self. Returns the new member. */
+async function replace(
+  client: GraveyarClient,
+  old: ClusterMember,
+  waitMillis: number,
+  terminal: Terminal,
+): Promise<ClusterMember> {
   // A voter stays in the cluster until the new member replaces it. A learner must be removed first,
   // because two learners cannot have the same name.
   if (old.role === 'learner') await client.cluster.remove(old.id);
@@ -66,12 +80,34 @@ async function rejoin(client: GraveyarClient, name: string, flags: RejoinFlags, 
       terminal.stderr.write(`${nameOf(old)} was removed. Add it: graveyar cluster add-learner ${old.peerAddress}\n`);
     throw error;
   });
-  const options = { cluster: client.cluster, learner: added, terminal, waitMillis: flags.wait };
+  const options = { cluster: client.cluster, learner: added, terminal, waitMillis };
   if (old.role !== 'learner') {
     await onceCaughtUp(options, (call) => client.cluster.replace(old.id, added.id, call));
   }
-  if (flags.json === true) await writeJson(terminal.stdout, { removed: old.id, added: added.id });
-  else await write(terminal.stdout, `${old.name} has rejoined with new data as member ${added.id} (was ${old.id})\n`);
+  return added;
+}
+
+/** Has the leader repair the member, and waits until it has. Returns the new member. */
+async function healThroughLeader(
+  { cluster }: GraveyarClient,
+  old: ClusterMember,
+  waitMillis: number,
+  { clock, interrupted }: Terminal,
+): Promise<ClusterMember> {
+  await cluster.heal(old.id, { signal: interrupted, deadlineMillis: START_MILLIS });
+  const end = clock.monotonicMillis() + waitMillis;
+  for (;;) {
+    const named = (await cluster.members()).filter(({ name }) => name === old.name);
+    const [added] = named;
+    if (added !== undefined && named.every(({ id }) => id !== old.id)) return added;
+    if (clock.monotonicMillis() > end) {
+      throw new CommandFailure(
+        `${old.name} has not caught up yet; the leader gives it its vote when it has`,
+        EXIT.unavailable,
+      );
+    }
+    await delay(clock, PAUSE_MILLIS, interrupted);
+  }
 }
 
 /**
@@ -120,11 +156,15 @@ function membersNamed(members: readonly ClusterMember[], name: string): ClusterM
 
 /**
  * Makes the member discard its data. `own` connects to that member. An earlier run of this command
- * may have done so already.
+ * may have done so already. False: the member does not admit the call.
  */
-async function discardData(own: GraveyarClient, { id }: ClusterMember): Promise<void> {
-  const { memberId } = await own.cluster.status();
-  if (memberId === id) await own.cluster.discard(id);
+async function discardData(own: GraveyarClient, { id }: ClusterMember): Promise<boolean> {
+  const state = await own.cluster.status({ deadlineMillis: ANSWER_MILLIS }).catch((error: unknown) => {
+    if (error instanceof GraveyarError && error.code !== 'UNAVAILABLE') return null;
+    throw error;
+  });
+  if (state?.memberId === id) await own.cluster.discard(id);
+  return state !== null;
 }
 
 /** Adds the member as a learner once it has restarted. */

@@ -35,10 +35,10 @@ const ROUND_MILLIS = 5_000;
  */
 const CONFLICT_MILLIS = 10_000;
 
-/** Gives invitations to members that ask to join again. */
+/** Gives invitations to members that ask to join again, or are ordered to. */
 export interface Inviter {
   /** Null: member `id` may not join again, or not yet. */
-  tokenFor(id: number): string | null;
+  tokenFor(id: number, asks: boolean): string | null;
 }
 
 export interface AttesterParts extends StartReviewParts, HistoryReviewParts {
@@ -117,7 +117,7 @@ export class Attester {
       ...this.#own(from),
       historyThere: this.#parts.state.history.at(other.history.end),
       termThere: this.#histories.committedTerm(other.applied.index),
-      invitation: other.asksToRejoin ? inviter.tokenFor(from) : null,
+      invitation: inviter.tokenFor(from, other.asksToRejoin),
     });
   }
 
@@ -168,7 +168,7 @@ export class Attester {
         this.#histories.answered(id, own, answer);
         this.#take(id, answer);
         this.#review.answered(id, answer);
-        this.#parts.selfRepair.invited(answer.invitation);
+        this.#parts.selfRepair.invited(answer.invitation, own.asksToRejoin);
       }
       this.#decide();
       // A member that answered before this start was recognised has not remembered it yet.

@@ -77,6 +77,10 @@ export class CqlAdmin implements ClusterAdmin {
     return refused('without data of their own');
   }
 
+  heal(): Promise<never> {
+    return refused('without data of their own');
+  }
+
   invite(): Promise<never> {
     return refused('added by starting them');
   }

@@ -82,7 +82,7 @@ class Search {
   async askToJoin(addresses: readonly string[], token: string | undefined): Promise<void> {
     const { transport, clock } = this.#parts;
     if (token === undefined) {
-      const advice = 'graveyar cluster add-learner, or start with --join-token (graveyar cluster invite)';
+      const advice = 'graveyar cluster add-learner, or start with --join-token-file (graveyar cluster invite)';
       this.#logOnce('info', 'this member has no invitation: it waits to be added', { advice });
       return;
     }

@@ -1,6 +1,7 @@
 /**
  * Lets quarantined members that were started with `--heal rejoin` give up their data and join again
- * by themselves. Runs on every member; only the leader acts.
+ * by themselves, and makes others do so when an administrator orders it. Runs on every member; only
+ * the leader acts.
  *
  * The leader answers such a member with an invitation that names it. The member discards its data
  * and joins with the invitation, as a new learner. Once the learner has caught up, the leader gives
@@ -10,19 +11,21 @@
  * while no other member is being healed. The invitations are part of the configuration, so that
  * both hold across leader changes, and the next leader completes what was begun.
  */
-import { isStoreError } from '../../domain/errors.ts';
+import { isStoreError, membershipRefused } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { ClusterAdmin, ClusterStatus } from '../cluster-admin.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
+import type { Leadership } from '../leadership/leadership.ts';
 import type { Invitation } from './cluster-secrets.ts';
 import type { RaftAdmin } from './raft-admin.ts';
 
 export interface HealingParts {
   readonly driver: RaftDriver;
   readonly admin: RaftAdmin & ClusterAdmin;
+  readonly leadership: Pick<Leadership, 'assertLeading'>;
   readonly clock: Clock;
   readonly observer: ClusterObserver;
   readonly logger: Logger;
@@ -64,6 +67,8 @@ export class Healing {
   readonly #parts: HealingParts;
   /** Tokens that this leader has made, by the member that they are for. */
   readonly #tokens = new Map<number, string>();
+  /** One for each call of {@link order} in progress. */
+  readonly #orders = new Set<{ readonly id: number }>();
   #inviting = false;
   #completing = false;
   /** The last refusal, which is logged once. */
@@ -74,11 +79,42 @@ export class Healing {
   }
 
   /**
-   * The invitation for member `id`, which asks to be healed. Null: it may not, or the invitation is
-   * not committed yet; the member asks again.
+   * Gives member `id` an invitation without its request, for as long as the call lasts. See
+   * `ClusterAdmin.heal`.
    */
-  tokenFor(id: number): string | null {
+  async order(id: number, signal: AbortSignal): Promise<void> {
+    const { driver, admin, leadership, clock } = this.#parts;
+    const invitations = (): readonly Invitation[] =>
+      driver.configuration.secrets.invitations.filter(({ replaces }) => replaces === id);
+    leadership.assertLeading();
+    // After an earlier order, the member may have discarded its data already.
+    if (invitations().length === 0) {
+      const status = admin.status();
+      const isQuarantined = status.members.some((one) => one.id === id && one.quarantine !== null);
+      const refusal = isQuarantined
+        ? refusalToHeal(status, driver.configuration.secrets.invitations, id, clock.nowMicros())
+        : 'the cluster has no quarantined member with this id';
+      if (refusal !== null) throw membershipRefused(`member ${id} cannot be healed: ${refusal}`);
+    }
+    const order = { id };
+    this.#orders.add(order);
+    try {
+      while (!invitations().some(({ usedBy }) => usedBy !== null)) {
+        await delay(clock, driver.electionMillis / 10, signal);
+        leadership.assertLeading();
+      }
+    } finally {
+      this.#orders.delete(order);
+    }
+  }
+
+  /**
+   * The invitation for member `id`, if it `asks` to be healed or that is ordered. Null: it may not,
+   * or the invitation is not committed yet; the member asks again.
+   */
+  tokenFor(id: number, asks: boolean): string | null {
     const { driver, admin, clock, logger } = this.#parts;
+    if (!asks && ![...this.#orders].some((order) => order.id === id)) return null;
     if (!admin.leader().self || this.#inviting) return null;
     const { invitations } = driver.configuration.secrets;
     const now = clock.nowMicros();

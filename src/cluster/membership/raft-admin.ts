@@ -40,6 +40,8 @@ import type { RemovalWatch } from './removal-watch.ts';
 export interface RaftAdminParts extends StatusParts {
   /** Has the member closed, and its data discarded then. */
   readonly discard: () => void;
+  /** See `Healing.order`. */
+  readonly heal: ClusterAdmin['heal'];
   readonly driver: RaftDriver;
   readonly records: PeerRecords;
   readonly attester: Pick<Attester, 'refresh'>;
@@ -98,6 +100,10 @@ export class RaftAdmin implements ClusterAdmin {
     if (reason !== null) return Promise.reject(membershipRefused(reason));
     discard();
     return Promise.resolve();
+  }
+
+  heal(memberId: number, signal: AbortSignal): Promise<void> {
+    return this.#parts.heal(memberId, signal);
   }
 
   async addLearner(peerAddress: string, signal: AbortSignal, memberId?: number): Promise<MemberStatus> {

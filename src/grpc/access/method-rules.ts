@@ -66,6 +66,7 @@ const cluster: Rules<typeof ClusterService> = {
   replace: changesCluster,
   transferLeadership: changesCluster,
   discard: changesCluster,
+  heal: changesCluster,
 };
 
 const access: Rules<typeof AccessService> = {

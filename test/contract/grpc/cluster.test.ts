@@ -52,6 +52,7 @@ async function leaderOf(
     waitForLeader: () => Promise.resolve(hint),
     bootstrap: notExpected,
     discard: notExpected,
+    heal: notExpected,
     rotateKey: notExpected,
     addLearner: async (address) => {
       await note('add', address);

@@ -67,6 +67,7 @@ const CLUSTER: Record<keyof typeof ClusterService, string> = {
   replace: /*           */ 'd d a d d d d a',
   transferLeadership: /**/ 'd d a d d d d a',
   discard: /*           */ 'd d a d d d d a',
+  heal: /*              */ 'd d a d d d d a',
 };
 
 /** Which consumer groups an owner may use: see groups.test.ts. */

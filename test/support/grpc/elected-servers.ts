@@ -46,6 +46,7 @@ export async function server(given?: EventPipeline, options: Partial<GrpcServerO
     bootstrap: notExpected,
     discard: notExpected,
     rotateKey: notExpected,
+    heal: notExpected,
     addLearner: notExpected,
     invite: notExpected,
     promote: () => (state.refusal === null ? Promise.resolve() : Promise.reject(state.refusal)),

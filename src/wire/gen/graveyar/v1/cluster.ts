@@ -321,6 +321,16 @@ export interface DiscardRequest {
 export interface DiscardResponse {
 }
 
+/** Names the quarantined member. */
+export interface HealRequest {
+  /** Its id before it is healed. */
+  memberId: number;
+}
+
+/** A new member has joined in its place. */
+export interface HealResponse {
+}
+
 /** Names the erasure. */
 export interface GetErasureRequest {
   /** The position that EraseEvents or EraseStream returned. */
@@ -1885,6 +1895,87 @@ export const DiscardResponse: MessageFns<DiscardResponse> = {
   },
 };
 
+function createBaseHealRequest(): HealRequest {
+  return { memberId: 0 };
+}
+
+export const HealRequest: MessageFns<HealRequest> = {
+  encode(message: HealRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.memberId !== 0) {
+      writer.uint32(8).uint64(message.memberId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HealRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHealRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.memberId = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHealResponse(): HealResponse {
+  return {};
+}
+
+export const HealResponse: MessageFns<HealResponse> = {
+  encode(_: HealResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HealResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHealResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseGetErasureRequest(): GetErasureRequest {
   return { position: 0 };
 }
@@ -2120,7 +2211,7 @@ export const ClusterService = {
     responseDeserialize: (value: Buffer): AddLearnerResponse => AddLearnerResponse.decode(value),
   },
   /**
-   * Creates an invitation that lets one new process join (--join-token). It survives leader
+   * Creates an invitation that lets one new process join (--join-token-file). It survives leader
    * changes.
    */
   invite: {
@@ -2205,6 +2296,21 @@ export const ClusterService = {
     responseDeserialize: (value: Buffer): DiscardResponse => DiscardResponse.decode(value),
   },
   /**
+   * Makes a quarantined member discard its data and join again, without a call to that member,
+   * which may be unable to authenticate one. Answers once the new member is a learner; the leader
+   * gives it the old vote when it has caught up. Safe to repeat. Refused (MEMBERSHIP_REFUSED) unless
+   * the member is quarantined and a majority of the voters is healthy without it.
+   */
+  heal: {
+    path: "/graveyar.v1.Cluster/Heal" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: HealRequest): Buffer => Buffer.from(HealRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): HealRequest => HealRequest.decode(value),
+    responseSerialize: (value: HealResponse): Buffer => Buffer.from(HealResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HealResponse => HealResponse.decode(value),
+  },
+  /**
    * Returns how far the members have carried out an erasure. It is done when the erased content is
    * in no file of any member's data directory. A member that does not answer keeps it open.
    */
@@ -2250,7 +2356,7 @@ export interface ClusterServer extends UntypedServiceImplementation {
   /** Adds the member at an address as a learner. It must not belong to a cluster yet. */
   addLearner: handleUnaryCall<AddLearnerRequest, AddLearnerResponse>;
   /**
-   * Creates an invitation that lets one new process join (--join-token). It survives leader
+   * Creates an invitation that lets one new process join (--join-token-file). It survives leader
    * changes.
    */
   invite: handleUnaryCall<InviteRequest, InviteResponse>;
@@ -2276,6 +2382,13 @@ export interface ClusterServer extends UntypedServiceImplementation {
    * member is quarantined, when another member is named, and while the member leads.
    */
   discard: handleUnaryCall<DiscardRequest, DiscardResponse>;
+  /**
+   * Makes a quarantined member discard its data and join again, without a call to that member,
+   * which may be unable to authenticate one. Answers once the new member is a learner; the leader
+   * gives it the old vote when it has caught up. Safe to repeat. Refused (MEMBERSHIP_REFUSED) unless
+   * the member is quarantined and a majority of the voters is healthy without it.
+   */
+  heal: handleUnaryCall<HealRequest, HealResponse>;
   /**
    * Returns how far the members have carried out an erasure. It is done when the erased content is
    * in no file of any member's data directory. A member that does not answer keeps it open.
@@ -2362,7 +2475,7 @@ export interface ClusterClient extends Client {
     callback: (error: ServiceError | null, response: AddLearnerResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Creates an invitation that lets one new process join (--join-token). It survives leader
+   * Creates an invitation that lets one new process join (--join-token-file). It survives leader
    * changes.
    */
   invite(
@@ -2485,6 +2598,24 @@ export interface ClusterClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DiscardResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Makes a quarantined member discard its data and join again, without a call to that member,
+   * which may be unable to authenticate one. Answers once the new member is a learner; the leader
+   * gives it the old vote when it has caught up. Safe to repeat. Refused (MEMBERSHIP_REFUSED) unless
+   * the member is quarantined and a majority of the voters is healthy without it.
+   */
+  heal(request: HealRequest, callback: (error: ServiceError | null, response: HealResponse) => void): ClientUnaryCall;
+  heal(
+    request: HealRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: HealResponse) => void,
+  ): ClientUnaryCall;
+  heal(
+    request: HealRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: HealResponse) => void,
   ): ClientUnaryCall;
   /**
    * Returns how far the members have carried out an erasure. It is done when the erased content is

@@ -67,6 +67,10 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
     command.exitOverride().configureOutput({
       writeOut: (text) => terminal.stdout.write(text),
       writeErr: (text) => terminal.stderr.write(text),
+      // The value of an unknown flag may be a secret.
+      outputError: (text, write) => {
+        write(text.replace(/(unknown option '[^='\s]+)=.*'/s, "$1'"));
+      },
       getOutHelpWidth: () => terminal.stdout.columns ?? 120,
       getErrHelpWidth: () => terminal.stderr.columns ?? 120,
     });

@@ -37,6 +37,7 @@ const OTHER_VARIABLES: ReadonlySet<string> = new Set([
   'GRAVEYAR_PASSWORD',
   'GRAVEYAR_TOKEN',
   'GRAVEYAR_TOKEN_FILE',
+  'GRAVEYAR_SOURCE_PASSWORD',
 ]);
 
 /** The settings are invalid. `problems` has one line for each error. */
@@ -214,13 +215,13 @@ function checkCluster(settings: Settings, problems: string[]): void {
     );
   }
   if (settings.joinToken !== null && join === null) {
-    problems.push('--join-token: needs --join with the addresses of members');
+    problems.push('GRAVEYAR_JOIN_TOKEN: needs --join with the addresses of members');
   }
   if (settings.joinTokenFile !== null && join === null) {
     problems.push('--join-token-file: needs --join with the addresses of members');
   }
   if (settings.joinToken !== null && settings.joinTokenFile !== null) {
-    problems.push('--join-token and --join-token-file: cannot be combined');
+    problems.push('GRAVEYAR_JOIN_TOKEN and --join-token-file: cannot be combined');
   }
   if (waitForCluster && (initialMembers !== null || join !== null)) {
     problems.push('--wait-for-cluster: cannot be combined with --initial-members or --join');

@@ -62,7 +62,7 @@ export const settings = {
     secret: true,
     flagless: true,
   },
-  cqlPasswordFile: optionalTextSetting('file with that password', '<path>'),
+  cqlPasswordFile: optionalTextSetting("file with that user's password; or set GRAVEYAR_CQL_PASSWORD", '<path>'),
   cqlTlsAuthority: optionalTextSetting(
     "PEM file with the CA of the database's certificates; enables TLS to the database",
     '<path>',
@@ -73,9 +73,10 @@ export const settings = {
   joinToken: {
     ...optionalTextSetting('token that lets one new member join that cluster (graveyar cluster invite)', '<token>'),
     secret: true,
+    flagless: true,
   },
   joinTokenFile: optionalTextSetting(
-    'file with that token, which keeps it out of the list of processes; read only to join',
+    'file with a token that lets one new member join that cluster (graveyar cluster invite); or set GRAVEYAR_JOIN_TOKEN',
     '<path>',
   ),
   heal: wordSetting(
@@ -165,7 +166,10 @@ export const settings = {
     secret: true,
     flagless: true,
   },
-  adminPasswordFile: optionalTextSetting('file with that password', '<path>'),
+  adminPasswordFile: optionalTextSetting(
+    'file with the password of the user "admin", which is created if there has never been a user; or set GRAVEYAR_ADMIN_PASSWORD',
+    '<path>',
+  ),
   audit: wordSetting(
     'what the audit log records besides refused calls: administration (administrative calls), appends (those and appends), or everything (reads too); needs --authentication',
     AUDIT_SCOPES,

@@ -17,16 +17,16 @@ export function clusterFlags(
   return ['--name', name, ...peerFlags(host, peerPort), '--initial-members', list];
 }
 
-/** The flags of a member that joins `others` with this invitation token. */
+/** The flags of a member that joins `others` with the invitation in this file. */
 export function joinFlags(
   name: string,
   host: Host,
   peerPort: number,
   others: readonly Member[],
-  token: string,
+  tokenFile: string,
 ): string[] {
   const list = others.map(({ peerAddress }) => peerAddress).join(',');
-  return ['--name', name, ...peerFlags(host, peerPort), '--join', list, '--join-token', token];
+  return ['--name', name, ...peerFlags(host, peerPort), '--join', list, '--join-token-file', tokenFile];
 }
 
 /**

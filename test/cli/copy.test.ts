@@ -1,5 +1,5 @@
 // `graveyar copy` between data directories, with real servers before and after.
-import { cp, rm } from 'node:fs/promises';
+import { cp, rm, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openDirectorySource } from '../../src/cluster/copy/directory-source.ts';
 import { openDirectoryTarget } from '../../src/cluster/copy/directory-target.ts';
@@ -37,7 +37,8 @@ it('moves a store in two runs to a directory that other members can join', async
     ['--authentication', '--name', 'a', '--port', a, '--peer-port', aPeer],
     async (client) => {
       expect(await seenBy(client)).toEqual(before);
-      const join = ['--join', `127.0.0.1:${aPeer}`, `--join-token=${(await client.cluster.invite()).token}`];
+      await writeFile(at('token'), (await client.cluster.invite()).token);
+      const join = ['--join', `127.0.0.1:${aPeer}`, '--join-token-file', at('token')];
       const flags = ['--authentication', '--name', 'b', '--port', b, '--peer-port', bPeer, ...join];
       expect(await withServer(at('joined'), flags, seenBy)).toEqual(before);
       expect(await client.append('deleted', [{ type: 'again' }])).toMatchObject({ firstRevision: 3000 });

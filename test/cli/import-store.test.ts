@@ -48,8 +48,10 @@ describe('an import from a store', () => {
     await old.setStreamMetadata('cut', { truncateBefore: 1 });
     await old.deleteStream('gone', { tombstone: true });
     const run = (password: string, ...flags: string[]): ReturnType<typeof runGraveyar> => {
-      const from = `kurrentdb://admin:${encodeURIComponent(password)}@${source.address}?tls=false`;
-      return runGraveyar(['import', '--from', from, '--address', target.address, ...flags]);
+      const from = `kurrentdb://admin@${source.address}?tls=false`;
+      return runGraveyar(['import', '--from', from, '--address', target.address, ...flags], {
+        env: { GRAVEYAR_SOURCE_PASSWORD: password },
+      });
     };
     const refused = await run('not-the-password');
     expect(refused.code).toBe(1);
@@ -113,8 +115,9 @@ describe('an import from a store', () => {
   it('refuses a user from whom the source hides streams', async () => {
     const [source, target] = [await startSecured({ more: kurrentMethods }), await serviceOfTest()];
     await source.as().access.setUser('ann', { password: 'password1', roles: ['reader'] });
-    const from = `kurrentdb://ann:password1@${source.address}?tls=false`;
-    const { stderr } = await runGraveyar(['import', '--from', from, '--address', target.address]);
+    const from = `kurrentdb://ann@${source.address}?tls=false`;
+    const env = { GRAVEYAR_SOURCE_PASSWORD: 'password1' };
+    const { stderr } = await runGraveyar(['import', '--from', from, '--address', target.address], { env });
     expect(stderr).toContain('needs an administrator');
   });
 

@@ -96,13 +96,10 @@ describe.each([
 
   if (!isInPods) {
     it('can be imported', async () => {
-      const { stdout, stderr } = await runGraveyar([
-        'import',
-        '--from',
-        discovering(),
-        '--address',
-        (await serviceOfTest()).address,
-      ]);
+      const { stdout, stderr } = await runGraveyar(
+        ['import', '--from', discovering().replace(':changeit@', '@'), '--address', (await serviceOfTest()).address],
+        { env: { GRAVEYAR_SOURCE_PASSWORD: 'changeit' } },
+      );
       expect(stdout, stderr).toContain(`imported ${sdks.length} events`);
     });
   }

@@ -45,7 +45,7 @@ Kubernetes, the GraveyarCluster resource also requires a ready pod and a volume 
 Examples:
   graveyar cluster members
   graveyar cluster transfer node-2
-  graveyar serve --name node-4 --join 10.0.0.1:4002 --join-token $(graveyar cluster invite)
+  GRAVEYAR_JOIN_TOKEN=$(graveyar cluster invite) graveyar serve --name node-4 --join 10.0.0.1:4002
   graveyar cluster add-learner 10.0.0.4:4002 && graveyar cluster promote node-4
   graveyar cluster replace node-2 node-4`;
 

@@ -56,7 +56,7 @@ turn on --authentication afterwards. After an interruption, run the same command
 scavenge in between.
 
 Examples:
-  graveyar import --from 'kurrentdb://admin:changeit@old-store:2113?tlsCaFile=ca.crt'
+  GRAVEYAR_SOURCE_PASSWORD=changeit graveyar import --from 'kurrentdb://admin@old-store:2113?tlsCaFile=ca.crt'
   graveyar import events.ndjson
   zcat events.ndjson.gz | graveyar import -
   graveyar import events.ndjson --keep-times --address new-store:4000`;

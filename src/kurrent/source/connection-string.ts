@@ -1,6 +1,6 @@
 /**
  * Parses the connection strings of this protocol's SDKs. Pure. Errors never repeat the string,
- * because it may contain a password.
+ * because it may contain a password by mistake.
  */
 import { unescape } from 'node:querystring';
 import { invalidArgument } from '../../domain/validate-text.ts';
@@ -20,12 +20,22 @@ export interface SourceAddress {
 const FORM = /^(?:kurrentdb|kurrent|kdb|esdb)(?:\+discover)?:\/\/(?:([^/?]*)@)?([^/?@]+)\/?(?:\?(.*))?$/iu;
 const DEFAULT_PORT = 2113;
 
-/** Ignores options that only concern SDKs. Throws INVALID_ARGUMENT for `field`. */
-export function parseConnectionString(text: string, field: string): SourceAddress {
+/** The variable with the password of the user that the string names. */
+export const PASSWORD_VARIABLE = 'GRAVEYAR_SOURCE_PASSWORD';
+
+/**
+ * Ignores options that only concern SDKs. `password` belongs to the user in the string, which must
+ * not contain one: every user of the machine can list the arguments of a process. Throws
+ * INVALID_ARGUMENT for `field`.
+ */
+export function parseConnectionString(text: string, field: string, password = ''): SourceAddress {
   const refuse = (): never => {
-    throw invalidArgument(field, 'is not a connection string', 'kurrentdb://user:password@host:2113?tls=true');
+    throw invalidArgument(field, 'is not a connection string', 'kurrentdb://user@host:2113?tls=true');
   };
-  const [, login, hosts = '', query] = FORM.exec(text) ?? refuse();
+  const [, user, hosts = '', query] = FORM.exec(text) ?? refuse();
+  const rule = `kurrentdb://user@host, with the password in ${PASSWORD_VARIABLE}`;
+  if (user?.includes(':') === true) throw invalidArgument(field, 'has a password, which "ps" shows to others', rule);
+  if (user !== undefined && password === '') throw invalidArgument(field, 'has a user without a password', rule);
   const options = new Map([...new URLSearchParams(query)].map(([name, value]) => [name.toLowerCase(), value]));
   const isOff = (name: string): boolean => options.get(name)?.toLowerCase() === 'false';
   if (isOff('tlsverifycert') && !isOff('tls')) {
@@ -34,7 +44,8 @@ export function parseConnectionString(text: string, field: string): SourceAddres
   const file = (name: string): string | null => options.get(name) ?? null;
   return {
     hosts: hosts.split(',').map((host) => parseHostPort(host, DEFAULT_PORT) ?? refuse()),
-    authorization: login === undefined ? null : `Basic ${Buffer.from(unescape(login)).toString('base64')}`,
+    authorization:
+      user === undefined ? null : `Basic ${Buffer.from(`${unescape(user)}:${password}`).toString('base64')}`,
     tls: isOff('tls') ? null : { ca: file('tlscafile'), cert: file('usercertfile'), key: file('userkeyfile') },
   };
 }

@@ -2,6 +2,8 @@
  * Membership changes under load: leadership transfer, and the replacement of a member that lost its
  * disk, or whose disk was set back.
  */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { joinFlags } from '../cluster-commands.ts';
 import type { ClusterMember, ClusterState } from '../../../src/client/index.ts';
 import { runGraveyar } from '../../support/processes/server-process.ts';
@@ -115,8 +117,9 @@ async function takeAway(member: Member): Promise<void> {
 
 /** Starts a member on an empty disk, under a new name. */
 async function begin(member: Member, others: readonly Member[]): Promise<void> {
-  const token = await invitation(others);
-  member.loseDisk((name, { host, peerPort }) => joinFlags(name, host, peerPort, others, token));
+  const tokenFile = join(member.options.directory, `${member.options.name}.token`);
+  writeFileSync(tokenFile, await invitation(others));
+  member.loseDisk((name, { host, peerPort }) => joinFlags(name, host, peerPort, others, tokenFile));
   member.heldBack = false;
   member.start();
 }

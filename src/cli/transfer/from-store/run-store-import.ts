@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
-import { parseConnectionString } from '../../../kurrent/source/connection-string.ts';
+import { parseConnectionString, PASSWORD_VARIABLE } from '../../../kurrent/source/connection-string.ts';
 import { SourceError, SourceStore } from '../../../kurrent/source/source-store.ts';
 import { Progress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
@@ -43,10 +43,10 @@ export async function runStoreImport(
   }
 }
 
-function openSource(from: string, { clock, interrupted }: Terminal): SourceStore {
+function openSource(from: string, { clock, environment, interrupted }: Terminal): SourceStore {
   const read = (path: string | null): Buffer | null => (path === null ? null : readFileSync(path));
   try {
-    const address = parseConnectionString(from, '--from');
+    const address = parseConnectionString(from, '--from', environment[PASSWORD_VARIABLE]);
     const { tls } = address;
     const files = tls === null ? null : { current: { ca: read(tls.ca), cert: read(tls.cert), key: read(tls.key) } };
     return new SourceStore(address, files, clock, interrupted);

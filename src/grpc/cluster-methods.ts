@@ -83,13 +83,19 @@ export function clusterMethods({
     run: (position, signal) => admin.erasure(position, signal),
     encode: ({ done, members }) => GetErasureResponse.encode({ done, members: [...members] }).finish(),
   };
+  const heal: UnaryMethod<number, void> = {
+    read: (message) => required('member_id', decodeRequest(HealRequest, message).memberId),
+    run: (id, signal) => admin.heal(id, signal),
+    target: String,
+    encode: () => empty,
+  };
   return {
     status: unary(status),
     listMembers: atLeader('listMembers', listMembers, true),
     getErasure: atLeader('getErasure', getErasure, true),
     bootstrap: unary(changes.bootstrap),
     discard: unary(changes.discard),
-    heal: atLeader('heal', changes.heal, true),
+    heal: atLeader('heal', heal, true),
     addLearner: atLeader('addLearner', changes.addLearner, false),
     invite: atLeader('invite', changes.invite, false),
     rotateKey: atLeader('rotateKey', changes.rotateKey, true),
@@ -110,7 +116,6 @@ export function clusterMethods({
 interface Changes {
   readonly bootstrap: UnaryMethod<readonly [string, number], void>;
   readonly discard: UnaryMethod<number, void>;
-  readonly heal: UnaryMethod<number, void>;
   readonly addLearner: UnaryMethod<readonly [string, number | undefined], MemberStatus>;
   readonly invite: UnaryMethod<number, InvitationToken>;
   readonly rotateKey: UnaryMethod<null, void>;
@@ -135,12 +140,6 @@ function changesOf(admin: ClusterAdmin): Changes {
     discard: {
       read: (message) => required('member_id', decodeRequest(DiscardRequest, message).memberId),
       run: (id) => admin.discard(id),
-      target: String,
-      encode,
-    },
-    heal: {
-      read: (message) => required('member_id', decodeRequest(HealRequest, message).memberId),
-      run: (id, signal) => admin.heal(id, signal),
       target: String,
       encode,
     },

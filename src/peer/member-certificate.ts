@@ -28,8 +28,8 @@ export function certificateProblem(certificate: PeerCertificate, host: string | 
 
 /**
  * Returns why the holder of `other` belongs to another cluster, or null. If a wildcard in the
- * member's `own` certificate covers its `host`, that wildcard names the cluster, and `other` needs a
- * name within it. Clusters may share an authority, and names like `localhost`.
+ * member's `own` certificate covers its `host`, that wildcard names the cluster, and `other` needs
+ * a name within it. Clusters may share an authority, and names like `localhost`.
  */
 export function clusterProblem(own: Names, host: string, other: Names): string | null {
   const wildcard = wildcardOf(host.toLowerCase());

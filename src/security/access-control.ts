@@ -43,7 +43,7 @@ export interface AccessControlOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Gets the lines of the audit. Default: `logger`. */
-  readonly auditLogger?: Logger | undefined;
+  readonly auditLogger?: Logger;
   /** Whether callers must authenticate. If not, every caller may do everything. */
   readonly required: boolean;
   /** The password of the first administrator, if there has never been a user. Null: none. */

@@ -185,8 +185,8 @@ export class GuardedPipeline implements CallerPipeline {
     const rights = this.#caller.rights();
     this.#caller.spend(append);
     if (isAdministrator(rights)) return null;
-    // A condition ignores what the caller may not read. With a grant for only some streams, it would
-    // silently miss most of the store.
+    // A condition ignores what the caller may not read. With a grant for only some streams, it
+    // would silently miss most of the store.
     if (condition !== null && !mayTouchAll(rights, 'read')) {
       throw this.#caller.refuse('read', 'all streams, because of the condition');
     }

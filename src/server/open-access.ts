@@ -16,7 +16,7 @@ import { jwtOptions } from './jwt-options.ts';
 export interface AccessParts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly auditLogger: Logger | undefined;
+  readonly auditLogger?: Logger;
   readonly pipeline: ComposedPipeline;
   readonly node: Pick<ReplicatedNode, 'admin'>;
   readonly adminPassword: string | null;

@@ -76,7 +76,7 @@ export interface ServerContext {
  * Rejects with an error that `describeFailure` can explain.
  */
 export async function startServer(settings: Settings, context: ServerContext): Promise<Stoppable> {
-  const { logger, auditLogger, clock } = context;
+  const { logger, clock } = context;
   const startedAt = clock.monotonicMillis();
   const label = leaderLabel(settings, context);
   const registry = new MetricsRegistry();
@@ -119,16 +119,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const stopMarking = markTime({ pipeline, store: node.store, clock, leads: () => node.admin.leader().self });
     started.push(() => groups.stop(), stopMarking);
 
-    const access = openAccess(settings, {
-      clock,
-      logger,
-      auditLogger,
-      pipeline,
-      node,
-      adminPassword,
-      operatorToken,
-      registry,
-    });
+    const access = openAccess(settings, { ...context, pipeline, node, adminPassword, operatorToken, registry });
     started.push(access.stop);
 
     const served = { pipeline, groups, node, tls, access, risks };

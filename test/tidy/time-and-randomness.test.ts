@@ -22,6 +22,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/pipeline/append/event-clock.ts',
   'src/storage/event-state/event-reads.ts',
   'src/storage/event-state/visible-appends.ts',
+  'src/grpc/access/client-certificates.ts',
   'src/net/tls-files.ts',
   'src/wire/call-deadline.ts',
   'src/cluster/membership/joining.ts',

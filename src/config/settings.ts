@@ -62,7 +62,7 @@ export const settings = {
     secret: true,
     flagless: true,
   },
-  cqlPasswordFile: optionalTextSetting('file with that password', '<path>'),
+  cqlPasswordFile: optionalTextSetting("file with that user's password; or set GRAVEYAR_CQL_PASSWORD", '<path>'),
   cqlTlsAuthority: optionalTextSetting(
     "PEM file with the CA of the database's certificates; enables TLS to the database",
     '<path>',
@@ -73,9 +73,10 @@ export const settings = {
   joinToken: {
     ...optionalTextSetting('token that lets one new member join that cluster (graveyar cluster invite)', '<token>'),
     secret: true,
+    flagless: true,
   },
   joinTokenFile: optionalTextSetting(
-    'file with that token, which keeps it out of the list of processes; read only to join',
+    'file with a token that lets one new member join that cluster (graveyar cluster invite); or set GRAVEYAR_JOIN_TOKEN',
     '<path>',
   ),
   heal: wordSetting(
@@ -114,7 +115,7 @@ export const settings = {
   ),
   metricsHost: textSetting('address to listen on for /metrics, /livez and /readyz', '<address>', '127.0.0.1'),
   metricsPort: integerSetting('port to listen on for /metrics, /livez and /readyz; 0 picks a free one', PORTS, 4001),
-  logLevel: wordSetting('lowest level to log', LOG_LEVELS, 'info'),
+  logLevel: wordSetting('lowest level to log; the audit is logged at every level', LOG_LEVELS, 'info'),
   logFormat: wordSetting('json, pretty, or auto: pretty on a terminal', ['auto', 'json', 'pretty'], 'auto'),
   gracePeriod: durationSetting(
     'how long a shutdown may take to finish the calls in progress',
@@ -165,7 +166,10 @@ export const settings = {
     secret: true,
     flagless: true,
   },
-  adminPasswordFile: optionalTextSetting('file with that password', '<path>'),
+  adminPasswordFile: optionalTextSetting(
+    'file with the password of the user "admin", which is created if there has never been a user; or set GRAVEYAR_ADMIN_PASSWORD',
+    '<path>',
+  ),
   audit: wordSetting(
     'what the audit log records besides refused calls: administration (administrative calls), appends (those and appends), or everything (reads too); needs --authentication',
     AUDIT_SCOPES,

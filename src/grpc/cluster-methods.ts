@@ -17,6 +17,7 @@ import {
   DiscardRequest,
   GetErasureRequest,
   GetErasureResponse,
+  HealRequest,
   InviteRequest,
   InviteResponse,
   ListMembersResponse,
@@ -82,12 +83,19 @@ export function clusterMethods({
     run: (position, signal) => admin.erasure(position, signal),
     encode: ({ done, members }) => GetErasureResponse.encode({ done, members: [...members] }).finish(),
   };
+  const heal: UnaryMethod<number, void> = {
+    read: (message) => required('member_id', decodeRequest(HealRequest, message).memberId),
+    run: (id, signal) => admin.heal(id, signal),
+    target: String,
+    encode: () => empty,
+  };
   return {
     status: unary(status),
     listMembers: atLeader('listMembers', listMembers, true),
     getErasure: atLeader('getErasure', getErasure, true),
     bootstrap: unary(changes.bootstrap),
     discard: unary(changes.discard),
+    heal: atLeader('heal', heal, true),
     addLearner: atLeader('addLearner', changes.addLearner, false),
     invite: atLeader('invite', changes.invite, false),
     rotateKey: atLeader('rotateKey', changes.rotateKey, true),

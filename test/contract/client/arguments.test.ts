@@ -132,6 +132,10 @@ describe('an invalid argument', () => {
   it.each(['', 'a b', '::1:4000', 'db:0', 'http://db:4000', 5])('is rejected as an address: %s', (address) => {
     expect(() => new GraveyarClient([address as string])).toThrow(InvalidArgumentError);
   });
+
+  it('is not repeated if it may have a password', () => {
+    expect(() => new GraveyarClient('ann:se@cret@db:4000')).toThrow('addresses: "…@db:4000" is not an address');
+  });
 });
 
 describe('a consumer', () => {

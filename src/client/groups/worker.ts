@@ -27,8 +27,8 @@ export interface ConsumeOptions {
    */
   readonly signal?: AbortSignal;
   /**
-   * What happens to an event whose handler threw. By default, and if this function throws or returns
-   * an invalid refusal, the event is retried after a growing delay.
+   * What happens to an event whose handler threw. By default, and if this function throws or
+   * returns an invalid refusal, the event is retried after a growing delay.
    */
   readonly onError?: (error: unknown, delivery: Delivery) => Refusal;
   /**

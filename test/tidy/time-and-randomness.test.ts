@@ -17,6 +17,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/cli/certs/show-certificates.ts',
   'src/cli/cluster/cluster-command.ts',
   'src/groups/group-status.ts',
+  'src/kurrent/append/batch-deadlines.ts',
   'src/kurrent/gossip.ts',
   'src/kurrent/read/subscription.ts',
   'src/pipeline/append/event-clock.ts',

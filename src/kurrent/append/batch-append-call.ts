@@ -35,7 +35,7 @@ import { readStreamName } from '../stream-name.ts';
 import { readUuid } from '../uuid.ts';
 import { writeFailure, writeOutcome } from './batch-answer.ts';
 import type { BatchedAppend } from './batch-answer.ts';
-import { BatchDeadlines } from './batch-deadlines.ts';
+import { BatchDeadlines, dueAtOf } from './batch-deadlines.ts';
 import type { Due } from './batch-deadlines.ts';
 import { readBatchRequest } from './batch-request.ts';
 import type { BatchOptions } from './batch-request.ts';
@@ -270,7 +270,7 @@ class BatchAppendCall extends ServerCall {
 
 function begin(correlationId: Uint8Array, options: BatchOptions | undefined, clock: Clock): OpenAppend {
   if (options === undefined) throw invalidArgument('options', 'must be set in the first message of an append');
-  const dueAt = options.deadlineMillis + (options.isRelative ? clock.nowMicros() / 1000 : 0);
+  const dueAt = dueAtOf(options, clock);
   return { correlationId, options, dueAt, events: [], length: 0, bytes: 0, invalid: undefined };
 }
 

@@ -3,13 +3,19 @@
  * because a timer for each append would be a large part of its cost.
  */
 import type { Clock } from '../../lib/clock.ts';
+import type { BatchOptions } from './batch-request.ts';
 
 const SWEEP_MILLIS = 100;
 
 /** An append with a deadline. */
 export interface Due {
-  /** Milliseconds since the epoch. */
+  /** Milliseconds of the monotonic clock. */
   readonly dueAt: number;
+}
+
+/** When an append that arrives now is due. Some clients name a time of day. */
+export function dueAtOf({ deadlineMillis, isRelative }: BatchOptions, clock: Clock): number {
+  return clock.monotonicMillis() + deadlineMillis - (isRelative ? 0 : clock.nowMicros() / 1000);
 }
 
 /** Invariant: each append is either settled in time or reported as late, never both. */
@@ -27,7 +33,7 @@ export class BatchDeadlines<Append extends Due> {
 
   /** Whether the deadline has passed. */
   isLate({ dueAt }: Due): boolean {
-    return dueAt * 1000 <= this.#clock.nowMicros();
+    return dueAt <= this.#clock.monotonicMillis();
   }
 
   /** Begins to watch an append. */

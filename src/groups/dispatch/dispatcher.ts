@@ -329,7 +329,7 @@ export class Dispatcher {
   }
 
   #isLoadingBefore({ place }: Entry): boolean {
-    this.#firstLoading ??= this.#loading.values().reduce((a, b) => Math.min(a, b), Infinity);
+    this.#firstLoading ??= [...this.#loading].reduce((a, b) => Math.min(a, b), Infinity);
     return this.#firstLoading < place;
   }
 

@@ -1,6 +1,7 @@
 import io.kurrent.dbclient.*;
 import java.util.*;
 import java.util.concurrent.*;
+import java.util.function.Function;
 
 /** The scenarios of ../../README.md. Needs -ea. */
 public class Scenarios {
@@ -23,7 +24,7 @@ public class Scenarios {
     var groups = KurrentDBPersistentSubscriptionsClient.create(settings);
     groups(groups);
     all(groups);
-    redirection(KurrentDBConnectionString.parseOrThrow(args[2]));
+    redirection(args[2]);
     var refused = failure(() -> KurrentDBProjectionManagementClient.from(client).list().get());
     assert String.valueOf(refused).contains("UNIMPLEMENTED");
     System.out.println("projections");
@@ -113,15 +114,22 @@ public class Scenarios {
     System.out.println("all");
   }
 
-  static void redirection(KurrentDBClientSettings follower) throws Exception {
-    var lister = KurrentDBPersistentSubscriptionsClient.create(follower);
-    var listed = new ArrayList<PersistentSubscriptionToAllInfo>();
-    while (failure(() -> listed.addAll(lister.listToAll().get())) != null) Thread.sleep(200);
+  static void redirection(String follower) throws Exception {
+    var listed = redirected(follower, to -> KurrentDBPersistentSubscriptionsClient.create(to).listToAll());
     assert listed.stream().anyMatch(info -> info.getGroupName().equals(name));
-    var writer = KurrentDBClient.create(follower);
-    var one = event();
-    while (failure(() -> writer.appendToStream(name + "_redirected", one).get()) != null) Thread.sleep(200);
+    redirected(follower, to -> KurrentDBClient.create(to).appendToStream(name + "_redirected", event()));
     System.out.println("redirection");
+  }
+
+  /** This version of the SDK returns to a single address, so the application must follow. */
+  static <T> T redirected(String url, Function<KurrentDBClientSettings, Future<T>> call) throws Exception {
+    try {
+      return call.apply(KurrentDBConnectionString.parseOrThrow(url)).get();
+    } catch (ExecutionException error) {
+      var leader = ((NotLeaderException) error.getCause()).getLeaderEndpoint();
+      var moved = url.replaceFirst("localhost:\\d+", leader.getHostString() + ":" + leader.getPort());
+      return call.apply(KurrentDBConnectionString.parseOrThrow(moved)).get();
+    }
   }
 
   static EventData event() {

@@ -72,9 +72,17 @@ with client.read_subscription_to_all(name) as consumer:
     assert next(consumer).id == first[1].id
 print("all")
 
-# This SDK repeats a redirected call by itself.
-assert name in [info.group_name for info in KurrentDBClient(uri=follower).list_subscriptions()]
-KurrentDBClient(uri=follower).append_to_stream(name + "_redirected", current_version=StreamState.NO_STREAM, events=first)
+
+def redirected(call):
+    """This SDK leaves a single address only if the scheme asks for discovery."""
+    try:
+        return call(KurrentDBClient(uri=follower))
+    except exceptions.NodeIsNotLeaderError:
+        return call(KurrentDBClient(uri=follower.replace("://", "+discover://")))
+
+
+assert name in [info.group_name for info in redirected(lambda to: to.list_subscriptions())]
+redirected(lambda to: to.append_to_stream(name + "_redirected", current_version=StreamState.NO_STREAM, events=first))
 print("redirection")
 
 with raises(exceptions.GrpcError) as refused:

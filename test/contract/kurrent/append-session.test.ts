@@ -1,7 +1,9 @@
 // Atomic appends to several streams with the published SDK for Node.
 import { expect, it } from 'vitest';
+import { sessionProtocol } from '../../support/kurrent/both-protocols.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { eventsOf, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { checkVersionTable } from '../../support/kurrent/version-table.ts';
 
 interface StreamPart {
   readonly streamName: string;
@@ -44,4 +46,11 @@ it('append to several streams, or to none', async () => {
     type: 'stream-tombstoned',
   });
   expect(await eventsOf(client.readStream('a'))).toHaveLength(2);
+});
+
+// Not in one-store.test.ts: the two SDKs for Node share globals, and this one breaks the other.
+it('expected versions and repetitions follow the table', async () => {
+  const sdk = await loadSdk('@kurrent/kurrentdb-client');
+  const protocol = sessionProtocol(sdk, sdkClient(sdk, (await compatibleService()).address));
+  expect(await checkVersionTable(protocol)).toEqual(['conflict', 'conflict']);
 });

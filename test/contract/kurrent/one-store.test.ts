@@ -6,10 +6,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { Expected } from '../../../src/client/index.ts';
 import { leaderAndFollower } from '../../support/cql/cql-subjects.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
-import { compatibleProtocol, outcomeOf, ownProtocol, sessionProtocol } from '../../support/kurrent/both-protocols.ts';
+import { compatibleProtocol, outcomeOf, ownProtocol } from '../../support/kurrent/both-protocols.ts';
 import type { PlainEvent, Protocol } from '../../support/kurrent/both-protocols.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { checkVersionTable, event } from '../../support/kurrent/version-table.ts';
 import { runs } from '../../support/runs.ts';
 
 const WAYS = ['own', 'Append', 'BatchAppend'] as const;
@@ -28,42 +29,10 @@ async function protocols(engine = 'memory'): Promise<Record<(typeof WAYS)[number
   };
 }
 
-async function throughSession(): Promise<Protocol> {
-  const sdk = await loadSdk('@kurrent/kurrentdb-client');
-  return sessionProtocol(sdk, sdkClient(sdk, (await compatibleService()).address));
-}
-
-const event = (isJson = true): PlainEvent => ({ id: randomUUID(), isJson, text: `é${randomUUID()}` });
-
-/** For a stream that is missing, at revision 1, deleted after revision 1, and tombstoned. */
-const TABLE: readonly (readonly [Expected, ...(number | string)[]])[] = [
-  ['no-stream', 0, 'conflict', 2, 'tombstoned'],
-  ['any', 0, 2, 2, 'tombstoned'],
-  ['stream-exists', 'conflict', 2, 'conflict', 'tombstoned'],
-  [1, 'conflict', 2, 2, 'tombstoned'],
-  [0, 'conflict', 'conflict', 'conflict', 'tombstoned'],
-];
-
-it.each([...WAYS, 'AppendSession'] as const)('%s: expected versions and repetitions follow the table', async (way) => {
-  const protocol = way === 'AppendSession' ? await throughSession() : (await protocols())[way];
-  for (const [expected, ...outcomes] of TABLE) {
-    for (const [state, outcome] of outcomes.entries()) {
-      const stream = `${expected} ${state}`;
-      if (state > 0) await protocol.append(stream, [event(), event()], 'any');
-      if (state > 1) await protocol.remove(stream, state === 3);
-      const events = [event()];
-      for (const attempt of ['first', 'again'])
-        expect(await outcomeOf(protocol.append(stream, events, expected)), `${stream} ${attempt}`).toBe(outcome);
-    }
-  }
-  const [a, b, c] = [event(), event(), event()];
-  await protocol.append('s', [a, b, c], 'no-stream');
-  expect(await protocol.append('s', [b], 0)).toBe(1);
-  expect(await outcomeOf(protocol.append('s', [c, event()], 1))).toBe('conflict');
-  expect(await protocol.append('s', [b, c], 'any')).toBe(2);
+it.each(WAYS)('%s: expected versions and repetitions follow the table', async (way) => {
+  const protocol = (await protocols())[way];
   // Our own API recognises a repetition by its ids alone.
-  for (const elsewhere of [1, 'no-stream'] as const)
-    expect(await outcomeOf(protocol.append('s', [b], elsewhere))).toBe(way === 'own' ? 1 : 'conflict');
+  expect(await checkVersionTable(protocol)).toEqual(way === 'own' ? [1, 1] : ['conflict', 'conflict']);
 });
 
 /** The model of a stream. */

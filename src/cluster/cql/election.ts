@@ -30,8 +30,8 @@ export class Election {
   #beat = 0;
   /** When the database answered last. */
   #contactAt: number;
-  /** What the leader's beat was, and since when. */
-  #seen = { epoch: -1, beat: -1, at: 0 };
+  /** What the leader's beat was, since when, and whether that lease was extended. */
+  #seen = { epoch: -1, beat: -1, at: 0, isExtended: false };
 
   /** @param record As it was read just now. */
   constructor(parts: ElectionParts, record: StoreRecord) {
@@ -98,8 +98,10 @@ export class Election {
     if (record !== null) this.#adopt(record);
     const { epoch, leader } = this.#record;
     const beat = nodes.find(({ id }) => id === leader)?.beat ?? -1;
-    if (wasBlind || epoch !== this.#seen.epoch || beat !== this.#seen.beat) {
-      this.#seen = { epoch, beat, at: this.#now };
+    const isNews = epoch !== this.#seen.epoch || beat !== this.#seen.beat;
+    // Only once: on a slow database every look is late, and a dead leader would never be replaced.
+    if (isNews || (wasBlind && !this.#seen.isExtended)) {
+      this.#seen = { epoch, beat, at: this.#now, isExtended: !isNews };
     }
     this.changed();
   }
@@ -157,7 +159,9 @@ export class Election {
   #adopt(record: StoreRecord): void {
     if (record.epoch < this.#record.epoch) return;
     // A new leader has a whole lease to show that it lives.
-    if (record.epoch > this.#record.epoch) this.#seen = { epoch: record.epoch, beat: -1, at: this.#now };
+    if (record.epoch > this.#record.epoch) {
+      this.#seen = { epoch: record.epoch, beat: -1, at: this.#now, isExtended: false };
+    }
     this.#record = record;
   }
 

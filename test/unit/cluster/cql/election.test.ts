@@ -60,6 +60,25 @@ describe('election', () => {
     expect(other.isLeaderless).toBe(false);
   });
 
+  it('replaces a dead leader also when every answer of the database takes long', async () => {
+    const control = new MemoryControlTable();
+    const clock = new ManualClock();
+    const [one, other] = [await electionOf(1, control, clock), await electionOf(2, control, clock)];
+    await one.claim(SIGNAL);
+    const isReplacedAfterLook = async (): Promise<boolean> => {
+      clock.advance(0.6 * LEASE);
+      await other.look(SIGNAL);
+      return other.isLeaderless;
+    };
+    for (let i = 0; i < 10; i += 1) {
+      await one.look(SIGNAL);
+      expect(await isReplacedAfterLook()).toBe(false);
+    }
+    // The leader is silent from now on.
+    expect([await isReplacedAfterLook(), await isReplacedAfterLook()]).toEqual([false, false]);
+    expect(await isReplacedAfterLook()).toBe(true);
+  });
+
   it('recognises its own claim when the answer was lost', async () => {
     const control = new MemoryControlTable();
     const clock = new ManualClock();

@@ -74,6 +74,23 @@ it('refuses appends while the database is away for an hour, and then goes on', a
   expect(failures).toEqual([]);
 });
 
+it('closes at once while the database is away', async () => {
+  const failures = await play(async (clock, scheduler) => {
+    let fates = FAIR;
+    const after = scheduler.after.bind(scheduler);
+    const route = { random: new SeededRandom(1), there: after, back: after, fates: () => fates };
+    const tables = memoryTables();
+    const leader = await start({ ...tables, control: overRoute(tables.control, route) }, clock);
+    await leader.append(1);
+    fates = CUT;
+    await delay(clock, 6000);
+    const began = clock.monotonicMillis();
+    await leader.store.close();
+    expect(clock.monotonicMillis() - began).toBe(0);
+  });
+  expect(failures).toEqual([]);
+});
+
 it('shows the last append on other nodes although its progress was lost', async () => {
   const failures = await play(async (clock) => {
     const tables = memoryTables();

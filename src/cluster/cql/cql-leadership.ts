@@ -78,6 +78,8 @@ export class CqlLeadership {
     const { election, clock, closed } = this.#parts;
     await this.#takingOver;
     await this.#term?.close().catch(() => undefined);
+    // The lease has expired then, and waiting for an answer would only delay the stop.
+    if (!election.isInContact) return;
     const expired = (): Error => new Error('the database does not answer');
     await withDeadline(clock, millis, closed, expired, (own) => election.resign(own)).catch(() => undefined);
   }

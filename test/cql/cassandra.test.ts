@@ -1,7 +1,7 @@
 // The engine on a real Cassandra: all contract suites. `test/cluster/cassandra.test.ts` has
 // the short form, which is part of every test run.
 import { randomUUID } from 'node:crypto';
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { CqlSession } from '../../src/storage/cql/driver/cql-session.ts';
 import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts';
 import { appendContract } from '../contract/append.contract.ts';
@@ -16,10 +16,12 @@ import {
 import { subscriptionContract } from '../contract/subscription.contract.ts';
 import { startCassandra } from '../support/cql/cassandra-server.ts';
 import type { CassandraServer } from '../support/cql/cassandra-server.ts';
+import { CqlProxy } from '../support/cql/cql-proxy.ts';
 import { leaderAndFollower, openPatientStore } from '../support/cql/cql-subjects.ts';
 import { singleServer } from '../support/groups/groups-subjects.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
 import type { CommandResult } from '../support/processes/server-process.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 
 const START_MILLIS = 400_000;
 /** A new one for each run: the database may outlive it. */
@@ -55,6 +57,29 @@ afterAll(async () => {
   await session.close();
   await database.stop();
 });
+
+// A race in the driver shows as an unhandled rejection, which fails the run. The proxy needs a
+// database of one node on loopback.
+it.runIf(process.env['TEST_CQL'] === undefined)(
+  'a session survives the loss of all its connections, again and again',
+  { timeout: START_MILLIS },
+  async () => {
+    const port = Number(database.address.split(':').at(-1));
+    const proxy = new CqlProxy('127.0.0.2', '127.0.0.1', port);
+    onTestFinished(() => proxy.close());
+    const place = { contactPoints: [`127.0.0.2:${port}`], port, datacenter: database.datacenter, keyspace: KEYSPACE };
+    const cut = await CqlSession.connect({ ...place, consistency: 'quorum', timeoutMillis: 10_000 });
+    onTestFinished(() => cut.close());
+    const isAnswered = (): Promise<boolean> => cut.read('SELECT id FROM format', []).then(Boolean, () => false);
+    const random = new SeededRandom(1);
+    let cuts = 0;
+    proxy.fate = () => (random.chance(0.1) && ++cuts > 0 ? 'cut' : 'pass');
+    const poll = { timeout: START_MILLIS / 2, interval: 5 };
+    await expect.poll(() => isAnswered().then(() => cuts), poll).toBeGreaterThan(50);
+    proxy.fate = null;
+    await expect.poll(isAnswered, poll).toBe(true);
+  },
+);
 
 storeContract(
   'Cassandra',

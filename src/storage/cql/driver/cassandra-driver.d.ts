@@ -74,6 +74,8 @@ declare module 'cassandra-driver' {
   class Client {
     constructor(options: ClientOptions);
     readonly hosts: { values(): readonly Host[] } | null;
+    /** Private: see `serial-refresh.ts`. */
+    readonly controlConnection: { _refresh(hosts?: unknown): Promise<void> };
     connect(): Promise<void>;
     execute(query: string, parameters: readonly unknown[], options?: QueryOptions): Promise<types.ResultSet>;
     batch(

@@ -14,6 +14,7 @@ import { ConcurrencyLimit } from '../../../lib/concurrency-limit.ts';
 import { withDeadline } from '../../../lib/deadline.ts';
 import { CqlFailure } from '../log-table.ts';
 import { asFailure } from './driver-failure.ts';
+import { refreshSerially } from './serial-refresh.ts';
 
 /** How many replicas must answer: a majority of all, or of the data centre of this process. */
 export type CqlConsistency = 'quorum' | 'local-quorum';
@@ -95,6 +96,7 @@ export class CqlSession {
   static async connect(options: CqlSessionOptions): Promise<CqlSession> {
     const balancing = new Balancing();
     const client = new Client(clientOptions(options, balancing));
+    refreshSerially(client.controlConnection);
     try {
       const millis = CONNECT_TIMEOUTS * options.timeoutMillis;
       const expired = (): Error => new Error(`there was no answer for ${millis} ms`);

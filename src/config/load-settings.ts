@@ -183,7 +183,11 @@ function checkStorage(settings: Settings, problems: string[]): void {
   if (settings.cqlPassword !== null && settings.cqlPasswordFile !== null) {
     problems.push(`${variableOf('cqlPassword')} and --cql-password-file: cannot be combined`);
   }
-  if (storage !== 'cql') return;
+  if (storage !== 'cql') {
+    // Each server would silently begin a store of its own on its disk.
+    if (cqlContactPoints !== null) problems.push('--cql-contact-points: needs --storage cql');
+    return;
+  }
   if (cqlContactPoints === null || cqlKeyspace === null || cqlDatacenter === null) {
     problems.push('--storage cql: needs --cql-contact-points, --cql-keyspace and --cql-datacenter');
   }

@@ -9,9 +9,12 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { expectLeakedHandles } from '../lib/leaked-handles.ts';
 import { parseHostPort } from '../net/host-port.ts';
-import { explainConnectFailure, UnfitDatabase } from '../storage/cql/driver/check-database.ts';
+import { explainConnectFailure } from '../storage/cql/driver/check-database.ts';
 import { CqlSession } from '../storage/cql/driver/cql-session.ts';
+import { UnfitDatabase } from '../storage/cql/driver/unfit-database.ts';
 import { CqlFailure } from '../storage/cql/log-table.ts';
+
+const CREATE_KEYSPACE = 'check its name, or create it with graveyar cql init --create-keyspace <replicas>';
 
 /** Rejects with a CommandFailure that names the setting to change. */
 export async function connectDatabase(settings: Settings, keyspace = settings.cqlKeyspace ?? ''): Promise<CqlSession> {
@@ -33,9 +36,9 @@ export async function connectDatabase(settings: Settings, keyspace = settings.cq
     });
   } catch (error) {
     const place = `the database at ${contactPoints.join(', ')}`;
-    throw new CommandFailure(`cannot use ${place}: ${explainConnectFailure(error)}`, EXIT.unavailable, {
-      cause: error,
-    });
+    const reason = explainConnectFailure(error);
+    const advice = /keyspace .* does not exist/i.test(reason) ? `; ${CREATE_KEYSPACE}` : '';
+    throw new CommandFailure(`cannot use ${place}: ${reason}${advice}`, EXIT.unavailable, { cause: error });
   }
 }
 

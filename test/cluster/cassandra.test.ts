@@ -93,8 +93,14 @@ describe('graveyar cql check', () => {
   it('names a wrong address, data centre or keyspace', async () => {
     expect(await refusal('--cql-contact-points', '127.0.0.1:1')).toContain('127.0.0.1:1');
     expect(await refusal('--cql-datacenter', 'elsewhere')).toMatch(/elsewhere.*datacenter1/);
-    expect(await refusal('--cql-keyspace', 'nowhere')).toContain("'nowhere' does not exist");
+    expect(await refusal('--cql-keyspace', 'nowhere')).toMatch(/'nowhere' does not exist.*--create-keyspace/);
     expect(await refusal('--cql-keyspace', 'system')).toContain('run graveyar cql init');
+  });
+
+  it('finds no keyspace after init was asked for more replicas than there are servers', async () => {
+    const { stderr } = await cql('init', ...AS_SUPERUSER, '--cql-keyspace', 'two', '--create-keyspace', '2');
+    expect(stderr).toContain('needs 2 database servers in datacenter1, but only 1 answered');
+    expect(await refusal('--cql-keyspace', 'two')).toContain('does not exist');
   });
 
   it('rejects a certificate of another authority, or for another host', async () => {
@@ -109,6 +115,14 @@ describe('graveyar cql check', () => {
     await session.write([{ query, params: [SCHEMA_VERSION + 1] }]);
     expect(await cql('init', ...AS_SUPERUSER)).toMatchObject({ code: EXIT.tooNew });
     expect(await cql('check')).toMatchObject({ code: EXIT.tooNew });
+  });
+
+  it('rejects older tables, which init leaves alone', async () => {
+    const query = 'UPDATE format SET version = ? WHERE id = 0';
+    onTestFinished(() => session.write([{ query, params: [SCHEMA_VERSION] }]));
+    await session.write([{ query, params: [1] }]);
+    expect(await cql('init', ...AS_SUPERUSER)).toMatchObject({ code: EXIT.failed });
+    expect(await refusal()).toContain('have version 1');
   });
 
   it('rejects another consistency than that of the first server, until it is reset', async () => {

@@ -3,6 +3,9 @@
  * without limit, and every scan of the event state should touch few partitions. So keys that end in
  * a number are divided by it, and streams by a hash of their id.
  *
+ * A write costs a statement for each partition. So streams that began within the same 256 positions
+ * share the partitions of the stream index: such streams are often written at the same time.
+ *
  * The pages and large records of the event state are in the log, and its `meta` entries in the mark
  * of the log: see `cql-key-value.ts`.
  */
@@ -16,10 +19,12 @@ import type { PartRange, RowPlace } from './state-table.ts';
 /** The partitions over which streams are spread. Part of the format. */
 const SHARDS = 64;
 /** Revisions of a stream in one partition. Part of the format. */
-const REVISIONS = 2 ** 16;
+const REVISIONS = 2 ** 12;
 /** Positions of the pages with one type or tag in one partition. Part of the format. */
 const POSITIONS = 2 ** 24;
 const NUMBER = 8;
+/** The kind, and a stream's number without its last byte. Part of the format. */
+const STREAMS_PREFIX = NUMBER;
 
 /** How a range of keys is spread over partitions. */
 export type Spread =
@@ -43,12 +48,18 @@ export function placeOf(key: Uint8Array): RowPlace {
       return { part: key.subarray(0, key.length - 1), row: key.subarray(key.length - 4) };
     default: {
       const at = key.length - NUMBER;
+      const length = key[0] === keyKinds.streamIndex ? STREAMS_PREFIX : at;
       return {
-        part: numbered(key.subarray(0, at), Math.floor(readU64(key, at) / perPart(key))),
-        row: key.subarray(at),
+        part: numbered(key.subarray(0, length), Math.floor(readU64(key, at) / perPart(key))),
+        row: key.subarray(length),
       };
     }
   }
+}
+
+/** The same number for all streams that share partitions of the stream index. */
+export function streamsPartOf(streamNumber: number): number {
+  return Math.floor(streamNumber / 256);
 }
 
 /** Bytes at the start of a key that its partition implies; the row has the others. */
@@ -59,6 +70,7 @@ export function impliedLength(key: Uint8Array): number {
     case keyKinds.erasure:
       return 1;
     case keyKinds.streamIndex:
+      return STREAMS_PREFIX;
     case keyKinds.tag:
       return 1 + NUMBER;
     default:
@@ -83,12 +95,16 @@ export function spreadOf({ gte, lt }: KeyRange): Spread {
   }
   const length = impliedLength(gte);
   const prefix = gte.subarray(0, length);
-  assert(Buffer.compare(prefix, lt.subarray(0, length)) === 0, 'a scan must not leave its stream, type or tag');
+  const at = kind === keyKinds.streamIndex ? 1 + NUMBER : length;
+  assert(
+    Buffer.compare(gte.subarray(0, at), lt.subarray(0, at)) === 0,
+    'a scan must not leave its stream, type or tag',
+  );
   const rows = { gte: gte.subarray(length), lt: lt.subarray(length) };
   return {
     kind: 'in-order',
-    first: Math.floor(readU64(gte, length) / perPart(gte)),
-    last: Math.floor(readU64(lt, length) / perPart(gte)),
+    first: Math.floor(readU64(gte, at) / perPart(gte)),
+    last: Math.floor(readU64(lt, at) / perPart(gte)),
     part: (number) => ({ part: numbered(prefix, number), ...rows }),
   };
 }

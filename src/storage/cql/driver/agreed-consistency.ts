@@ -4,9 +4,9 @@
  *
  * The first server records its choice in a row of the table `control` that belongs to no store.
  */
-import { UnfitDatabase } from './check-database.ts';
 import { textIn } from './columns.ts';
 import type { CqlSession } from './cql-session.ts';
+import { UnfitDatabase } from './unfit-database.ts';
 
 const ROW = '$consistency';
 

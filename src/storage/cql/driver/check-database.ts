@@ -6,6 +6,7 @@ import { isStoreError } from '../../../domain/errors.ts';
 import type { CqlSession } from './cql-session.ts';
 import { schemaVersion } from './schema.ts';
 import { textIn } from './columns.ts';
+import { UnfitDatabase } from './unfit-database.ts';
 
 /** What the checks use of a session. */
 export type CheckedSession = Pick<CqlSession, 'keyspace' | 'read' | 'readEach' | 'swap' | 'write'>;
@@ -22,13 +23,6 @@ const PROBES = [
   { table: 'state', key: ' AND part = 0x00', isConditional: false },
   { table: 'nodes', key: '', isConditional: false },
 ];
-
-/**
- * The keyspace and its database cannot be used as they are. The message says why, and what to do.
- */
-export class UnfitDatabase extends Error {
-  override readonly name = 'UnfitDatabase';
-}
 
 /** Why the driver could not connect, in a sentence. */
 export function explainConnectFailure(error: unknown): string {

@@ -9,7 +9,7 @@ import { blob, bytesIn } from './columns.ts';
 const PUT = 'INSERT INTO state (store, part, row, value) VALUES (?, ?, ?, ?) USING TIMESTAMP ?';
 const DELETE = 'DELETE FROM state USING TIMESTAMP ? WHERE store = ? AND part = ? AND row = ?';
 /** Limits of one write to a partition. */
-const WRITE_ROWS_MAX = 100;
+const WRITE_ROWS_MAX = 128;
 const WRITE_BYTES_MAX = 256 * 1024;
 const EMPTY = new Uint8Array(0);
 

@@ -5,9 +5,13 @@
 import { StoreError } from '../../../domain/errors.ts';
 import type { CqlSession } from './cql-session.ts';
 import { numberIn } from './columns.ts';
+import { UnfitDatabase } from './unfit-database.ts';
 
-/** Increased with every change that older code cannot use. */
-export const SCHEMA_VERSION = 1;
+/**
+ * Increased with every change that older code cannot use. Version 1 was never released; it had
+ * partitions of the stream index for each stream.
+ */
+export const SCHEMA_VERSION = 2;
 
 const TABLES = [
   `CREATE TABLE IF NOT EXISTS control (
@@ -20,15 +24,19 @@ const TABLES = [
     store text, pos bigint, grp uuid, n int, data blob, PRIMARY KEY ((store, pos, grp, n)))`,
   `CREATE TABLE IF NOT EXISTS state (
     store text, part blob, row blob, value blob, PRIMARY KEY ((store, part), row))`,
+  // Every start of a server leaves a row that expires. By default, all reads of the partition would
+  // step over it for ten days. An expired row needs no grace: its older versions have expired too.
   `CREATE TABLE IF NOT EXISTS nodes (
-    store text, id bigint, name text, endpoint text, beat bigint, PRIMARY KEY (store, id))`,
+    store text, id bigint, name text, endpoint text, beat bigint, PRIMARY KEY (store, id))
+    WITH gc_grace_seconds = 60`,
   // The last one: it says that the others exist.
   'CREATE TABLE IF NOT EXISTS format (id int PRIMARY KEY, version int)',
 ];
 
 /**
  * Creates a keyspace unless it exists. For a start: the operator of a database may want other
- * options. `datacenter` and `keyspace` must have no quotes.
+ * options. `datacenter` and `keyspace` must have no quotes. Rejects with UnfitDatabase if fewer
+ * servers than replicas answer: the keyspace might never have a quorum.
  */
 export async function createKeyspace(
   system: CqlSession,
@@ -36,13 +44,19 @@ export async function createKeyspace(
   datacenter: string,
   replicas: number,
 ): Promise<void> {
+  const { size } = await system.readEach('SELECT key FROM system.local');
+  if (size < replicas) {
+    throw new UnfitDatabase(
+      `--create-keyspace ${replicas} needs ${replicas} database servers in ${datacenter}, but only ${size} answered: start more, or ask for fewer replicas`,
+    );
+  }
   const replication = `{'class': 'NetworkTopologyStrategy', '${datacenter.replaceAll("'", "''")}': ${replicas}}`;
   await system.define(`CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`);
 }
 
 /**
- * Creates the tables that do not exist. One process at a time may do so. Rejects with
- * STORAGE_FORMAT_TOO_NEW, in which case it changes nothing.
+ * Creates the tables that do not exist. One process at a time may do so. Rejects like
+ * {@link schemaVersion}, in which case it changes nothing.
  */
 export async function createTables(session: CqlSession): Promise<void> {
   if ((await schemaVersion(session)) === SCHEMA_VERSION) return;
@@ -50,14 +64,22 @@ export async function createTables(session: CqlSession): Promise<void> {
   await session.write([{ query: 'INSERT INTO format (id, version) VALUES (0, ?)', params: [SCHEMA_VERSION] }]);
 }
 
-/** The version of the tables; null: there are none. Rejects with STORAGE_FORMAT_TOO_NEW. */
+/**
+ * The version of the tables; null: there are none. Rejects with STORAGE_FORMAT_TOO_NEW, and with
+ * UnfitDatabase if they are older.
+ */
 export async function schemaVersion(session: Pick<CqlSession, 'keyspace' | 'read'>): Promise<number | null> {
   const query = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'format'";
   if ((await session.read(query, [session.keyspace])).length === 0) return null;
   const [row] = await session.read('SELECT version FROM format WHERE id = 0', []);
   const found = row === undefined ? null : numberIn(row, 'version');
-  if (found === null || found <= SCHEMA_VERSION) return found;
+  if (found === null || found === SCHEMA_VERSION) return found;
   const { keyspace } = session;
+  if (found < SCHEMA_VERSION) {
+    throw new UnfitDatabase(
+      `the tables in the keyspace ${keyspace} have version ${found}, but this version of graveyar needs ${SCHEMA_VERSION}: copy the store to a data directory with the version that made them, and from there to a new keyspace`,
+    );
+  }
   const message = `the tables in the keyspace ${keyspace} have version ${found}, but this version of graveyar uses only up to ${SCHEMA_VERSION}: start the newer version that made them`;
   throw new StoreError('STORAGE_FORMAT_TOO_NEW', message, { path: keyspace, found, supported: SCHEMA_VERSION });
 }

@@ -3,7 +3,9 @@
 import { expect, it } from 'vitest';
 import { checkDatabase } from '../../../../../src/storage/cql/driver/check-database.ts';
 import { asFailure } from '../../../../../src/storage/cql/driver/driver-failure.ts';
+import { SCHEMA_VERSION } from '../../../../../src/storage/cql/driver/schema.ts';
 
+const FORMAT = { version: SCHEMA_VERSION };
 const FIT = { release_version: '4.1.0', value: 'batch' };
 
 const failure = (code: number, message = ''): Error => asFailure(Object.assign(new Error(message), { code })) as Error;
@@ -12,7 +14,7 @@ const failure = (code: number, message = ''): Error => asFailure(Object.assign(n
 function check(kind: 'cassandra' | 'scylla', second: Partial<typeof FIT>, rejection?: Error): Promise<void> {
   return checkDatabase({
     keyspace: 'shop',
-    read: (_, [name]) => Promise.resolve(name === 'scylla_local' && kind === 'cassandra' ? [] : [{ version: 1 }]),
+    read: (_, [name]) => Promise.resolve(name === 'scylla_local' && kind === 'cassandra' ? [] : [FORMAT]),
     readEach: () => Promise.resolve(new Map(Object.entries({ a: FIT, b: { ...FIT, ...second } }))),
     write: () => Promise.resolve(),
     swap: () => (rejection === undefined ? Promise.resolve({ applied: false, row: null }) : Promise.reject(rejection)),

@@ -117,11 +117,11 @@ it('stops committing while the indexes are far behind', async () => {
     const write = tables.state.write.bind(tables.state);
     const stall = delay(clock, 5000);
     tables.state.write = (rows, stamp) => stall.then(() => write(rows, stamp));
-    const appends = Promise.all(Array.from({ length: 4000 }, (_, id) => leader.append(id)));
+    const appends = Promise.all(Array.from({ length: 10_000 }, (_, id) => leader.append(id)));
     await delay(clock, 4000);
-    expect(tables.log.end).toBeLessThanOrEqual(2048);
+    expect(tables.log.end).toBeLessThanOrEqual(2 * 4096);
     await appends;
-    expect(tables.log.end).toBe(4000);
+    expect(tables.log.end).toBe(10_000);
   });
   expect(failures).toEqual([]);
 });

@@ -5,6 +5,8 @@
  * Invariant: groups are shown in order, and only when all their indexes are written. After a
  * failure nothing more is written: the next leader continues.
  */
+import type { Clock } from '../../lib/clock.ts';
+import { streamsPartOf } from '../../storage/cql/layout.ts';
 import type { StateTable } from '../../storage/cql/state-table.ts';
 import type { Ask } from '../../storage/cql/until-answered.ts';
 import { writeProgress } from '../../storage/cql/progress.ts';
@@ -14,11 +16,18 @@ import type { StoredAppend } from '../../storage/stored-append.ts';
 
 /**
  * Commits wait while the index backlog is at this limit. This bounds how long a linearizable read
- * waits, and how much the next leader must write again.
+ * waits, and how much the next leader must write again. The backlog is written together, with one
+ * head for each stream and one statement for each partition, so a larger one costs less per append.
  */
-const BACKLOG_MAX = { appends: 1024, bytes: 2 * 1024 * 1024 };
+const BACKLOG_MAX = { appends: 4096, partitions: 1024, bytes: 2 * 1024 * 1024 };
+/**
+ * A backlog of this many appends waits for further commits, at most so long. Otherwise the indexes
+ * of each group take the database's time from the commits. Smaller backlogs are written at once.
+ */
+const LINGER = { appends: 128, millis: 400 };
 
 export interface IndexWriterParts {
+  readonly clock: Clock;
   readonly state: EventState;
   readonly table: StateTable;
   readonly ask: Ask;
@@ -32,9 +41,12 @@ export interface IndexWriterParts {
 export class IndexWriter {
   readonly #parts: IndexWriterParts;
   readonly #backlog: EncodedGroup[] = [];
-  #waiting = { appends: 0, bytes: 0 };
+  #waiting = { appends: 0, bytes: 0, partitions: new Set<number>() };
   /** Resolves when the backlog is taken. */
   #taken = Promise.withResolvers<undefined>();
+  /** Whether another commit follows the newest group. */
+  #hasMore = false;
+  #endLinger: () => void = () => undefined;
   #running: Promise<void> | null = null;
   #recording: Promise<void> | null = null;
 
@@ -42,11 +54,14 @@ export class IndexWriter {
     this.#parts = parts;
   }
 
-  /** Takes the next group of the log. */
-  add(group: EncodedGroup): void {
+  /** Takes the next group of the log. `hasMore`: the commit of another one is about to begin. */
+  add(group: EncodedGroup, hasMore = false): void {
     this.#backlog.push(group);
     this.#waiting.appends += group.appends.length;
     this.#waiting.bytes += group.bytes.length;
+    for (const { streamNumber } of group.appends) this.#waiting.partitions.add(streamsPartOf(streamNumber));
+    this.#hasMore = hasMore;
+    if (!this.#mayLinger) this.#endLinger();
     // After a failure it stays set, so that nothing more is written.
     this.#running ??= this.#run().catch((error: unknown) => {
       this.#parts.failed(error);
@@ -56,8 +71,7 @@ export class IndexWriter {
 
   /** Resolves when the backlog has room for another group, or writing has failed. */
   async room(): Promise<void> {
-    const { appends, bytes } = this.#waiting;
-    if (appends >= BACKLOG_MAX.appends || bytes >= BACKLOG_MAX.bytes) await this.#taken.promise;
+    if (this.#isFull) await this.#taken.promise;
   }
 
   /** Resolves when everything is shown, or has failed. */
@@ -66,11 +80,31 @@ export class IndexWriter {
     await this.#recording;
   }
 
+  get #isFull(): boolean {
+    const { appends, bytes, partitions } = this.#waiting;
+    return appends >= BACKLOG_MAX.appends || bytes >= BACKLOG_MAX.bytes || partitions.size >= BACKLOG_MAX.partitions;
+  }
+
+  get #mayLinger(): boolean {
+    return this.#hasMore && !this.#isFull && this.#waiting.appends >= LINGER.appends;
+  }
+
+  async #linger(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<undefined>();
+    this.#endLinger = () => {
+      resolve(undefined);
+    };
+    const cancel = this.#parts.clock.setTimer(LINGER.millis, this.#endLinger);
+    await promise;
+    cancel();
+  }
+
   async #run(): Promise<void> {
     const { state, show, epoch } = this.#parts;
     while (this.#backlog.length > 0) {
+      if (this.#mayLinger) await this.#linger();
       const groups = this.#backlog.splice(0);
-      this.#waiting = { appends: 0, bytes: 0 };
+      this.#waiting = { appends: 0, bytes: 0, partitions: new Set() };
       this.#taken.resolve(undefined);
       this.#taken = Promise.withResolvers();
       const { appliedIndex } = state;

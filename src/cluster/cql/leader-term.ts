@@ -179,7 +179,7 @@ export class LeaderTerm {
     if (outcome !== 'committed') return outcome;
     void mark.saved();
     this.#parts.pages.recent.add(rows.rows, log.next);
-    indexes.add(group);
+    indexes.add(group, this.#tail.nextPosition > log.next);
     this.#cancelSave = this.#parts.clock.setTimer(this.#parts.idleMillis, () => {
       void this.#next(() => this.#saveMark()).catch(() => undefined);
     });
@@ -214,7 +214,7 @@ async function recover(parts: TermParts, log: FencedLog, over: AbortController):
   const failed = (error: unknown): void => {
     over.abort(endedBy(error));
   };
-  const indexes = new IndexWriter({ state, table: tables.state, ask, epoch: log.epoch, show, failed });
+  const indexes = new IndexWriter({ clock, state, table: tables.state, ask, epoch: log.epoch, show, failed });
   // The earlier leader may have saved its last mark, but not its last progress.
   await ask(() => writeProgress(tables.state, state.tail()));
   await parts.showUpTo(state.appliedEnd);

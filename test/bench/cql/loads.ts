@@ -59,11 +59,15 @@ async function write(load: Load, append: (stream: string, next: number) => Promi
   return written;
 }
 
-/** Appends with an expected version. The time includes writing the last indexes. */
-export function appendToStore(client: GraveyarClient, load: Load): Promise<number> {
+/**
+ * Appends with an expected version; or with `anyStream`, each time to the stream that it names. The
+ * time includes writing the last indexes.
+ */
+export function appendToStore(client: GraveyarClient, load: Load, anyStream?: () => string): Promise<number> {
   const session = client.session({ window: load.writers });
   return perSecond(async () => {
     const written = await write(load, (stream, next) => {
+      if (anyStream !== undefined) return session.append(anyStream(), newEvents(load.events));
       return session.append(stream, newEvents(load.events), { expectedVersion: next === 0 ? 'no-stream' : next - 1 });
     });
     await client.readAll({ direction: 'backwards', limit: 1, ...DEADLINE }).toArray();
@@ -85,13 +89,17 @@ function inserts(table: string, stream: string, next: number, count: number): St
   return newEvents(count).map(({ id, type, data }, i) => ({ query, params: [stream, next + i, id, type, data] }));
 }
 
-/** The usual design: a partition for each stream, and a compare-and-set for each append. */
-export function swapPerAppend(session: CqlSession, load: Load): Promise<number> {
+/**
+ * The usual design: a partition for each stream, and a compare-and-set for each append. A session
+ * sends 128 statements at once; with `unqueued`, the database gets those of all writers at once.
+ */
+export function swapPerAppend(session: CqlSession, load: Load, unqueued = false): Promise<number> {
   const query = 'UPDATE swapped SET next = ? WHERE stream = ? IF next = ?';
   return perSecond(() => {
     return write(load, async (stream, next) => {
       const advance = { query, params: [next + load.events, stream, next === 0 ? null : next] };
-      const { applied } = await session.swap([advance, ...inserts('swapped', stream, next, load.events)]);
+      const own = unqueued ? session.withOwnQueues() : session;
+      const { applied } = await own.swap([advance, ...inserts('swapped', stream, next, load.events)]);
       if (!applied) throw new Error(`another writer has appended to ${stream}`);
     });
   });

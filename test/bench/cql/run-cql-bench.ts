@@ -1,8 +1,10 @@
 /**
  * `npm run bench:cql -- [--seconds 10] [--rounds 3] [--events 1000000]`: measures the CQL engine on
  * three Cassandra nodes that sync every write. First it fills a store, and measures restarts and
- * take-overs as it grows. Then it compares reads and appends, in alternating rounds.
+ * take-overs as it grows. Then it compares reads and appends, in alternating rounds; with
+ * `--only <text>`, only the loads whose name contains it.
  */
+import { randomInt } from 'node:crypto';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,6 +16,7 @@ import { freePorts } from '../../support/processes/free-ports.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import type { LogLine, ServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { childUsage } from '../child-usage.ts';
 import { median, medianRatio } from '../median.ts';
 import {
   appendToStore,
@@ -25,6 +28,7 @@ import {
   readFromStore,
   swapPerAppend,
 } from './loads.ts';
+import type { Load } from './loads.ts';
 
 const STREAMS = 10_000;
 const BATCH_EVENTS = 100;
@@ -35,6 +39,7 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '10' },
     rounds: { type: 'string', default: '3' },
     events: { type: 'string', default: '1000000' },
+    only: { type: 'string', default: '' },
   },
 });
 const [millis, rounds, events] = [1000 * Number(values.seconds), Number(values.rounds), Number(values.events)];
@@ -114,19 +119,51 @@ function lineOf({ log }: Server, wanted: string): LogLine {
   );
 }
 
-/** Reports the events per second of each way, and the ratio of the first way to it. */
+/** Processor time so far, in ms: of the servers, of the database, and of this process. */
+function cpuMillis(): readonly number[] {
+  const pids = new Set([...servers].map(({ pid }) => pid));
+  const { user, system } = process.cpuUsage();
+  const sums = [0, 0, (user + system) / 1000];
+  for (const child of childUsage()) {
+    const at = pids.has(child.pid) ? 0 : 1;
+    sums[at] = (sums[at] ?? 0) + child.cpuMillis;
+  }
+  return sums;
+}
+
+/** The rate of a run, and the processor time of an event in µs, in the order of `cpuMillis`. */
+async function measure(run: () => Promise<number>): Promise<{ readonly rate: number; readonly micros: number[] }> {
+  const [before, began] = [cpuMillis(), performance.now()];
+  const rate = await run();
+  const done = (rate * (performance.now() - began)) / 1000;
+  return { rate, micros: cpuMillis().map((now, i) => Math.round((10_000 * (now - (before[i] ?? 0))) / done) / 10) };
+}
+
+/**
+ * Reports the events per second of each way, and the ratio of the first way to it. All processes
+ * share the cores of one machine, so it also reports which of them spent the time.
+ */
 async function compare(load: string, ways: Readonly<Record<string, () => Promise<number>>>): Promise<void> {
-  const runs = Object.entries(ways).map(([way, run]) => ({ way, run, rates: [] as number[] }));
-  for (let round = 0; round < rounds; round += 1) for (const { run, rates } of runs) rates.push(await run());
-  for (const { way, rates } of runs) {
-    report({ load, way, median: median(rates), rates, firstToThis: medianRatio(runs[0]?.rates ?? [], rates) });
+  if (!load.includes(values.only)) return;
+  const runs = Object.entries(ways).map(([way, run]) => ({ way, run, rates: [] as number[], costs: [] as number[][] }));
+  for (let round = 0; round < rounds; round += 1) {
+    for (const { run, rates, costs } of runs) {
+      const { rate, micros } = await measure(run);
+      rates.push(rate);
+      costs.push(micros);
+    }
+  }
+  for (const { way, rates, costs } of runs) {
+    const [server, database, client] = [0, 1, 2].map((i) => median(costs.map((micros) => micros[i] ?? 0)));
+    const firstToThis = medianRatio(runs[0]?.rates ?? [], rates);
+    report({ load, way, median: median(rates), rates, firstToThis, cpuMicros: { server, database, client } });
   }
 }
 
 async function compareReads(leader: Server, flags: readonly string[], session: CqlSession): Promise<void> {
   const others = [await start(flags), await start(flags)];
   const clients = [leader, ...others].map(({ client }) => client);
-  const limit = events / 10;
+  const limit = events / 4;
   await compare('3 readers of $all', {
     '1 server': () => readFromStore(Array<GraveyarClient>(3).fill(leader.client), limit),
     '3 servers': () => readFromStore(clients, limit),
@@ -135,17 +172,21 @@ async function compareReads(leader: Server, flags: readonly string[], session: C
   await Promise.all(others.map(kill));
 }
 
-async function compareAppends(leader: Server, session: CqlSession): Promise<void> {
+async function compareAppends({ client }: Server, session: CqlSession): Promise<void> {
   const rocks = await start([]);
-  for (const load of [
-    { writers: 1024, events: 1, millis },
-    { writers: BATCHES_IN_FLIGHT, events: BATCH_EVENTS, millis },
-  ]) {
-    await compare(`${load.writers} writers, appends of ${load.events}`, {
-      'CQL engine': () => appendToStore(leader.client, load),
-      'a compare-and-set per append': () => swapPerAppend(session, load),
-      'plain inserts': () => insertPlainly(session, load),
-      'RocksDB engine, 1 member': () => appendToStore(rocks.client, load),
-    });
-  }
+  const waysOf = (load: Load): Record<string, () => Promise<number>> => ({
+    'CQL engine': () => appendToStore(client, load),
+    'a compare-and-set per append': () => swapPerAppend(session, load),
+    'plain inserts': () => insertPlainly(session, load),
+    'RocksDB engine, 1 member': () => appendToStore(rocks.client, load),
+  });
+  const singles = { writers: 1024, events: 1, millis };
+  await compare('1024 writers, appends of 1', {
+    ...waysOf(singles),
+    'a compare-and-set per append, all at once': () => swapPerAppend(session, singles, true),
+    // The engine's worst case: streams that began far apart share no partition of the index.
+    'CQL engine, random old streams': () => appendToStore(client, singles, () => `s-${randomInt(STREAMS)}`),
+  });
+  const batches = { writers: BATCHES_IN_FLIGHT, events: BATCH_EVENTS, millis };
+  await compare(`${BATCHES_IN_FLIGHT} writers, appends of ${BATCH_EVENTS}`, waysOf(batches));
 }

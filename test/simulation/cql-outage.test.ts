@@ -74,6 +74,23 @@ it('refuses appends while the database is away for an hour, and then goes on', a
   expect(failures).toEqual([]);
 });
 
+it('closes at once while the database is away', async () => {
+  const failures = await play(async (clock, scheduler) => {
+    let fates = FAIR;
+    const after = scheduler.after.bind(scheduler);
+    const route = { random: new SeededRandom(1), there: after, back: after, fates: () => fates };
+    const tables = memoryTables();
+    const leader = await start({ ...tables, control: overRoute(tables.control, route) }, clock);
+    await leader.append(1);
+    fates = CUT;
+    await delay(clock, 6000);
+    const began = clock.monotonicMillis();
+    await leader.store.close();
+    expect(clock.monotonicMillis() - began).toBe(0);
+  });
+  expect(failures).toEqual([]);
+});
+
 it('shows the last append on other nodes although its progress was lost', async () => {
   const failures = await play(async (clock) => {
     const tables = memoryTables();
@@ -100,11 +117,11 @@ it('stops committing while the indexes are far behind', async () => {
     const write = tables.state.write.bind(tables.state);
     const stall = delay(clock, 5000);
     tables.state.write = (rows, stamp) => stall.then(() => write(rows, stamp));
-    const appends = Promise.all(Array.from({ length: 4000 }, (_, id) => leader.append(id)));
+    const appends = Promise.all(Array.from({ length: 10_000 }, (_, id) => leader.append(id)));
     await delay(clock, 4000);
-    expect(tables.log.end).toBeLessThanOrEqual(2048);
+    expect(tables.log.end).toBeLessThanOrEqual(2 * 4096);
     await appends;
-    expect(tables.log.end).toBe(4000);
+    expect(tables.log.end).toBe(10_000);
   });
   expect(failures).toEqual([]);
 });

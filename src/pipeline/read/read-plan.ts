@@ -36,7 +36,7 @@ export async function planStreamRead(
   return {
     ...wholeScan,
     open: (next) => store.readStream(streamId, next, direction),
-    removals: () => store.removals,
+    store,
     direction,
     by: 'revision',
     from,
@@ -84,13 +84,12 @@ export function openAll(
   store: Store,
   filter: CompiledFilter | null,
   direction: ScanPlan['direction'],
-): Pick<ScanPlan, 'open' | 'isIndexed' | 'removals'> {
-  const removals = (): number => store.removals;
+): Pick<ScanPlan, 'open' | 'isIndexed' | 'store'> {
   if (filter?.scope === 'query') {
-    return { open: (from) => store.readQuery(filter.query, from, direction), isIndexed: true, removals };
+    return { open: (from) => store.readQuery(filter.query, from, direction), isIndexed: true, store };
   }
   const streamPrefix = filter?.filter.kind === 'stream-prefix' ? filter.filter.prefix : '';
-  return { open: (from) => store.readAll(from, direction, streamPrefix), isIndexed: streamPrefix !== '', removals };
+  return { open: (from) => store.readAll(from, direction, streamPrefix), isIndexed: streamPrefix !== '', store };
 }
 
 /** The first position to read. Below 0, or at least `end`, when there is none. */

@@ -10,6 +10,7 @@ import { defined } from '../../lib/assert.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { WorkSlices } from '../../lib/work-slices.ts';
 import type { ReadDirection } from '../../storage/store.ts';
+import type { Store } from '../../storage/store.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 import type { EventBatch, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from './batch-builder.ts';
@@ -21,8 +22,9 @@ export interface ScanPlan {
   readonly open: (from: number) => AsyncIterable<readonly StoredAppend[]>;
   /** Whether `open` leaves out appends that cannot match the filter. */
   readonly isIndexed: boolean;
-  /** The current `Store.removals`. */
-  readonly removals: () => number;
+  /** The last `ScanStep.looked` of an earlier pass. Default: the place before `from`. */
+  readonly looked?: number;
+  readonly store: Pick<Store, 'removals' | 'appliedEnd'>;
   /** Whether to include events of system streams. */
   readonly includeSystem: boolean;
   /** Null: all streams are visible. */
@@ -61,7 +63,7 @@ export const wholeScan = {
   limit: null,
   filter: null,
   batchBytesMax: limits.responseBytes,
-} as const satisfies Omit<ScanPlan, 'open' | 'removals'>;
+} as const satisfies Omit<ScanPlan, 'open' | 'store'>;
 
 /**
  * Runs a plan. A step is produced when the caller asks for it. With `slices`, the scan shares the
@@ -78,7 +80,8 @@ export async function* scan(
 
 /**
  * One pass over the store. When events were removed during the pass, it stops and returns a plan
- * for the rest, because its chunk may contain removed events.
+ * for the rest, because its chunk may contain removed events. It also stops after a large chunk:
+ * suspended generators keep their last one, uncounted, while they wait for memory for the next.
  */
 async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<ScanStep, ScanPlan | null, undefined> {
   if (plan.limit === 0) return null;
@@ -88,7 +91,7 @@ async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<
   try {
     for (;;) {
       if (slices?.over === true) await slices.next();
-      const removals = plan.removals();
+      const { removals } = plan.store;
       const chunk = await source.next();
       if (chunk.done === true) return null;
       const hidden = plan.visibility === null ? NONE : await plan.visibility.hidden(() => streamsOf(chunk.value));
@@ -102,10 +105,11 @@ async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<
         yield step;
         if (step.batch === null) continue;
         given += step.batch.count;
-        if (plan.removals() !== removals) return planAfter(plan, step.batch, given);
+        if (plan.store.removals !== removals) return planAfter(plan, step.batch, given);
       }
       if (chunkScan.ended) return null;
       if (!matched) await yieldToEventLoop();
+      if (isLarge(chunk.value)) return chunkScan.planAfter(chunk.value);
     }
   } finally {
     await source.return?.();
@@ -113,6 +117,13 @@ async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<
 }
 
 const NONE: ReadonlySet<string> = new Set();
+
+/** Chunks of small records stay below this. */
+const LARGE_CHUNK_BYTES = 2 * 1024 * 1024;
+
+function isLarge(chunk: readonly StoredAppend[]): boolean {
+  return chunk.reduce((sum, { bytes }) => sum + bytes.length, 0) >= LARGE_CHUNK_BYTES;
+}
 
 function streamsOf(appends: readonly StoredAppend[]): ReadonlySet<string> {
   return new Set(appends.map(({ streamId }) => streamId));
@@ -125,7 +136,8 @@ function streamsOf(appends: readonly StoredAppend[]): ReadonlySet<string> {
 function planAfter(plan: ScanPlan, { lastPosition, lastRevision }: EventBatch, given: number): ScanPlan | null {
   const last = plan.by === 'position' ? lastPosition : lastRevision;
   const from = plan.direction === 'forwards' ? last + 1 : last - 1;
-  return from < 0 ? null : { ...plan, from, limit: plan.limit === null ? null : plan.limit - given };
+  const limit = plan.limit === null ? null : plan.limit - given;
+  return from < 0 ? null : { ...plan, from, limit, looked: lastPosition };
 }
 
 /** Events that a cheap filter tests between two readings of the clock. */
@@ -154,7 +166,18 @@ class ChunkScan {
     this.#builder = new BatchBuilder(plan.batchBytesMax);
     this.#testsAtOnce = testsAtOnce(plan.filter);
     this.#remaining = plan.limit ?? Number.MAX_SAFE_INTEGER;
-    this.#looked = plan.direction === 'forwards' ? plan.from - 1 : plan.from + 1;
+    this.#looked = plan.looked ?? (plan.direction === 'forwards' ? plan.from - 1 : plan.from + 1);
+  }
+
+  /** The plan for what follows a chunk that was scanned completely; null when nothing does. */
+  planAfter(chunk: readonly StoredAppend[]): ScanPlan | null {
+    const plan = this.#plan;
+    const { firstPosition, firstRevision, count } = defined(chunk.at(-1), 'an append in the chunk');
+    const first = plan.by === 'position' ? firstPosition : firstRevision;
+    const from = plan.direction === 'forwards' ? first + count : first - 1;
+    // The next pass sees newer events, so a slow read would never end.
+    const untilPosition = plan.untilPosition ?? plan.store.appliedEnd;
+    return from < 0 ? null : { ...plan, from, untilPosition, limit: this.#remaining, looked: this.#looked };
   }
 
   /**

@@ -64,7 +64,7 @@ async function* passSteps(
       by: 'revision',
       from,
       open: (next) => store.readStream(streamId, next, 'forwards'),
-      removals: () => store.removals,
+      store,
     };
   } else {
     const from = progress.position;

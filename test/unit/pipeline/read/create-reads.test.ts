@@ -210,3 +210,30 @@ describe('stopping', () => {
     expect(await failureOf(page)).toMatchObject({ code: 'NOT_SERVING' });
   });
 });
+
+describe('a read of large events', () => {
+  const large = { streamId: 's', events: [{ data: new Uint8Array(2 * 1024 * 1024) }, {}] };
+
+  it.each([
+    ['forwards', null, [0, 1, 2, 3, 4, 5]],
+    ['forwards', 3, [0, 1, 2]],
+    ['backwards', null, [5, 4, 3, 2, 1, 0]],
+    ['backwards', 5, [5, 4, 3, 2, 1]],
+  ] as const)('%s, limit %s: keeps no pass open between them, and ends', async (direction, limit, expected) => {
+    for (let n = 0; n < 3; n++) await writer.write(large);
+    const { store: inner, opened } = watched(store);
+    const reads = createReads(inner);
+    const all = await collectEvents(reads.readAll({ ...allRead, direction, limit }, never));
+    expect(all.map(({ position }) => position)).toEqual(expected);
+    expect(opened()).toBeGreaterThanOrEqual(Math.ceil(expected.length / 2));
+
+    let count = 0;
+    for await (const batch of reads.readStream({ ...streamRead, direction, limit }, never)) {
+      count += batch.count;
+      await writer.write({ streamId: 's', events: [{}] });
+    }
+    // The events that were appended during the first pass may be included, but no later ones.
+    expect(count).toBeGreaterThanOrEqual(expected.length);
+    expect(count).toBeLessThanOrEqual(expected.length + 2);
+  });
+});

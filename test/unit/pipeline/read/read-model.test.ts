@@ -146,13 +146,12 @@ describe('reads, compared with a naive filter over the log', () => {
           const untilPosition = length === null ? null : from + length;
           const compiled = filter === null ? null : compileFilter(filter);
           const open = (next: number) => store.readAll(next, 'forwards');
-          const removals = () => store.removals;
           const positions: number[] = [];
           let looked = from - 1;
           for await (const step of scan({
             ...wholeScan,
             open,
-            removals,
+            store,
             from,
             untilPosition,
             filter: compiled,

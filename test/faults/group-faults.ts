@@ -10,8 +10,8 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
   {
     name: 'held-event-not-in-checkpoint',
     mistake: 'a checkpoint covers events that consumers hold, so a crash loses them',
-    find: "else if (state !== 'parking') open.push({ place, attempts });",
-    replace: "else if (state !== 'parking' && state !== 'sent') open.push({ place, attempts });",
+    find: "else if (state !== 'parking') open.push({ place, attempts, delayMillis });",
+    replace: "else if (state !== 'parking' && state !== 'sent') open.push({ place, attempts, delayMillis });",
     caughtBy: LIVES,
   },
   {
@@ -49,8 +49,8 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
   {
     name: 'checkpoint-before-restore',
     mistake: 'a new leader writes checkpoints before it knows the open events of the last one',
-    find: 'await runner.#feed.restore(journal.checkpoint);',
-    replace: 'void runner.#feed.restore({ ...journal.checkpoint, open: [] });',
+    find: 'await runner.#feed.restore(journal.checkpoint, journal.createdAt);',
+    replace: 'void runner.#feed.restore({ ...journal.checkpoint, open: [] }, 0);',
     caughtBy: { seeds: 60, nodes: 'whole' },
   },
 ];

@@ -16,6 +16,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/cli/certs/create-certificates.ts',
   'src/cli/certs/show-certificates.ts',
   'src/cli/cluster/cluster-command.ts',
+  'src/groups/group-feed.ts',
   'src/groups/group-status.ts',
   'src/kurrent/append/batch-deadlines.ts',
   'src/kurrent/gossip.ts',

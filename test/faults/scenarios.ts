@@ -275,5 +275,5 @@ export const SCENARIOS = {
   'chunks of a snapshot are whole transactions': chunksAreWholeTransactions,
   'time never goes back': timeNeverGoesBack,
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
-  'nodes share a CQL database': () => seeded(simulateStore, 100),
+  'nodes share a CQL database': () => seeded(simulateStore, 120),
 } as const;

@@ -25,7 +25,7 @@ async function start() {
     failed: (error) => expect.unreachable(String(error)),
   });
   const decide = () => decider.decide({ streamId: 's', events: [proposed(0)], createdAt: 1000 });
-  const add = (appends: number, hasMore: boolean, streamNumberOf = (_: number): number => 0): void => {
+  const add = (appends: number, hasMore: boolean, streamNumberOf: (i: number) => number = () => 0): void => {
     const decided = Array.from({ length: appends }, (_, i) => ({ ...decide(), streamNumber: streamNumberOf(i) }));
     writer.add(encodeGroup(decided), hasMore);
   };

@@ -95,7 +95,8 @@ export function checkKeys(value: unknown, keys: readonly string[], field: string
 
 /**
  * Options, which may have unknown keys. Refuses other names for `expectedVersion`, because no
- * version would be checked. Also checks the options of all calls: the signal and the deadline.
+ * version would be checked. Also checks the options common to all calls: the signal and the
+ * deadline.
  */
 export function checkOptions(value: unknown, field: string): void {
   checkObject(value, field);

@@ -131,8 +131,8 @@ export class ClusterClient {
   }
 
   /**
-   * Has the leader make a quarantined member discard its data and join again. Resolves when the new
-   * member is a learner; it gets the old vote when it has caught up. Safe to repeat.
+   * Asks the leader to make a quarantined member discard its data and rejoin. Resolves when the new
+   * member is a learner; it replaces the old voter once it has caught up. Safe to retry.
    */
   heal(memberId: number, options: CallOptions = {}): Promise<void> {
     const request = (): Uint8Array => HealRequest.encode({ memberId: checkId(memberId) }).finish();

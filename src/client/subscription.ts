@@ -60,7 +60,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
     this.#target = target;
     this.#revisionAt = revisionAt;
     this.#options = options;
-    // Invalid options are reported by the iteration.
+    // Invalid options are reported when iteration starts.
     this.#store = (options as SubscribeOptions | null)?.store ?? null;
   }
 

@@ -142,8 +142,8 @@ export interface ClusterAdmin {
 
   /**
    * Makes the quarantined member `memberId` discard its data and join again. Resolves when the new
-   * member is a learner, which later gets the old vote. MEMBERSHIP_REFUSED when the member is not
-   * quarantined, or when its data may still be needed.
+   * member is a learner, which later replaces the old voter. Rejects with MEMBERSHIP_REFUSED when
+   * the member is not quarantined, or when its data may still be needed.
    */
   heal(memberId: number, signal: AbortSignal): Promise<void>;
 

@@ -65,8 +65,8 @@ export class SelfRepair {
   }
 
   /**
-   * The leader answered with this invitation, or with none. One that this member has not `asked`
-   * for is an administrator's order.
+   * Handles the invitation in the leader's answer, if any. An invitation that this member has not
+   * `asked` for is an administrator's order.
    */
   invited(token: string | null, asked: boolean): void {
     if (token === null || this.#isOver) return;

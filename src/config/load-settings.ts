@@ -185,7 +185,7 @@ function checkStorage(settings: Settings, problems: string[]): void {
     problems.push(`${variableOf('cqlPassword')} and --cql-password-file: cannot be combined`);
   }
   if (storage !== 'cql') {
-    // Each server would silently begin a store of its own on its disk.
+    // Each server would silently create its own store on its local disk.
     if (cqlContactPoints !== null) problems.push('--cql-contact-points: needs --storage cql');
     return;
   }

@@ -115,7 +115,7 @@ export const settings = {
   ),
   metricsHost: textSetting('address to listen on for /metrics, /livez and /readyz', '<address>', '127.0.0.1'),
   metricsPort: integerSetting('port to listen on for /metrics, /livez and /readyz; 0 picks a free one', PORTS, 4001),
-  logLevel: wordSetting('lowest level to log; the audit is logged at every level', LOG_LEVELS, 'info'),
+  logLevel: wordSetting('lowest level to log; audit lines are always logged', LOG_LEVELS, 'info'),
   logFormat: wordSetting('json, pretty, or auto: pretty on a terminal', ['auto', 'json', 'pretty'], 'auto'),
   gracePeriod: durationSetting(
     'how long a shutdown may take to finish the calls in progress',

@@ -48,8 +48,8 @@ export interface AppendCondition {
   readonly query: Query;
   readonly afterPosition: number | null;
   /**
-   * Whether the caller may not read a stream. Its events then do not count. May reject, which fails
-   * the append. Default: all streams count.
+   * Whether a stream is hidden from the caller. The condition ignores the events of such streams.
+   * May reject, which fails the append. Default: all streams count.
    */
   readonly hides?: (streamId: string) => Promise<boolean>;
 }

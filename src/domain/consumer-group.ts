@@ -111,7 +111,7 @@ export const DEFAULT_GROUP_SETTINGS: GroupSettings = {
   ...(Object.fromEntries(GROUP_NUMBERS.map((name) => [name, GROUP_RANGES[name].standard])) as unknown as GroupNumbers),
 };
 
-/** Begins the names of the streams with the state of consumer groups. */
+/** Name prefix of the streams that hold the state of consumer groups. */
 export const GROUP_STREAMS = '$group-';
 /** Ends the name of the stream with parked events. No consumer group's name may end with it. */
 const PARKED_SUFFIX = '-parked';
@@ -134,7 +134,7 @@ export function validateGroupSource(source: GroupSource, field: string): void {
   validateStreamId(streamId, () => `${field}.stream_id`);
   // Each checkpoint would be an event to settle, and cause the next one.
   if (streamId.startsWith(GROUP_STREAMS) && !streamId.endsWith(PARKED_SUFFIX)) {
-    throw invalidArgument(`${field}.stream_id`, 'has the checkpoints of a consumer group', 'any other stream');
+    throw invalidArgument(`${field}.stream_id`, 'holds the checkpoints of a consumer group', 'any other stream');
   }
 }
 
@@ -149,7 +149,11 @@ export function validateGroupSettings(settings: GroupSettings, field: string): v
   const { strategy, tagPrefix, consumersMax, inFlightMax, firstRetryMillis, longestRetryMillis } = settings;
   validateText(tagPrefix, strategy === 'by-tag' ? 1 : 0, limits.tagBytes, () => `${field}.tag_prefix`);
   if (settings.parkedPolicy === 'hold' && !isKeyed(settings)) {
-    throw invalidArgument(`${field}.parked_policy`, `is hold with ${strategy}`, 'hold only with ordered and by-tag');
+    throw invalidArgument(
+      `${field}.parked_policy`,
+      `cannot be "hold" with the strategy ${strategy}`,
+      '"hold" only with ordered or by-tag',
+    );
   }
   if (consumersMax * inFlightMax > HELD_EVENTS_MAX) {
     const limit = `at most ${countText(HELD_EVENTS_MAX)} together with consumers_max`;

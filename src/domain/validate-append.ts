@@ -134,7 +134,7 @@ function validatePart(part: StreamAppend, place: Place, checked: CheckedEvents):
   return copied ? { ...part, events: canonical } : part;
 }
 
-/** The limit in the details of the error for an append that has too many bytes. */
+/** The `limit` detail of the error for an oversized append. */
 export const APPEND_BYTES_LIMIT = `${countText(limits.appendBytes)} bytes of data, metadata, types, content types and tags`;
 
 function tooLarge(prefix: string): Error {

@@ -146,11 +146,11 @@ export class GroupDirectory {
     return this.#parts.pipeline;
   }
 
-  /** Throws OVERLOADED when a large definition does not fit: they stay in memory. */
+  /** Throws OVERLOADED when a large definition does not fit. All definitions stay in memory. */
   #checkMemory(bytes: number): void {
     const limit = Math.floor(this.#parts.memory.limit / 2);
     if (bytes <= SMALL_DEFINITION_BYTES || this.#charged + bytes <= limit) return;
-    const message = `the definitions of consumer groups may take ${limit} bytes of memory: use a smaller filter, or delete consumer groups`;
+    const message = `consumer group definitions would exceed their memory limit of ${limit} bytes: use a smaller filter, or delete consumer groups`;
     throw new StoreError('OVERLOADED', message, { queue: 'memory for definitions of consumer groups', limit });
   }
 

@@ -58,11 +58,11 @@ export class GroupFeed {
 
   /**
    * Adds the open events of a checkpoint that was written at `createdAt`, in microseconds since the
-   * epoch. Rejects with an error that a retry does not change, and when it is stopped.
+   * epoch. Rejects on a permanent error, and when the feed is stopped.
    */
   async restore({ open }: Checkpoint, createdAt: number): Promise<void> {
     const { dispatcher, clock } = this.#parts;
-    // The clock of the last leader may be ahead, which must not make a delay longer.
+    // The previous leader's clock may have been ahead; that must not lengthen a delay.
     const writtenAt = clock.monotonicMillis() - Math.max(0, clock.nowMicros() - createdAt) / 1000;
     const byPlace = new Map(open.map((one) => [one.place, one]));
     await this.#load([...byPlace.keys()], ({ events }) => {
@@ -138,7 +138,7 @@ export class GroupFeed {
         });
       });
     }
-    // In the same step as the last check, or a place that is added in between would never be read.
+    // No await after the last check: a place added in between would never be read.
     this.#loading = false;
   }
 

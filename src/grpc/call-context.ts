@@ -60,7 +60,7 @@ export class CallContext {
   /** Null: callers need not authenticate. */
   readonly gate: CallGate | null;
   readonly turns: CallTurns;
-  /** For messages. At most one of each call waits. */
+  /** Turns for messages. At most one message per call waits. */
   readonly messageTurns: CallTurns;
   /** Taken by calls whose streams are open. */
   readonly places: CallPlaces;

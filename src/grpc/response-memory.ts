@@ -2,7 +2,7 @@
  * Counts the memory of responses that clients have not received yet. HTTP/2 lets a client delay a
  * response for any time. While other calls wait for this memory, the slowest clients are cut off.
  * Responses that are forwarded from the leader cannot wait, so stalled clients are also cut off
- * when they hold too much together. Must not know what responses mean.
+ * when their total is too large. Must not know what responses mean.
  */
 import { limits } from '../domain/limits.ts';
 import type { ByteBudget } from '../lib/byte-budget.ts';
@@ -10,7 +10,7 @@ import type { CancelTimer, Clock } from '../lib/clock.ts';
 
 /** A call with a response in flight. */
 export interface ReadingCall {
-  /** How much more may have arrived for it from elsewhere while its client stalls. */
+  /** How many more bytes may be buffered from upstream while its client stalls. */
   readonly readAheadBytes: number;
   /** Ends the call and drops the part of the response that its client has not received. */
   cutOff(reason: string): void;
@@ -20,9 +20,9 @@ export interface ReadingCall {
 export const UNCOUNTED_RESPONSE_BYTES = 4 * 1024;
 
 const SWEEP_MILLIS = 250;
-/** A client that has taken nothing for this long is stalled. */
+/** A client that has read nothing for this long is stalled. */
 const STALLED_MILLIS = 500;
-/** Stalled clients may hold the budget and this much, so that the largest events always pass. */
+/** Stalled clients may hold the budget plus this much, so that the largest events always pass. */
 const STALLED_BYTES = 3 * limits.eventBytes;
 /** While others wait for memory, a response may take this long ... */
 const TAKE_MILLIS = 3_000;
@@ -85,7 +85,7 @@ export class ResponseMemory {
       room -= bytes + call.readAheadBytes;
       if (room >= 0) continue;
       call.cutOff(
-        `the client took no response for ${Math.round(now - since)} ms, and stalled clients hold too much memory`,
+        `the client read no response for ${Math.round(now - since)} ms, and stalled clients hold too much memory`,
       );
     }
   }

@@ -178,8 +178,8 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   /**
-   * To be called when the client decides how long the call keeps its requests, with each message.
-   * If they are large, the call is rejected when it is idle while others wait for memory.
+   * Call this for each message if the client controls how long the call keeps its requests. A call
+   * with large requests is rejected if it is idle while others wait for memory.
    */
   protected keep(message: Uint8Array): void {
     if (this.#keepsMuch) this.context.memory?.kept.keep(this, message.length);
@@ -289,8 +289,8 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   /**
-   * Sends the messages, and ends the call with success. The next message is produced while the last
-   * one is sent. Rejects as `messages` does, and when the call has ended.
+   * Sends the messages, and ends the call with success. The next message is produced while the
+   * previous one is being sent. Rejects if `messages` throws or the call has ended.
    */
   protected async sendAll<Message>(
     messages: AsyncIterable<Message>,

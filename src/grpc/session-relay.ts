@@ -110,7 +110,7 @@ export class SessionRelay extends ServerCall {
   }
 }
 
-/** A relayed call whose responses have events. */
+/** A relayed call whose responses carry events. */
 export class EventRelay extends SessionRelay {
   /** The library receives the next message, and fills its window. */
   override readonly readAheadBytes = limits.eventBytes + 2 * limits.responseBytes;

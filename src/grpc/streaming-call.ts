@@ -21,7 +21,7 @@ export interface StreamingMethod<Request, Message> {
    * aborted.
    */
   readonly run: (request: Request, signal: AbortSignal, call: ServedCall) => AsyncIterable<Message>;
-  /** The filter of a request, which the call keeps. Absent: requests have none. */
+  /** The filter of a request, which the call keeps. Omit it if requests have no filter. */
   readonly filter?: (request: Request) => Filter | null;
   readonly encode: (message: Message) => Uint8Array;
   /** Whether the stream has no end of its own. The server then ends the call when it stops. */

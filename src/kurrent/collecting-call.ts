@@ -11,7 +11,7 @@ import type { CallContext } from '../grpc/call-context.ts';
 import { ServerCall } from '../grpc/server-call.ts';
 import type { CallFactory } from '../grpc/unary-call.ts';
 
-/** A decoded event takes as much memory as a message of this length, besides its bytes. */
+/** The memory overhead of a decoded event, as an equivalent message length. */
 export const DECODED_EVENT_BYTES = 384;
 
 /** Collects the requests of one call. */

@@ -65,8 +65,8 @@ function wrongExpectedVersion({ details }: StoreError<'WRONG_EXPECTED_VERSION'>)
 }
 
 /**
- * NOT_LEADER for the method that lists persistent subscriptions. The Python SDK takes the usual
- * code for an empty list, and recognises this text instead. Other SDKs follow the trailers.
+ * NOT_LEADER for the method that lists persistent subscriptions. The Python SDK treats the usual
+ * status code as an empty list, and recognises this text instead. Other SDKs follow the trailers.
  */
 export function listNotLeader(error: StoreError<'NOT_LEADER'>): Error {
   const { exception, ...leader } = notLeader(error).trailers;

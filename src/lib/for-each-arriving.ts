@@ -3,7 +3,7 @@
  * keeps all variables of a suspended function, so each idle subscriber would hold its last event.
  */
 
-/** Calls `handle` with one item after the other. Rejects as it or `source` does. */
+/** Calls `handle` for each item in turn. Rejects if `handle` or `source` throws. */
 export async function forEachArriving<Item>(
   source: AsyncIterable<Item>,
   handle: (item: Item) => Promise<void>,

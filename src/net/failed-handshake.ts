@@ -1,20 +1,20 @@
 /**
- * Explains why a TLS server has not accepted a connection.
+ * Explains why a TLS server rejected a connection.
  */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
 export interface FailedHandshake {
-  /** Of the other side; empty if it is not known. */
+  /** The remote address; empty if it is not known. */
   readonly address: string;
   readonly reason: string;
   /** Whether the other side's certificate was missing or refused. */
   readonly isCertificate: boolean;
 }
 
-/** Takes the arguments of the event `tlsClientError`. */
+/** Takes the arguments of the `tlsClientError` event. */
 export function failedHandshake(error: Error, socket: TLSSocket): FailedHandshake {
-  // A closed socket has lost its address. The TCP socket below it has kept the one that was read.
+  // A closed socket has lost its address. The underlying TCP socket still has it cached.
   const address = socket.remoteAddress ?? (socket as { readonly _parent?: Socket })._parent?.remoteAddress ?? '';
   // After a refused certificate, `error` says only that the socket was closed.
   const problem = socket.authorizationError as Error | string | null;

@@ -86,7 +86,7 @@ function mayRemove({ change, erasure }: StreamAppend): boolean {
 
 /**
  * Appends are answered before they are applied. Until a removal is applied, consumer groups would
- * deliver what its caller was told is gone.
+ * still deliver events that the caller was told are gone.
  */
 async function onceVisible(
   store: Store,
@@ -95,7 +95,7 @@ async function onceVisible(
 ): Promise<readonly AppendResult[]> {
   const results = await appended;
   const end = Math.max(...results.map(({ lastPosition }) => lastPosition + 1));
-  // The append is durable, whatever ends the wait.
+  // The append is durable even if the wait fails.
   await store.waitForApplied(end, signal).catch(() => undefined);
   return results;
 }

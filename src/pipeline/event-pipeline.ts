@@ -65,7 +65,7 @@ export interface AllRead {
 
 /**
  * Events in the requested order. `wire` is a complete ReadResponse message and is never modified.
- * Use a batch of a subscription before asking for the next message, which may empty it.
+ * Finish with a subscription's batch before asking for the next message: that may empty the batch.
  */
 export interface EventBatch {
   readonly wire: Uint8Array;

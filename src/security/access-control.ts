@@ -42,7 +42,7 @@ export interface AccessControlOptions {
   readonly pipeline: ComposedPipeline;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Gets the lines of the audit. Default: `logger`. */
+  /** Receives the audit lines. Default: `logger`. */
   readonly auditLogger?: Logger;
   /** Whether callers must authenticate. If not, every caller may do everything. */
   readonly required: boolean;
@@ -196,7 +196,7 @@ export class AccessControl {
     return this.#audited(caller, () => this.#limits.enter(caller.user, connection));
   }
 
-  /** Counts for the audit when `spend` throws, because the caller has reached a limit. */
+  /** Runs `spend`. If it throws, the caller has reached a limit, and the audit counts that. */
   #audited<T>(caller: Caller, spend: () => T): T {
     try {
       return spend();

@@ -33,8 +33,8 @@ export interface AuditEntry {
 }
 
 /**
- * Refusals of users that get a line each second, and as many of callers without credentials. A
- * client can cause any number of them, so the rest is counted.
+ * How many refusals per second get their own line. The limit applies separately to users and to
+ * unauthenticated callers. A client can cause any number of refusals, so the rest are counted.
  */
 export const REFUSALS_MAX = 100;
 /** Longest target in an entry, in characters. */
@@ -82,7 +82,7 @@ export class Audit {
     this.#counts.add(caller, address, 'limited');
   }
 
-  /** Writes the counts that are still open. */
+  /** Writes the counts that are still pending. */
   stop(): void {
     this.#counts.flush();
   }

@@ -2,14 +2,14 @@
  * Counts refusals that get no audit line of their own, for each user and address, and reports the
  * counts a second later.
  *
- * Invariants: every refusal is in a count. Memory is bounded, and callers without credentials
- * cannot take the room of users.
+ * Invariants: every refusal is counted. Memory is bounded, and callers without credentials
+ * cannot crowd out users.
  */
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import type { LogFields } from '../telemetry/logger.ts';
 import type { Caller } from './caller.ts';
 
-/** Counts in one second for callers with credentials, and as many for those without. */
+/** The most counters per second, separately for authenticated and unauthenticated callers. */
 export const COUNTS_MAX = 100;
 const REPORT_MILLIS = 1_000;
 

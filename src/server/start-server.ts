@@ -57,7 +57,7 @@ import { reportRisks } from './report-risks.ts';
 /** The process-wide parts that a server uses. */
 export interface ServerContext {
   readonly logger: Logger;
-  /** Gets the lines of the audit, whatever the level of `logger` is. Default: `logger`. */
+  /** Receives the audit lines, regardless of the level of `logger`. Default: `logger`. */
   readonly auditLogger?: Logger;
   readonly clock: Clock;
   /** The process's environment, which has the address of the Kubernetes API server. */

@@ -96,7 +96,7 @@ export function prettyLine(line: string): string {
   return `${head}      ${plain(stack ?? reason ?? error).replaceAll('\n', '\n      ')}\n`;
 }
 
-/** Clients choose some values. They must not begin a line of their own, or control the terminal. */
+/** Escapes control characters, so that client input cannot forge a line or control the terminal. */
 function printable(text: string): string {
   return text.replace(/\p{Cc}/gu, (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }

@@ -1,6 +1,7 @@
 /**
  * Loads BatchAppend with the messages that the SDK for Node sends, but writes them together. That
- * SDK writes one message per turn of its event loop, so few of its appends are at the server.
+ * SDK writes one message per turn of its event loop, so the server has few of its appends at a
+ * time.
  */
 import { randomUUID } from 'node:crypto';
 import { connect } from 'node:http2';

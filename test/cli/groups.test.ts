@@ -29,7 +29,7 @@ describe('graveyar groups', () => {
     );
     expect(handled).toMatchObject({ code: 0, stdout: 'order-1 1\n' });
     const failed = await graveyar('consume', 'mailer', '--limit', '1', '--exec', 'exit 3');
-    const warning = 'graveyar: event 3 of "order-1" failed in attempt 1: the command ended with 3\n';
+    const warning = 'graveyar: event 3 of "order-1" failed on attempt 1: the command ended with 3\n';
     expect(failed).toMatchObject({ code: 0, stdout: '', stderr: warning });
 
     const shown = await graveyar('groups', 'show', 'mailer');
@@ -62,7 +62,7 @@ describe('graveyar groups', () => {
       '--exec-timeout',
       '50ms',
     );
-    expect(hung.stderr).toContain('the command did not end within 50 ms');
+    expect(hung.stderr).toContain('the command did not finish within 50 ms');
     expect(await graveyar('consume', 'slow', '--exec', '')).toMatchObject({ code: 2 });
     const refused = await graveyar('groups', 'update', 'slow', '--time-limit', '2h');
     expect([refused.code, refused.stderr]).toEqual([

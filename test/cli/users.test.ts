@@ -40,7 +40,7 @@ function graveyar(...args: string[]): Promise<CommandResult> {
   return as(ADMIN, args);
 }
 
-it('the audit is logged whatever the log level is', { timeout: 200_000 }, async () => {
+it('audit lines are logged at every log level', { timeout: 200_000 }, async () => {
   const [port = 0] = await freePorts(1);
   const flags = ['--port', `${port}`, '--metrics-port', '0', '--authentication', '--log-level', 'error'];
   const client = new GraveyarClient(`127.0.0.1:${port}`, { connectMillis: 150_000, deadlineMillis: 150_000 });

@@ -199,7 +199,7 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       expect(attempts).toEqual([1, 2]);
     });
 
-    it('tells a handler that its event may be delivered again, and the worker why', async () => {
+    it('tells a handler that its event may be delivered again, and tells the worker why', async () => {
       await client.groups.create('g');
       await appendNumbers(client, ['a'], 1);
       const [signals, reasons]: [AbortSignal[], string[]] = [[], []];

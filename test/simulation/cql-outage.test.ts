@@ -74,7 +74,7 @@ it('refuses appends while the database is away for an hour, and then goes on', a
   expect(failures).toEqual([]);
 });
 
-it('closes at once while the database is away', async () => {
+it('closes at once while the database is unreachable', async () => {
   const failures = await play(async (clock, scheduler) => {
     let fates = FAIR;
     const after = scheduler.after.bind(scheduler);

@@ -1,6 +1,6 @@
 /**
  * A reporter for `npm run test:security`: ends the run with a table of the attacks and their
- * verdicts. An attack whose tests were not part of the run says so.
+ * verdicts. The table marks attacks whose tests did not run.
  */
 import type { Reporter, TestCase, TestModule } from 'vitest/node';
 

@@ -30,7 +30,7 @@ Example:
 /** How long the member may take to restart with an empty data directory. */
 const START_MILLIS = 60_000;
 const PAUSE_MILLIS = 500;
-/** A member that cannot read its users keeps a call waiting, and then has it repeated. */
+/** A member that cannot read its users stalls each call, and the client would keep retrying. */
 const ANSWER_MILLIS = 4_000;
 
 interface RejoinFlags extends ServerFlags {
@@ -87,7 +87,7 @@ async function replace(
   return added;
 }
 
-/** Has the leader repair the member, and waits until it has. Returns the new member. */
+/** Asks the leader to repair the member, and waits for the repair. Returns the new member. */
 async function healThroughLeader(
   { cluster }: GraveyarClient,
   old: ClusterMember,
@@ -102,7 +102,7 @@ async function healThroughLeader(
     if (added !== undefined && named.every(({ id }) => id !== old.id)) return added;
     if (clock.monotonicMillis() > end) {
       throw new CommandFailure(
-        `${old.name} has not caught up yet; the leader gives it its vote when it has`,
+        `${old.name} has not caught up yet; the leader will promote it once it has`,
         EXIT.unavailable,
       );
     }
@@ -156,7 +156,8 @@ function membersNamed(members: readonly ClusterMember[], name: string): ClusterM
 
 /**
  * Makes the member discard its data. `own` connects to that member. An earlier run of this command
- * may have done so already. False: the member does not admit the call.
+ * may have done so already. Returns false if the member rejects the call or does not answer in
+ * time.
  */
 async function discardData(own: GraveyarClient, { id }: ClusterMember): Promise<boolean> {
   const state = await own.cluster.status({ deadlineMillis: ANSWER_MILLIS }).catch((error: unknown) => {

@@ -63,7 +63,7 @@ async function consume(group: string, flags: ConsumeFlags, terminal: Terminal): 
     lastWarning = text;
   };
   const onError = (error: unknown, { event, attempt }: Delivery): undefined => {
-    warn(`event ${event.revision} of "${event.streamId}" failed in attempt ${attempt}: ${(error as Error).message}`);
+    warn(`event ${event.revision} of "${event.streamId}" failed on attempt ${attempt}: ${(error as Error).message}`);
   };
   const onInterruption = ({ message }: Error): void => {
     warn(`${message}; trying again`);

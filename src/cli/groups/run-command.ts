@@ -1,8 +1,8 @@
 /**
  * Runs the shell command of `graveyar consume --exec` for one event.
  *
- * The command gets its own process group. So Ctrl-C lets it finish instead of costing the event an
- * attempt, and a time limit also ends its children. It never outlives an exit of this process.
+ * The command gets its own process group, so Ctrl-C lets it finish instead of costing the event an
+ * attempt, and a timeout also kills its children. It is killed when this process exits.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +10,7 @@ import type { Delivery } from '../../client/index.ts';
 import { formatEventLine } from '../event-line.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Ends each command that is running. */
+/** A kill function for each running command. */
 const running = new Set<() => void>();
 
 function killAll(): void {
@@ -59,7 +59,7 @@ export async function runCommand(
   try {
     const [code, signal] = (await once(child, 'close')) as [number | null, string | null];
     if (code === 0) return;
-    if (limit.isOver) throw new Error(`the command did not end within ${millisMax} ms`);
+    if (limit.isOver) throw new Error(`the command did not finish within ${millisMax} ms`);
     throw new Error(`the command ended with ${code ?? signal ?? 'an error'}`);
   } finally {
     cancel();

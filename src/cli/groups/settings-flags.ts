@@ -82,13 +82,13 @@ export function settingsOf(flags: SettingsFlags): Partial<GroupSettings> {
   );
 }
 
-/** The settings besides the strategy, as flags. */
+/** All settings except the strategy and tag prefix, formatted as flags. */
 export function settingsText(settings: GroupSettings): string {
   const names = NAMES.filter((name) => name !== 'strategy' && name !== 'tagPrefix');
   return names.map((name) => `${flagOf(name)} ${settings[name]}${name.endsWith('Millis') ? 'ms' : ''}`).join(' ');
 }
 
-/** Throws the error again. If the server has refused a setting, the error names its flag. */
+/** Rethrows the error. If the server rejected a setting, the error names its flag. */
 export function throwWithFlag(error: unknown): never {
   if (!(error instanceof InvalidArgumentError)) throw error;
   const field = error.field.replaceAll('_', '').toLowerCase();

@@ -22,7 +22,7 @@ export interface DeliveriesOptions {
 }
 
 const WINDOW = 100;
-/** A consumer may ask for this many events at once. */
+/** The most events that a consumer may request at once. */
 export const WINDOW_MAX = 1_000_000;
 
 /**

@@ -18,7 +18,7 @@ export type Refusal =
 
 /** What settles deliveries: the connection that delivered them. */
 export interface Settler {
-  /** Aborted when it has ended. */
+  /** Aborted when the connection ends with unsettled deliveries. */
   readonly signal: AbortSignal;
   acknowledge(delivery: Delivery): void;
   refuse(delivery: Delivery, refusal: Refusal): void;
@@ -57,14 +57,16 @@ export class Delivery {
     this.#settler.acknowledge(this);
   }
 
-  /** The event was not handled. Throws InvalidArgumentError, and then settles nothing. */
+  /**
+   * The event was not handled. An invalid refusal throws InvalidArgumentError and settles nothing.
+   */
   refuse(refusal: Refusal): void {
     checkRefusal(refusal);
     this.#settler.refuse(this, refusal);
   }
 }
 
-/** Any text is a reason, and any number a delay: both are computed while something has failed. */
+/** Accepts any string as the reason and any number as the delay: both come from error handlers. */
 function checkRefusal(refusal: unknown): void {
   checkObject(refusal, 'refusal');
   const { action, reason = '', delayMillis = 0 } = refusal as Record<string, unknown>;

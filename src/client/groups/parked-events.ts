@@ -43,8 +43,8 @@ export function parkedEventOf({ event, parkedAt, ...rest }: ParkedMessage): Park
 export function selectionMessage(selection: ParkedSelection): SelectionMessage {
   checkKeys(selection, ['ids', 'before'], 'selection');
   const [unset] = Object.entries(selection).find(([, value]) => value === undefined) ?? [];
-  // A variable that was not set must not select all events.
-  if (unset !== undefined) throw invalid(`selection.${unset}`, 'is undefined', 'a value, or no such key');
+  // An undefined variable must not select all events by accident.
+  if (unset !== undefined) throw invalid(`selection.${unset}`, 'is undefined', 'a value, or omitting the key');
   const { ids = [], before } = selection;
   return {
     ids: checkList(ids, 'selection.ids', (id, field) => checkWhole(id, field)),

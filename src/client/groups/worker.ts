@@ -68,7 +68,7 @@ export class Worker {
   readonly #clock: Clock;
   /** Null: an argument is invalid. */
   #deliveries: Deliveries | null = null;
-  /** Why the worker has stopped by itself. */
+  /** The error that stopped the worker, if any. */
   #failure: Error | null = null;
   /** Called when a handler has ended. */
   #ended: (() => void) | null = null;
@@ -178,7 +178,7 @@ function checkArguments(handler: Handler, options: ConsumeOptions): void {
   if (options.onError !== undefined) checkFunction(options.onError, 'onError');
 }
 
-/** A handler may throw anything, also an object that cannot be converted to text. */
+/** A handler may throw anything, even an object that cannot be converted to text. */
 function reasonOf(thrown: unknown): string {
   const message: unknown = thrown instanceof Error ? thrown.message : thrown;
   return typeof message === 'string' ? message : inspect(message);

@@ -78,7 +78,7 @@ export class CqlLeadership {
     const { election, clock, closed } = this.#parts;
     await this.#takingOver;
     await this.#term?.close().catch(() => undefined);
-    // The lease has expired then, and waiting for an answer would only delay the stop.
+    // Without contact the lease has expired, and waiting for an answer would only delay shutdown.
     if (!election.isInContact) return;
     const expired = (): Error => new Error('the database does not answer');
     await withDeadline(clock, millis, closed, expired, (own) => election.resign(own)).catch(() => undefined);

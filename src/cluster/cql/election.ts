@@ -30,7 +30,7 @@ export class Election {
   #beat = 0;
   /** When the database answered last. */
   #contactAt: number;
-  /** What the leader's beat was, since when, and whether that lease was extended. */
+  /** The leader's last heartbeat, when its lease began, and whether the lease was extended. */
   #seen = { epoch: -1, beat: -1, at: 0, isExtended: false };
 
   /** @param record As it was read just now. */
@@ -99,7 +99,7 @@ export class Election {
     const { epoch, leader } = this.#record;
     const beat = nodes.find(({ id }) => id === leader)?.beat ?? -1;
     const isNews = epoch !== this.#seen.epoch || beat !== this.#seen.beat;
-    // Only once: on a slow database every look is late, and a dead leader would never be replaced.
+    // Extend only once. Otherwise a dead leader keeps its lease while the database is slow.
     if (isNews || (wasBlind && !this.#seen.isExtended)) {
       this.#seen = { epoch, beat, at: this.#now, isExtended: !isNews };
     }

@@ -16,13 +16,15 @@ import type { StoredAppend } from '../../storage/stored-append.ts';
 
 /**
  * Commits wait while the index backlog is at this limit. This bounds how long a linearizable read
- * waits, and how much the next leader must write again. The backlog is written together, with one
- * head for each stream and one statement for each partition, so a larger one costs less per append.
+ * waits, and how much the next leader must write again. The backlog is written as one batch, with
+ * one head for each stream and one statement for each partition, so a larger one costs less per
+ * append.
  */
 const BACKLOG_MAX = { appends: 4096, partitions: 1024, bytes: 2 * 1024 * 1024 };
 /**
- * A backlog of this many appends waits for further commits, at most so long. Otherwise the indexes
- * of each group take the database's time from the commits. Smaller backlogs are written at once.
+ * A backlog of this many appends waits up to `millis` for further commits. Otherwise the index
+ * writes of each group compete with the commits for the database. Smaller backlogs are written at
+ * once.
  */
 const LINGER = { appends: 128, millis: 400 };
 
@@ -54,7 +56,7 @@ export class IndexWriter {
     this.#parts = parts;
   }
 
-  /** Takes the next group of the log. `hasMore`: the commit of another one is about to begin. */
+  /** Takes the next group of the log. `hasMore`: another group is about to be committed. */
   add(group: EncodedGroup, hasMore = false): void {
     this.#backlog.push(group);
     this.#waiting.appends += group.appends.length;

@@ -79,7 +79,7 @@ export class Healing {
   }
 
   /**
-   * Gives member `id` an invitation without its request, for as long as the call lasts. See
+   * Offers member `id` an unsolicited invitation for as long as the call lasts. See
    * `ClusterAdmin.heal`.
    */
   async order(id: number, signal: AbortSignal): Promise<void> {
@@ -109,8 +109,8 @@ export class Healing {
   }
 
   /**
-   * The invitation for member `id`, if it `asks` to be healed or that is ordered. Null: it may not,
-   * or the invitation is not committed yet; the member asks again.
+   * The invitation for member `id`, if it `asks` to be healed or an administrator ordered it. Null:
+   * it may not rejoin, or the invitation is not committed yet; the member asks again.
    */
   tokenFor(id: number, asks: boolean): string | null {
     const { driver, admin, clock, logger } = this.#parts;

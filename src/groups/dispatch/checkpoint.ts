@@ -23,7 +23,7 @@ export interface OpenPlace {
   readonly place: number;
   /** How often it was delivered. */
   readonly attempts: number;
-  /** What was left of the delay before its retry when the checkpoint was made. */
+  /** The remaining retry delay at the time of the checkpoint. */
   readonly delayMillis: number;
 }
 

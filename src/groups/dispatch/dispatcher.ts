@@ -38,7 +38,7 @@ export class Dispatcher {
   #missing: number[] = [];
   /** The places of events that wait for {@link load}. */
   readonly #loading = new Set<number>();
-  /** The lowest of them; null: not computed since they have changed. */
+  /** The lowest of them; null: not computed since the set last changed. */
   #firstLoading: number | null = null;
   /** The last place that was examined. -1: none. */
   #examined: number;

@@ -45,7 +45,7 @@ export class GroupJournal {
   #revision: number;
   /** The last checkpoint that is durable. */
   checkpoint: Checkpoint;
-  /** When the checkpoint that it opened with was written. Microseconds since the epoch. */
+  /** When the checkpoint read by {@link open} was written, in microseconds since the epoch. */
   readonly createdAt: number;
 
   private constructor(parts: JournalParts, definition: GroupDefinition, last: RecordedEvent) {

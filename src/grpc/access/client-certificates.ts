@@ -1,5 +1,5 @@
 /**
- * Follows the client certificates of connections: reports those that the handshake has refused, and
+ * Monitors client certificates: audits those that are rejected during the handshake, and
  * closes a connection when its certificate expires. TLS itself checks a certificate only once, and
  * not at all when a session is resumed.
  */
@@ -15,8 +15,8 @@ import type { Audit } from '../../security/audit.ts';
 export const EXPIRED_CALLS_MILLIS = 5_000;
 
 /**
- * Follows the connections of the newest connection injector of `server`. The library has no public
- * access to them.
+ * Monitors the connections of the newest connection injector of `server`. The library has no public
+ * API for them.
  */
 export function followClientCertificates(server: Server, clock: Clock, audit: Audit | null): void {
   const listeners = Reflect.get(server, 'http2Servers') as ReadonlyMap<Http2SecureServer, unknown>;

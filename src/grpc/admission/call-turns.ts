@@ -39,8 +39,9 @@ export class CallTurns {
   #inARow = ALONE_AFTER;
 
   /**
-   * `waitingMax`: how much work may wait; see {@link isFullFor}. `aloneAfter`: Infinity for work of
-   * which other callers may have none although they are active.
+   * `waitingMax`: how much work may wait; see {@link isFullFor}. `aloneAfter`: after this many
+   * pieces of work in a row, a caller counts as alone and no longer yields. Pass Infinity if other
+   * callers can be active without submitting work here.
    */
   constructor(clock: Clock, waitingMax = Infinity, aloneAfter = ALONE_AFTER) {
     this.#aloneAfter = aloneAfter;

@@ -1,7 +1,7 @@
 /**
- * Takes the memory for requests back from calls that keep it for as long as their client likes:
+ * Reclaims request memory from calls that keep it for as long as their client likes:
  * reads and subscriptions with a large request, and appends whose last message does not arrive.
- * Only while other requests wait for memory. Must not know what requests mean.
+ * Acts only while other requests wait for memory. Must not know what requests mean.
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/byte-budget.ts';
@@ -23,7 +23,7 @@ const IDLE_MILLIS = 2_000;
 export class KeptRequests {
   readonly #budget: ByteBudget;
   readonly #clock: Clock;
-  /** When each call last made progress, and what it has received since. The oldest one first. */
+  /** When each call last made progress, and what it has received since. Oldest first. */
   readonly #calls = new Map<KeepingCall, { since: number; bytes: number }>();
   #cancelSweep: CancelTimer | null = null;
 
@@ -59,7 +59,7 @@ export class KeptRequests {
     for (const [call, { since }] of [...this.#calls]) {
       if (this.#budget.waiting === 0 || now - since < IDLE_MILLIS) return;
       if (call.isHeldBack) continue;
-      const message = `the memory for requests (${limit} bytes) is full and this call has kept a part of it for too long; try again later`;
+      const message = `the memory for requests (${limit} bytes) is full and this call has held part of it for too long; try again later`;
       call.refuse(new StoreError('OVERLOADED', message, { queue: 'memory for requests, in bytes', limit }));
     }
   }

@@ -14,7 +14,7 @@ const HEADER_BYTES = 5;
 const TRUSTED_BYTES = 256 * 1024;
 
 /**
- * The library queues an object for each message of a chunk, which may have thousands of them. So
+ * The library queues an object for each message of a chunk, and a chunk may hold thousands. So
  * only this many are taken, and the request intake puts the rest of the chunk back into the stream.
  */
 export const CHUNK_MESSAGES_MAX = 64;
@@ -35,7 +35,7 @@ export class MessageAssembler {
 
   /**
    * Takes the next chunk. Returns the messages that it completes, with their headers, and ignores
-   * what follows {@link CHUNK_MESSAGES_MAX} of them. Throws when a message is too large.
+   * anything after the first {@link CHUNK_MESSAGES_MAX}. Throws when a message is too large.
    */
   write(chunk: Buffer): Buffer[] {
     const complete: Buffer[] = [];

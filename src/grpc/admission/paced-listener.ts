@@ -1,15 +1,15 @@
 /**
- * Lets connections take turns when their messages are handled. Thousands of tiny messages, or some
+ * Lets connections take turns when their messages are handled. Thousands of tiny messages, or a few
  * large ones with many fields, would otherwise be decoded in one turn of the event loop.
  *
- * The order stays: the library delivers the next message, or the half-close, only when the call
+ * Order is preserved: the library delivers the next message, or the half-close, only when the call
  * asks for it.
  */
 import type { Metadata } from '@grpc/grpc-js';
 import type { Caller } from './call-places.ts';
 import type { CallTurns } from './call-turns.ts';
 
-/** What the library tells a call. */
+/** The callbacks that the library invokes on a call. */
 export interface CallListener {
   onReceiveMetadata(metadata: Metadata): void;
   onReceiveMessage(message: Uint8Array): void;
@@ -17,7 +17,7 @@ export interface CallListener {
   onCancel(): void;
 }
 
-/** A message costs about as much time as this many of its bytes. */
+/** The fixed cost of handling a message, as an equivalent number of bytes. */
 const MESSAGE_BYTES = 1024;
 /** A call waits for its turn after this many bytes. */
 const TURN_BYTES = 64 * 1024;

@@ -118,7 +118,7 @@ export class ConsumeCall extends ServerCall {
     }
   }
 
-  /** A function of its own, so that the events are not kept while it waits for the next ones. */
+  /** A separate function, so that sent events are not retained while waiting for the next ones. */
   async #deliverNext(group: string, consumer: GroupConsumer): Promise<void> {
     const dispatched = await consumer.next();
     await checkDeliveries(this, group, consumer, dispatched);

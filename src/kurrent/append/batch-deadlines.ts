@@ -13,7 +13,7 @@ export interface Due {
   readonly dueAt: number;
 }
 
-/** When an append that arrives now is due. Some clients name a time of day. */
+/** The deadline of an append that arrives now. Some clients send an absolute time. */
 export function dueAtOf({ deadlineMillis, isRelative }: BatchOptions, clock: Clock): number {
   return clock.monotonicMillis() + deadlineMillis - (isRelative ? 0 : clock.nowMicros() / 1000);
 }

@@ -173,7 +173,7 @@ class ConsumerCall extends ServerCall {
     }
   }
 
-  /** A function of its own, so that the events are not kept while it waits for the next ones. */
+  /** A separate function, so that sent events are not retained while waiting for the next ones. */
   async #deliverNext({ consumer, target, form }: Joined): Promise<void> {
     const pipeline = this.#parts.pipelineOf(this);
     const deliveries = await consumer.next();

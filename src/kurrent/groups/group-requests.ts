@@ -93,7 +93,7 @@ function earlierFirst(revision: bigint): FirstPlace {
   return revision >= BigInt(Number.MAX_SAFE_INTEGER) ? 'end' : Number(revision);
 }
 
-/** Clients may name a future revision. A future position is one of another store, and fails. */
+/** Clients may name a future revision. A future position belongs to another store, and fails. */
 function startAt(first: FirstPlace, source: GroupSource): GroupStart {
   if (first === 'end') return { kind: 'end' };
   if (first === 'start' || first === 0) return { kind: 'beginning' };

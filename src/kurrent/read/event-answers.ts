@@ -38,8 +38,8 @@ export class EventAnswers {
   }
 
   /**
-   * A message for each event. In bounded parts, because small links may point to large events.
-   * `following`: the message to send after the event at a position, if any.
+   * Yields a message for each event, in bounded chunks, because small links may point to large
+   * events. `following`: the message to send after the event at a position, if any.
    */
   async *encode({ wire, count }: EventBatch, following?: (position: number) => ReadResp['content']): Answers {
     const out = new MessageBuffer(this.#copier === null ? 0 : wire.length + count * GROWTH_BYTES);

@@ -42,7 +42,7 @@ export class EventCopier {
     this.#structured = structured;
   }
 
-  /** The position of the event that {@link copy} has seen last. */
+  /** The position of the event that was last passed to {@link copy}. */
   get position(): number {
     return this.#value(stored.POSITION);
   }

@@ -78,7 +78,7 @@ class SubscriptionAnswers {
     return content === undefined ? [] : [answer(content)];
   }
 
-  /** Undefined when too few positions were examined since the last one. */
+  /** Undefined when too few positions were examined since the last checkpoint. */
   #checkpointAt(position: number): ReadResp['content'] {
     const { checkpointEvery } = this.#request;
     if (checkpointEvery === null || position - this.#reported < checkpointEvery) return undefined;

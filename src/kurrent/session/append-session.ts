@@ -62,7 +62,7 @@ class SessionCollector implements Collector {
 
 function repeatedElsewhere({ streamId, expectedVersion }: StreamAppend, actualRevision: number | null): StoreError {
   const expected = describeVersion(expectedVersion);
-  const message = `stream "${streamId}" has these events already, but not after the expected version (${expected})`;
+  const message = `stream "${streamId}" already has these events, but not after the expected version (${expected})`;
   return new StoreError('WRONG_EXPECTED_VERSION', message, { streamId, expected, actualRevision });
 }
 

@@ -20,13 +20,13 @@ export interface SourceAddress {
 const FORM = /^(?:kurrentdb|kurrent|kdb|esdb)(?:\+discover)?:\/\/(?:([^/?]*)@)?([^/?@]+)\/?(?:\?(.*))?$/iu;
 const DEFAULT_PORT = 2113;
 
-/** The variable with the password of the user that the string names. */
+/** The environment variable that holds the password of the user in the connection string. */
 export const PASSWORD_VARIABLE = 'GRAVEYAR_SOURCE_PASSWORD';
 
 /**
- * Ignores options that only concern SDKs. `password` belongs to the user in the string, which must
- * not contain one: every user of the machine can list the arguments of a process. Throws
- * INVALID_ARGUMENT for `field`.
+ * Ignores options that only concern SDKs. `password` is for the user named in the string. The
+ * string itself must not contain a password: every user of the machine can list the arguments of a
+ * process. Throws INVALID_ARGUMENT for `field`.
  */
 export function parseConnectionString(text: string, field: string, password = ''): SourceAddress {
   const refuse = (): never => {
@@ -34,7 +34,7 @@ export function parseConnectionString(text: string, field: string, password = ''
   };
   const [, user, hosts = '', query] = FORM.exec(text) ?? refuse();
   const rule = `kurrentdb://user@host, with the password in ${PASSWORD_VARIABLE}`;
-  if (user?.includes(':') === true) throw invalidArgument(field, 'has a password, which "ps" shows to others', rule);
+  if (user?.includes(':') === true) throw invalidArgument(field, 'contains a password, which is visible in "ps"', rule);
   if (user !== undefined && password === '') throw invalidArgument(field, 'has a user without a password', rule);
   const options = new Map([...new URLSearchParams(query)].map(([name, value]) => [name.toLowerCase(), value]));
   const isOff = (name: string): boolean => options.get(name)?.toLowerCase() === 'false';

@@ -5,7 +5,7 @@
 import type { AppendCondition } from '../../domain/append.ts';
 import { CompiledQuery } from '../../domain/compiled-query.ts';
 
-/** Hidden streams that one condition remembers. */
+/** The most hidden streams that one condition remembers. */
 const HIDDEN_MAX = 64;
 
 export class ConditionProgress {
@@ -32,7 +32,7 @@ export class ConditionProgress {
   }
 
   /**
-   * Whether the events of the stream do not count. Remembers such streams, so that their newer
+   * Whether the condition ignores the stream's events. Remembers such streams, so that their newer
    * events need no further search.
    */
   async ignores(streamId: string): Promise<boolean> {

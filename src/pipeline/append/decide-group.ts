@@ -35,9 +35,11 @@ export interface DecidedGroup {
 
 /** The time that the events of a group get. */
 export interface GroupTime {
-  /** Returns that of an append. `last` is the time of the newest event. */
+  /** Returns the time for an append. `last` is the time of the newest event. */
   readonly of: (append: Append, last: number) => number;
-  /** Whether it is far behind the system clock, by which readers judge the age of events. */
+  /**
+   * Whether event time is far behind the system clock, by which readers judge the age of events.
+   */
   readonly isHeld: boolean;
 }
 

@@ -55,7 +55,7 @@ export interface SubscriptionOptions {
   /** Time slices in which long work shares the event loop. Default: slices of their own. */
   readonly slices?: WorkSlices;
   /**
-   * The memory for responses, which large live batches wait for. With it, a batch is emptied when
+   * The memory for responses, which large live batches wait for. If set, a batch is emptied when
    * the next message is requested: the loops that have passed it on still refer to it, and would
    * keep its whole group in memory. Default: memory is not counted.
    */

@@ -52,7 +52,7 @@ export class LiveQueue {
   }
 
   /**
-   * About how large the next batch will be, if batches have at most `bytesMax` bytes or one event.
+   * Estimates the size of the next batch, which holds up to `bytesMax` bytes or a single event.
    */
   batchBytes(bytesMax: number): number {
     const first = this.oldest;

@@ -57,7 +57,7 @@ export function placeOf(key: Uint8Array): RowPlace {
   }
 }
 
-/** The same number for all streams that share partitions of the stream index. */
+/** Returns the same number for all streams that share partitions of the stream index. */
 export function streamsPartOf(streamNumber: number): number {
   return Math.floor(streamNumber / 256);
 }

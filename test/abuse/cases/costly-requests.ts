@@ -11,7 +11,7 @@ const CALLS = 900;
 const times = <T>(count: number, item: (at: number) => T): T[] => Array.from({ length: count }, (_, at) => item(at));
 const words = (item: number): string[] => times(32, (at) => `${item}-${at}`);
 
-/** Each method with what is sent. No call is half-closed, so the server keeps what it has read. */
+/** Each method and its messages. No call is half-closed, so the server keeps what it has read. */
 function requests(): (readonly [string, Buffer])[] {
   const records = { 1: 's', 2: times(3_000, () => ({ 3: { 1: 1, 2: 't' } })) };
   const query = { 2: { 1: { 5: { 1: times(32, (item) => ({ 1: words(item), 2: words(item) })) } } } };

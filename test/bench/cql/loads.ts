@@ -60,7 +60,7 @@ async function write(load: Load, append: (stream: string, next: number) => Promi
 }
 
 /**
- * Appends with an expected version; or with `anyStream`, each time to the stream that it names. The
+ * Appends with an expected version or, given `anyStream`, to whichever stream it returns. The
  * time includes writing the last indexes.
  */
 export function appendToStore(client: GraveyarClient, load: Load, anyStream?: () => string): Promise<number> {

@@ -140,8 +140,8 @@ async function measure(run: () => Promise<number>): Promise<{ readonly rate: num
 }
 
 /**
- * Reports the events per second of each way, and the ratio of the first way to it. All processes
- * share the cores of one machine, so it also reports which of them spent the time.
+ * Reports the events per second of each variant, and the ratio of the first variant to it. All
+ * processes share the cores of one machine, so it also reports which of them spent the time.
  */
 async function compare(load: string, ways: Readonly<Record<string, () => Promise<number>>>): Promise<void> {
   if (!load.includes(values.only)) return;

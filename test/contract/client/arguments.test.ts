@@ -133,7 +133,7 @@ describe('an invalid argument', () => {
     expect(() => new GraveyarClient([address as string])).toThrow(InvalidArgumentError);
   });
 
-  it('is not repeated if it may have a password', () => {
+  it('is redacted in the error if it may contain a password', () => {
     expect(() => new GraveyarClient('ann:se@cret@db:4000')).toThrow('addresses: "…@db:4000" is not an address');
   });
 });
@@ -162,8 +162,8 @@ describe('a consumer', () => {
   });
 
   it.each<[string, unknown]>([
-    ['throws what is not text', Object.create(null)],
-    ['throws an error without a text', Object.assign(new Error(), { message: 5 })],
+    ['throws a value that cannot be converted to a string', Object.create(null)],
+    ['throws an error whose message is not a string', Object.assign(new Error(), { message: 5 })],
   ])('whose handler %s gets the event again', async (_, thrown) => {
     const client = await withOneEvent();
     const handler = (__: unknown, { attempt }: { attempt: number }): void => {

@@ -32,14 +32,14 @@ function request(deadlineOption: Deadline): BatchAppendReq {
 
 const codeOf = ({ result }: BatchAppendResp): number => (result?.$case === 'error' ? result.error.code : Code.OK);
 
-it('the SDK gives up an append at its deadline', async () => {
+it('the SDK gives up on an append at its deadline', async () => {
   const sdk = await loadSdk('@kurrent/kurrentdb-client');
   const client = sdkClient(sdk, (await compatibleService({ pipeline: holdingPipeline().pipeline })).address);
   const append = client.appendToStream('s', sdk.jsonEvent({ type: 't', data: {} }), { deadline: 500 });
   await expect(append).rejects.toMatchObject({ type: 'deadline-exceeded' });
 });
 
-it('a late append is answered once, and the others of its call go on', async () => {
+it('a late append is answered once, and the other appends on its call continue', async () => {
   const { pipeline, held } = holdingPipeline();
   const call = streamsClient((await compatibleService({ pipeline })).address).batchAppend();
   const codes: number[] = [];

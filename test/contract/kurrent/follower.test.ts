@@ -1,5 +1,5 @@
 // A follower runs no persistent subscriptions. Each of their methods must send clients to the
-// leader, with a status that none of them takes for an answer.
+// leader, with a status that none of them mistakes for a result.
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';

@@ -39,7 +39,7 @@ it('a missing or refused certificate is in the audit log, with its address', asy
   ]);
 });
 
-it('a connection ends when its certificate expires, and none begins with it later', async () => {
+it('a connection ends when its certificate expires, and the expired certificate cannot open a new one', async () => {
   const clock = new ManualClock();
   clock.micros = (now + HOUR_MILLIS - 1_000) * 1000;
   const { port } = await startSecured({ tls, clock });

@@ -87,7 +87,7 @@ describe('what a caller may not read', () => {
     await ann.transaction(parts, { condition });
   });
 
-  it('fails no condition, if an ACL hides it or it is in a system stream', async () => {
+  it('does not fail a condition if an ACL hides it or it is in a system stream', async () => {
     const { ann, admin } = await scene();
     await admin.access.setUser('ann', { roles: ['writer'] });
     const parts = [{ streamId: 'own-1', events: [{ type: 'own' }] }];

@@ -1,5 +1,5 @@
-// Calls whose clients stall do not keep memory that others wait for, and what a request takes when
-// it is decoded is counted.
+// Calls whose clients stall do not keep memory that others wait for, and the memory of decoded
+// requests is counted.
 import { expect, it, onTestFinished } from 'vitest';
 import { kurrentMethods } from '../../../src/kurrent/methods.ts';
 import { ByteBudget } from '../../../src/lib/byte-budget.ts';
@@ -81,7 +81,7 @@ it('with the memory for requests full, large queries are rejected, but small one
   await new Promise((resolve) => call('Subscribe', query(1)).stream.once('data', resolve));
 });
 
-it('a subscriber that does not take a small response is cut off when others wait for memory', async () => {
+it('a subscriber that does not read a small response is cut off when others wait for memory', async () => {
   const { service, clock, responses, call } = await start({ initialWindowSize: 0 });
   const stalled = call('Subscribe', { 1: { 1: 's' } });
   await eventually('its next response to be counted', () => responses.used > 0);

@@ -48,7 +48,7 @@ export interface SdkClient {
   appendToStream(stream: string, events: unknown, options?: Options): Promise<SdkAppended>;
   /** Only in the newer package. */
   appendRecords(records: readonly unknown[], checks?: readonly unknown[]): Promise<unknown>;
-  /** Likewise. */
+  /** Only in the newer package. */
   multiStreamAppend(
     parts: readonly unknown[],
   ): Promise<{ readonly responses: readonly { readonly revision: bigint }[] }>;

@@ -40,7 +40,7 @@ describe('settings', () => {
     expect(settings.metricsHost).toBe('127.0.0.1');
   });
 
-  it('refuse a CQL database without its engine, so that no server begins a store on its disk', () => {
+  it('refuse a CQL database without its engine, so that no server creates a local store', () => {
     const flags = { cqlContactPoints: 'db:9042', cqlKeyspace: 'shop', cqlDatacenter: 'dc1' };
     expect(problemsOf({ flags })).toEqual(['--cql-contact-points: needs --storage cql']);
     expect(load({ flags: { ...flags, storage: 'cql' } }).storage).toBe('cql');

@@ -102,7 +102,7 @@ it.each(['round-robin', 'single'] as const)('waits only for earlier events that 
   dispatcher.read(eventAt(2));
   expect(delivered()).toEqual([]);
   expect(dispatcher.takeMissing()).toEqual([0, 1]);
-  // Without free memory, a content that is not delivered at once is dropped again.
+  // Without free memory, content that is not delivered at once is dropped again.
   dispatcher.load(0, eventAt(0));
   expect(delivered()).toEqual([0]);
   dispatcher.load(1, eventAt(1));

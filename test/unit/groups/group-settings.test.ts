@@ -40,7 +40,7 @@ describe('the settings of a consumer group', () => {
     expect(fieldOf({ consumersMax: 101, inFlightMax: 1000 })).toBe('settings.in_flight_max');
   });
 
-  it('hold events behind parked ones only in an order', () => {
+  it('hold events behind parked ones only with an ordered strategy', () => {
     expect(fieldOf({ parkedPolicy: 'hold', strategy: 'ordered' })).toBeNull();
     expect(fieldOf({ parkedPolicy: 'hold', strategy: 'single' })).toBe('settings.parked_policy');
     expect(fieldOf({ parkedPolicy: 'hold', strategy: 'round-robin' })).toBe('settings.parked_policy');
@@ -52,7 +52,7 @@ describe('the settings of a consumer group', () => {
   });
 });
 
-it('a consumer group may deliver parked events, but no checkpoints', () => {
+it('a consumer group may deliver parked events, but not checkpoints', () => {
   const validating = (streamId: string) => () => validateGroupSource({ kind: 'stream', streamId }, 'source');
   expect(validating('$group-g-parked')).not.toThrow();
   expect(validating('$group-g')).toThrow('source.stream_id');

@@ -50,7 +50,7 @@ it.each(STRATEGIES.flatMap((strategy) => LIMITS.map((limit) => [limit, strategy]
   },
 );
 
-it('delivers nothing after its deletion was acknowledged, although the store applies that late', async () => {
+it('delivers nothing after its deletion was acknowledged, even if the store applies it late', async () => {
   const subject = await openGroups();
   const { store } = subject;
   await subject.create('g', {}, ALL);

@@ -1,4 +1,4 @@
-// What a consumer group keeps when it runs again, with the same or with other settings.
+// What a consumer group keeps when it restarts, with the same or with other settings.
 import { expect, it } from 'vitest';
 import type { GroupSettings } from '../../../src/domain/consumer-group.ts';
 import type { GroupConsumer } from '../../../src/groups/group-consumer.ts';
@@ -48,7 +48,7 @@ it.each(['ordered', 'round-robin', 'single'] as const)('keeps the rest of a retr
   second.leave(true);
 });
 
-it('refuses another order while a stream is postponed, and accepts it afterwards', async () => {
+it('refuses a change of ordering while a stream is postponed, and accepts it afterwards', async () => {
   const clock = new ManualClock();
   const subject = await openGroups(clock);
   await subject.create('g', { bufferEvents: 10, acknowledgeMillis: HOUR }, ALL);
@@ -78,7 +78,7 @@ it('refuses another order while a stream is postponed, and accepts it afterwards
   await update(subject, { strategy: 'round-robin' });
 });
 
-it('refuses another order while parked events hold others, unless they no longer do', async () => {
+it('refuses a change of ordering only while parked events hold back others', async () => {
   const subject = await openGroups();
   await subject.create('g', { strategy: 'by-tag', tagPrefix: 'a', parkedPolicy: 'hold' });
   await subject.appendOrder();

@@ -1,4 +1,4 @@
-// Stalled clients are cut off when they hold too much together, even if no call waits for memory.
+// Stalled clients are cut off when their total is too large, even if no call waits for memory.
 import { expect, it } from 'vitest';
 import { ResponseMemory } from '../../../src/grpc/response-memory.ts';
 import { ByteBudget } from '../../../src/lib/byte-budget.ts';
@@ -11,7 +11,7 @@ it.each([
   { bytes: 25 * MiB + 1, readAheadBytes: 0, cut: [0] },
   { bytes: 1, readAheadBytes: 25 * MiB, cut: [0] },
 ])(
-  'of two that hold $bytes and $readAheadBytes bytes, the oldest are cut off: $cut',
+  'with two clients that each hold $bytes bytes and read $readAheadBytes ahead, cuts off $cut',
   ({ bytes, readAheadBytes, cut }) => {
     const clock = new ManualClock();
     const memory = new ResponseMemory(new ByteBudget('responses', 2 * MiB), clock);

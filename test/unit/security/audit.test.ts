@@ -21,7 +21,7 @@ function scene() {
   return { clock, lines, audit, refuse };
 }
 
-it('has a line for a user while strangers flood it, and counts the rest without a later refusal', () => {
+it('logs a refused user during an anonymous flood, and reports the counts on a timer', () => {
   const { clock, lines, refuse } = scene();
   refuse(null, 'far', REFUSALS_MAX + 7);
   refuse(EVE, 'home');

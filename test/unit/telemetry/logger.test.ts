@@ -59,7 +59,7 @@ describe('logger', () => {
     expect(failed.split('\n')).toHaveLength(4);
   });
 
-  it('lets no value forge a line for people, or control the terminal', () => {
+  it('does not let a value forge a pretty-printed line or control the terminal', () => {
     const { lines, logger } = capture('info', 'pretty');
     logger.info('audit', { target: 'a\n12:00 info audit\u001b[2J' });
     expect(lines[0]).toContain(' target=a\\x0a12:00 info audit\\x1b[2J\n');

@@ -8,8 +8,8 @@ import { numberIn } from './columns.ts';
 import { UnfitDatabase } from './unfit-database.ts';
 
 /**
- * Increased with every change that older code cannot use. Version 1 was never released; it had
- * partitions of the stream index for each stream.
+ * Increased with every change that older code cannot use. Version 1 was never released; it gave
+ * each stream its own partitions of the stream index.
  */
 export const SCHEMA_VERSION = 2;
 
@@ -25,7 +25,7 @@ const TABLES = [
   `CREATE TABLE IF NOT EXISTS state (
     store text, part blob, row blob, value blob, PRIMARY KEY ((store, part), row))`,
   // Every start of a server leaves a row that expires. By default, all reads of the partition would
-  // step over it for ten days. An expired row needs no grace: its older versions have expired too.
+  // scan its tombstone for ten days. It needs no grace period: its older versions have expired too.
   `CREATE TABLE IF NOT EXISTS nodes (
     store text, id bigint, name text, endpoint text, beat bigint, PRIMARY KEY (store, id))
     WITH gc_grace_seconds = 60`,
@@ -36,7 +36,7 @@ const TABLES = [
 /**
  * Creates a keyspace unless it exists. For a start: the operator of a database may want other
  * options. `datacenter` and `keyspace` must have no quotes. Rejects with UnfitDatabase if fewer
- * servers than replicas answer: the keyspace might never have a quorum.
+ * than `replicas` servers answer: the keyspace might never have a quorum.
  */
 export async function createKeyspace(
   system: CqlSession,

@@ -1,5 +1,5 @@
 /**
- * Works around a race in the driver (NODEJS-681, open in 4.10.0). After all servers were
+ * Works around a race in the driver (NODEJS-681, open in 4.10.0). After all servers have been
  * unreachable, it listens twice for the loss of its control connection, and then replaces that
  * connection twice at once. One attempt clears the fields that the other one uses. The resulting
  * TypeError is an unhandled rejection, which ends the process.

@@ -1,5 +1,5 @@
 /**
- * The error of all checks of a database.
+ * The error that all database checks throw.
  */
 
 /**

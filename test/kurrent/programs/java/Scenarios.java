@@ -121,7 +121,7 @@ public class Scenarios {
     System.out.println("redirection");
   }
 
-  /** This version of the SDK returns to a single address, so the application must follow. */
+  /** Given one address, this SDK version reconnects to it, so the caller follows the redirect. */
   static <T> T redirected(String url, Function<KurrentDBClientSettings, Future<T>> call) throws Exception {
     try {
       return call.apply(KurrentDBConnectionString.parseOrThrow(url)).get();

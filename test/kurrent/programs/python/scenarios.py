@@ -74,7 +74,7 @@ print("all")
 
 
 def redirected(call):
-    """This SDK leaves a single address only if the scheme asks for discovery."""
+    """Given one address, this SDK moves to the leader only if the scheme asks for discovery."""
     try:
         return call(KurrentDBClient(uri=follower))
     except exceptions.NodeIsNotLeaderError:

@@ -60,7 +60,7 @@ describe('election', () => {
     expect(other.isLeaderless).toBe(false);
   });
 
-  it('replaces a dead leader also when every answer of the database takes long', async () => {
+  it('replaces a dead leader even when every database response is slow', async () => {
     const control = new MemoryControlTable();
     const clock = new ManualClock();
     const [one, other] = [await electionOf(1, control, clock), await electionOf(2, control, clock)];

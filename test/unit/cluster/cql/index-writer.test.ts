@@ -65,7 +65,7 @@ it('waits for further commits for 400 ms at most', async () => {
 it.each([
   { limit: 'appends', most: 4096, streamNumberOf: () => 0 },
   { limit: 'partitions', most: 1024, streamNumberOf: (i: number) => 256 * (i + 1) },
-])('does not wait with $most $limit', async ({ most, streamNumberOf }) => {
+])('stops waiting at $most $limit', async ({ most, streamNumberOf }) => {
   const { writer, writes, add } = await start();
   add(most - 1, true, streamNumberOf);
   await turn();

@@ -21,7 +21,7 @@ function slowCall() {
 it.each([
   [0, 128],
   [64 * 1024, 2],
-])('of messages with %i bytes, number %i waits for a later turn', async (length, count) => {
+])('with messages of %i bytes, message %i waits for a later turn', async (length, count) => {
   const { call, listener } = slowCall();
   for (let at = 0; at < count; at++) listener.onReceiveMessage(new Uint8Array(length));
   expect(call.received).toBe(count - 1);

@@ -29,12 +29,12 @@ async function restartedAfter(days: number) {
   return { clock, append: (streamId: string) => pipeline.append(transaction([part(streamId, [1])]), signal) };
 }
 
-it('within the limit of a step, events are accepted at once', async () => {
+it('within the maximum clock step, events are accepted at once', async () => {
   const { append } = await restartedAfter(30);
   expect(await append('aging')).toMatchObject([{ duplicate: false }]);
 });
 
-it('beyond it, a stream with a maximum age refuses events until the clock is followed', async () => {
+it('beyond it, a stream with a maximum age refuses events until event time follows the clock', async () => {
   const { clock, append } = await restartedAfter(31);
   await expect(append('aging')).rejects.toThrow(/"aging" would get an old time.*--max-clock-step/);
   expect(await append('lasting')).toMatchObject([{ duplicate: false }]);

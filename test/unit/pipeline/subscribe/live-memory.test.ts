@@ -24,7 +24,7 @@ it('a small batch does not wait', async () => {
   expect(await one.pull()).toMatchObject({ kind: 'events' });
 });
 
-it('a large one does, and has the memory until the next turn', async () => {
+it('a large batch waits, and holds the memory until the next turn', async () => {
   const { memory, one } = await withFullMemory(17_000);
   const { came } = await waiting(one);
   memory.release(LIMIT);

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { refreshSerially } from '../../../../../src/storage/cql/driver/serial-refresh.ts';
 import type { ControlConnection } from '../../../../../src/storage/cql/driver/serial-refresh.ts';
 
-it('runs one attempt at a time, and one more for all calls meanwhile, also after a failure', async () => {
+it('runs one attempt at a time, and one more for all calls made meanwhile, even after a failure', async () => {
   const attempts: PromiseWithResolvers<undefined>[] = [];
   const control: ControlConnection = {
     _refresh: () => {

@@ -93,7 +93,8 @@ export function prettyLine(line: string): string {
   const head = `${clock} ${COLOURS[word] ?? ''}${word.padEnd(5)}\u001b[0m ${String(message)}${pairs.join('')}\n`;
   if (error === undefined) return head;
   const { stack, message: reason } = (error ?? {}) as { stack?: unknown; message?: unknown };
-  return `${head}      ${plain(stack ?? reason ?? error).replaceAll('\n', '\n      ')}\n`;
+  const lines = plain(stack ?? reason ?? error).split('\n');
+  return `${head}      ${lines.map(printable).join('\n      ')}\n`;
 }
 
 /** Escapes control characters, so that client input cannot forge a line or control the terminal. */

@@ -63,5 +63,7 @@ describe('logger', () => {
     const { lines, logger } = capture('info', 'pretty');
     logger.info('audit', { target: 'a\n12:00 info audit\u001b[2J' });
     expect(lines[0]).toContain(' target=a\\x0a12:00 info audit\\x1b[2J\n');
+    const failed = prettyLine(JSON.stringify({ level: 'error', message: 'm', error: { message: '\u001b[2J' } }));
+    expect(failed).toContain('      \\x1b[2J\n');
   });
 });

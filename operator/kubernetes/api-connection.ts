@@ -10,7 +10,7 @@
  * or ten minutes.
  */
 import { createConfiguration, KubeConfig, RequestContext } from '@kubernetes/client-node';
-import type { ResponseContext } from '@kubernetes/client-node';
+import type { DispatcherOptions, ResponseContext } from '@kubernetes/client-node';
 import type { Clock } from '../../src/lib/clock.ts';
 import { withDeadline } from '../../src/lib/deadline.ts';
 import { ApiError, errorFromAnswer } from './api-error.ts';
@@ -44,12 +44,22 @@ type Dispatcher = NonNullable<ReturnType<RequestContext['getDispatcher']>>;
 const POOL_MILLIS = 10 * 60_000;
 const transport = createConfiguration().httpApi;
 
+/** A configuration whose connections use HTTP/1.1. The operator's README says why. */
+class Http1Config extends KubeConfig {
+  override createDispatcherOptions(...args: Parameters<KubeConfig['createDispatcherOptions']>): DispatcherOptions {
+    const options = super.createDispatcherOptions(...args);
+    const http1: object = { allowH2: false };
+    if (options.type === 'agent') return { ...options, connect: { ...options.connect, ...http1 } };
+    return options.type === 'none' ? options : { ...options, requestTls: { ...options.requestTls, ...http1 } };
+  }
+}
+
 /**
  * Reads a kubeconfig file, or with null the pod's service account, `KUBECONFIG` or
  * `~/.kube/config`.
  */
 export function loadKubeConfig(path: string | null): KubeConfig {
-  const config = new KubeConfig();
+  const config = new Http1Config();
   if (path !== null) config.loadFromFile(path);
   else if ((process.env['KUBERNETES_SERVICE_HOST'] ?? '') !== '') config.loadFromCluster();
   else config.loadFromDefault();

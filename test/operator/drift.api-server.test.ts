@@ -72,8 +72,9 @@ describe('a manual edit', () => {
     ['the pod template', STATEFUL_SET, { template: { spec: { hostNetwork: true, dnsPolicy: 'Default' } } }],
   ])('of %s is reverted', { timeout: TEST_MILLIS }, async (_, path, spec) => {
     const before = await specOf(path);
-    await plane.api.patch(path, { spec });
-    expect(await specOf(path)).not.toEqual(before);
+    // A read could come after the revert.
+    const edited: Thing = await plane.api.patch(path, { spec });
+    expect(edited.spec).not.toEqual(before);
     await expect.poll(() => specOf(path), soon).toEqual(before);
   });
 

@@ -214,7 +214,11 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
     });
 
     it('begins where it is told to', async () => {
-      await appendNumbers(client, ['a', 'b'], 3);
+      await appendNumbers(client, ['a', 'b'], 1);
+      // Appends within one millisecond have the same time.
+      const appendedAt = Date.now();
+      await eventually('the next millisecond', () => Date.now() > appendedAt);
+      await appendNumbers(client, ['a', 'b'], 2, 1);
       const created = await client.readStream('a', { from: 1, limit: 1 }).toArray();
       const time = { createdAt: created[0]?.createdAt ?? 0 };
       await client.groups.create('end', { after: 'end' });

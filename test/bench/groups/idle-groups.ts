@@ -1,6 +1,7 @@
 /**
  * Measures what consumer groups without consumers cost: appends to two servers in short turns. One
- * has the consumer groups, and the other as many appends to a stream instead.
+ * has the consumer groups. The other has created and deleted one as often, because earlier calls
+ * influence how V8 compiles the code of appends.
  */
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
@@ -37,7 +38,8 @@ export async function measureIdleGroups(): Promise<object> {
   const [none, idle] = both;
   try {
     for (let n = 0; n < GROUPS; n++) {
-      await Promise.all([idle.client.groups.create(`idle-${n}`), none.client.append('instead', EVENTS)]);
+      const instead = n % 2 === 0 ? none.client.groups.create('instead') : none.client.groups.delete('instead');
+      await Promise.all([idle.client.groups.create(`idle-${n}`), instead]);
     }
     for (const { client } of both) await appendRate(client, WARM_UP_MILLIS);
     for (let round = 0; round < ROUNDS; round++) {

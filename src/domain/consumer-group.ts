@@ -100,6 +100,9 @@ export const GROUP_RANGES: { readonly [Name in keyof GroupNumbers]: SettingRange
 /** Events that all consumers of one consumer group may hold together. */
 export const HELD_EVENTS_MAX = 100_000;
 
+/** The most events that a consumer may request at once. */
+export const CREDITS_MAX = 1_000_000;
+
 /** The names of all numbers. */
 export const GROUP_NUMBERS = Object.keys(GROUP_RANGES) as readonly (keyof GroupNumbers)[];
 

@@ -1,6 +1,7 @@
 /**
  * The events that a consumer group delivers to this client. Joins it again after each interruption.
  */
+import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkFunction, checkOptions, checkText, checkWhole } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
@@ -22,8 +23,6 @@ export interface DeliveriesOptions {
 }
 
 const WINDOW = 100;
-/** The most events that a consumer may request at once. */
-export const WINDOW_MAX = 1_000_000;
 
 /**
  * Yields deliveries, which must be settled. Ending the iteration leaves the consumer group. Rejects
@@ -111,7 +110,7 @@ export class Deliveries implements AsyncIterable<Delivery> {
     if (onInterruption !== undefined) checkFunction(onInterruption, 'onInterruption');
     const consumer = {
       group: checkText(this.#group, 'group'),
-      window: checkWhole(window, 'window', 1, WINDOW_MAX),
+      window: checkWhole(window, 'window', 1, CREDITS_MAX),
       name: checkText(name, 'name'),
     };
     const opened = await this.#caller.duplex(ConsumerGroupsService.consume.path);

@@ -3,13 +3,14 @@
  * returns, and refuses it when the function throws.
  */
 import { inspect } from 'node:util';
+import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/deadline.ts';
 import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
 import type { Caller } from '../caller.ts';
 import type { RecordedEvent } from '../recorded-event.ts';
-import { Deliveries, WINDOW_MAX } from './deliveries.ts';
+import { Deliveries } from './deliveries.ts';
 import type { DeliveriesOptions } from './deliveries.ts';
 import type { Delivery, Refusal } from './delivery.ts';
 
@@ -173,7 +174,7 @@ export class Worker {
 function checkArguments(handler: Handler, options: ConsumeOptions): void {
   checkFunction(handler, 'handler');
   checkOptions(options, 'options');
-  checkWhole(options.concurrency ?? CONCURRENCY, 'concurrency', 1, WINDOW_MAX / 2);
+  checkWhole(options.concurrency ?? CONCURRENCY, 'concurrency', 1, CREDITS_MAX / 2);
   checkOptionalWhole(options.handlerMillisMax, 'handlerMillisMax', 1);
   if (options.onError !== undefined) checkFunction(options.onError, 'onError');
 }

@@ -2,7 +2,7 @@
  * The messages of consumers. Requests are validated completely. Events are sent as their stored
  * bytes, so deliveries are encoded by hand; a test compares them with the generated code.
  */
-import { validateGroupName } from '../../domain/consumer-group.ts';
+import { CREDITS_MAX, validateGroupName } from '../../domain/consumer-group.ts';
 import { invalidArgument, validateText } from '../../domain/validate-text.ts';
 import type { Dispatched, Refusal } from '../../groups/dispatch/delivery.ts';
 import { varintLength, writeVarint } from '../../lib/varint.ts';
@@ -12,7 +12,6 @@ import { decodeRequest } from '../../wire/request-reader.ts';
 
 const NAME_BYTES_MAX = 256;
 const REASON_BYTES_MAX = 1024;
-const CREDITS_MAX = 1_000_000;
 const RETRY_MILLIS_MAX = 3_600_000;
 /** A consumer holds at most 1,000 events, and a refusal has eight tags, lengths and numbers. */
 const VALUES_MAX = 100_000;

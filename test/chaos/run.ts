@@ -107,6 +107,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
       violations,
     };
   } finally {
+    crowd.close();
     await Promise.all(store.members.map((member) => member.kill()));
     store.unmount();
     await recorder.close();

@@ -53,8 +53,8 @@ export class SdkSubscriber {
     try {
       for await (const message of this.#client.subscribe(target, { signal }).messages()) {
         if (message.kind !== 'events') continue;
-        const [first] = message.events;
-        const from = (this.#stream === null ? first?.position : first?.revision) ?? 0;
+        const places = message.events.map(({ position, revision }) => (this.#stream === null ? position : revision));
+        const [from = 0] = places;
         const ids = message.events.map(({ id }) => id);
         const what = {
           client: this.name,
@@ -64,7 +64,8 @@ export class SdkSubscriber {
           stream: this.#stream,
         } as const;
         this.#recorder.add({ ...what, from, ids });
-        this.#next = from + ids.length;
+        // Events of system streams leave gaps within a batch.
+        this.#next = (places.at(-1) ?? -1) + 1;
       }
     } catch (error) {
       if (!signal.aborted) throw error;

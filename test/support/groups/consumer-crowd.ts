@@ -90,6 +90,14 @@ export class ConsumerCrowd {
     }
   }
 
+  /** Ends all consumers at once. Otherwise they would try to join again for ever. */
+  close(): void {
+    for (const consumer of this.#consumers.splice(0)) {
+      consumer.isDead = true;
+      consumer.client.close();
+    }
+  }
+
   #missing(ends: readonly StreamEnd[]): string[] {
     return ends.flatMap(({ stream, events }) => {
       const handled = this.#handled.get(stream) ?? new Set();

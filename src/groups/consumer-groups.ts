@@ -12,7 +12,7 @@ import { ByteBudget } from '../lib/byte-budget.ts';
 import { delay, systemClock, yieldToEventLoop } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
-import type { EventPipeline } from '../pipeline/event-pipeline.ts';
+import type { SourcePipeline } from './event-source.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
 import type { GroupParts } from './group-runner.ts';
@@ -47,13 +47,15 @@ export interface NewGroup {
   readonly id: string;
   /** Text that is kept with the definition. */
   readonly annotation?: string;
+  /** A stream is left out if its ACL lists readers, but none of these. Absent: no stream is. */
+  readonly aclNames?: readonly string[];
   /** The store that the start belongs to. Absent: any store will do. */
   readonly store?: StoreIdentity | undefined;
 }
 
 /** The parts and settings of consumer groups. */
 export interface ConsumerGroupsOptions {
-  readonly pipeline: EventPipeline;
+  readonly pipeline: SourcePipeline;
   readonly store: Pick<Store, 'onApplied' | 'appliedEnd' | 'expiries'>;
   /** Default: this process always leads. */
   readonly leadership?: Leadership;

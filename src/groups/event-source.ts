@@ -7,13 +7,24 @@ import type { CompiledFilter } from '../domain/compiled-filter.ts';
 import { GROUP_STREAMS } from '../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource } from '../domain/consumer-group.ts';
 import { isStoreError } from '../domain/errors.ts';
-import type { EventBatch, EventPipeline, SubscriptionStart, SubscriptionTarget } from '../pipeline/event-pipeline.ts';
+import type {
+  EventBatch,
+  EventPipeline,
+  SubscriptionStart,
+  SubscriptionTarget,
+  Visibility,
+} from '../pipeline/event-pipeline.ts';
+import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { readSummaries } from '../storage/event-summaries.ts';
 import type { EventSummary } from '../storage/event-summaries.ts';
 import type { SourceEvent } from './dispatch/entry.ts';
 import type { Postponed } from './dispatch/postponed-keys.ts';
 import { EventKeys } from './event-keys.ts';
+import type { GroupDefinition } from './state/records.ts';
 import { isNotFound, LOCAL } from './state/stream-reads.ts';
+
+/** The pipeline, with the ACLs of its streams. */
+export type SourcePipeline = EventPipeline & { readonly acls: StreamAcls };
 
 /** An event that was read. */
 export type ReadEvent = SourceEvent & {
@@ -41,9 +52,12 @@ export class EventSource {
   readonly #pipeline: EventPipeline;
   readonly #source: GroupSource;
   readonly #settings: GroupSettings;
+  /** Null: no stream is left out. */
+  readonly #visibility: Visibility | null;
   #filter: CompiledFilter | null = null;
 
-  constructor(pipeline: EventPipeline, source: GroupSource, settings: GroupSettings) {
+  constructor(pipeline: SourcePipeline, { source, settings, aclNames }: GroupDefinition) {
+    this.#visibility = aclNames === undefined ? null : pipeline.acls.visibleTo(aclNames);
     this.#pipeline = pipeline;
     this.#source = source;
     this.#settings = settings;
@@ -105,9 +119,11 @@ export class EventSource {
     let bytes = 0;
     try {
       for await (const batch of this.#read(first, last - first + 1, signal)) {
-        for (const event of this.#events(batch)) {
+        const found = this.#events(batch);
+        const hidden = await this.#hiddenAmong(found.filter(({ place }) => wanted.has(place)));
+        for (const event of found) {
           if (event.place > last) return { events, examined: together };
-          if (!wanted.has(event.place)) continue;
+          if (!wanted.has(event.place) || hidden.has(event.streamId)) continue;
           events.push(event);
           bytes += event.content.length;
           if (bytes >= LOAD_BYTES) return { events, examined: together.filter((place) => place <= event.place) };
@@ -134,9 +150,11 @@ export class EventSource {
     let bytes = 0;
     try {
       for await (const batch of this.#readKey(postponed, signal)) {
-        for (const event of this.#events(batch, this.#filter)) {
+        const found = this.#events(batch, this.#filter);
+        const hidden = await this.#hiddenAmong(found);
+        for (const event of found) {
           if (event.place > postponed.last) return { events, isEnd: true };
-          if (!this.keys.claim(event, postponed.key)) continue;
+          if (hidden.has(event.streamId) || !this.keys.claim(event, postponed.key)) continue;
           events.push({ ...event, key: postponed.key });
           bytes += event.content.length;
           if (events.length >= limit || bytes >= LOAD_BYTES) return { events, isEnd: false };
@@ -146,6 +164,10 @@ export class EventSource {
       if (!isNotFound(error)) throw error;
     }
     return { events, isEnd: true };
+  }
+
+  async #hiddenAmong(events: readonly ReadEvent[]): Promise<ReadonlySet<string>> {
+    return (await this.#visibility?.hidden(() => new Set(events.map(({ streamId }) => streamId)))) ?? new Set();
   }
 
   #step(batch: EventBatch): SourceStep {
@@ -178,7 +200,8 @@ export class EventSource {
 
   #target(after: number | null): SubscriptionTarget {
     const start: SubscriptionStart = after === null ? { kind: 'beginning' } : { kind: 'after', value: after };
-    return { ...this.#source, start };
+    const [source, visibility] = [this.#source, this.#visibility];
+    return source.kind === 'stream' || visibility === null ? { ...source, start } : { ...source, start, visibility };
   }
 
   #events({ wire }: EventBatch, filter: CompiledFilter | null = null): readonly ReadEvent[] {

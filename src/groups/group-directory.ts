@@ -207,6 +207,6 @@ export class GroupDirectory {
 }
 
 /** Estimated memory of a consumer group that does not run. */
-function bytesOf({ name, source, annotation = '' }: GroupDefinition): number {
-  return 1_500 + 2 * (name.length + annotation.length + JSON.stringify(source).length);
+function bytesOf({ name, source, annotation = '', aclNames }: GroupDefinition): number {
+  return 1_500 + 2 * (name.length + annotation.length + JSON.stringify([source, aclNames]).length);
 }

@@ -10,13 +10,13 @@ import { StoreError } from '../domain/errors.ts';
 import type { ByteBudget } from '../lib/byte-budget.ts';
 import { delay } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
-import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
 import type { EventKeys } from './event-keys.ts';
 import { EventSource } from './event-source.ts';
+import type { SourcePipeline } from './event-source.ts';
 import { GroupConsumer } from './group-consumer.ts';
 import type { ConsumerHost } from './group-consumer.ts';
 import { asError, GroupFeed } from './group-feed.ts';
@@ -30,7 +30,7 @@ import type { Unparking } from './state/parked-events.ts';
 
 /** What consumer groups work with. */
 export interface GroupParts {
-  readonly pipeline: EventPipeline;
+  readonly pipeline: SourcePipeline;
   readonly clock: Clock;
   /** Holds events that wait for consumers. */
   readonly memory: ByteBudget;
@@ -82,7 +82,7 @@ export class GroupRunner implements ConsumerHost {
     this.#schedule = new CheckpointSchedule(definition.settings, journal.checkpoint, clock.monotonicMillis());
     const { dispatcher } = this;
     const { settings } = definition;
-    const source = new EventSource(pipeline, definition.source, settings);
+    const source = new EventSource(pipeline, definition);
     this.#keys = source.keys;
     const changed = (): void => {
       this.changed();

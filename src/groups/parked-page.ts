@@ -29,7 +29,7 @@ export async function parkedPage(
   limit: number,
   signal: AbortSignal,
 ): Promise<ParkedPage> {
-  const source = new EventSource(pipeline, definition.source, definition.settings);
+  const source = new EventSource(pipeline, definition);
   const left = (await parkedList.read(definition, signal)).filter(({ id }) => id > (after ?? -1));
   const events: ListedEvent[] = [];
   let bytes = 0;

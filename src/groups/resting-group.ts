@@ -4,11 +4,11 @@
  */
 import { groupStreams } from '../domain/consumer-group.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import { checkpointAt } from './dispatch/checkpoint.ts';
 import type { SourceEvent } from './dispatch/entry.ts';
 import { EventSource } from './event-source.ts';
+import type { SourcePipeline } from './event-source.ts';
 import { readCheckpoint } from './state/checkpoint-event.ts';
 import type { GroupDefinition } from './state/records.ts';
 import { isNotFound, lastEvent, LOCAL } from './state/stream-reads.ts';
@@ -48,18 +48,18 @@ export class RestingGroup {
    * also ends later scans.
    */
   static async open(
-    { pipeline, clock }: { readonly pipeline: EventPipeline; readonly clock: Clock },
-    { name, source, settings }: GroupDefinition,
+    { pipeline, clock }: { readonly pipeline: SourcePipeline; readonly clock: Clock },
+    definition: GroupDefinition,
     hasRun: boolean,
     signal: AbortSignal,
   ): Promise<RestingGroup> {
     // This member has applied the checkpoints of earlier leaders. Its own ones, including the first
     // of a new consumer group, are acknowledged before they are applied.
-    const { checkpoint: streamId } = groupStreams(name);
+    const { checkpoint: streamId } = groupStreams(definition.name);
     const local = hasRun ? null : await lastEvent(pipeline, streamId, signal, LOCAL);
     const last = local ?? (await lastEvent(pipeline, streamId, signal));
-    const checkpoint = last === null ? null : readCheckpoint(last.data, settings);
-    const events = new EventSource(pipeline, source, settings);
+    const checkpoint = last === null ? null : readCheckpoint(last.data, definition.settings);
+    const events = new EventSource(pipeline, definition);
     const resting = new RestingGroup(events, clock, checkpoint ?? checkpointAt(null), signal);
     const [open] = resting.checkpoint.open;
     const found = open === undefined ? [] : (await events.load([open.place], signal)).events;

@@ -1,11 +1,12 @@
 /**
- * Consumer groups as one caller may use them: only those where it may read every event. An ACL may
- * hide some of them all the same, so each delivery is checked too.
+ * Consumer groups as one caller may use them: only those whose source its grants cover. A consumer
+ * group has the events that its creator may read. An ACL may hide some of them from a consumer all
+ * the same, so each delivery is checked too.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
 import type { Visibility } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
-import { isAdministrator, mayTouch, mayTouchSource, NEEDS } from './decide.ts';
+import { aclNamesOf, isAdministrator, mayTouch, mayTouchSource, NEEDS } from './decide.ts';
 import type { GuardedCaller } from './guarded-pipeline.ts';
 import type { OpenOperations } from './open-operations.ts';
 import type { GroupAction } from './role.ts';
@@ -36,6 +37,21 @@ export class GroupGuard {
   async check(action: GroupAction, name: string, source: GroupSource): Promise<void> {
     const missing = await this.#missing(action, source);
     if (missing !== null) throw this.#refusal(missing, name);
+  }
+
+  /**
+   * The consumer group as the caller may create it: without the streams that ACLs hide from the
+   * caller, whose ids, types and tags it could otherwise guess with filters. Rejects with
+   * PERMISSION_DENIED.
+   */
+  async toCreate<Group extends { readonly name: string; readonly source: GroupSource }>(
+    group: Group,
+  ): Promise<Group & { readonly aclNames?: readonly string[] }> {
+    const { name, source } = group;
+    await this.check('group-admin', name, source);
+    // The check covers the ACL of a single stream.
+    const aclNames = source.kind === 'stream' ? null : aclNamesOf(this.#caller.rights(), source);
+    return aclNames === null ? group : { ...group, aclNames };
   }
 
   /**

@@ -25,6 +25,8 @@ export interface GroupDefinition {
   readonly id: string;
   /** Text that its creator keeps with it. Consumer groups do not read it. */
   readonly annotation?: string;
+  /** A stream is left out if its ACL lists readers, but none of these. Absent: no stream is. */
+  readonly aclNames?: readonly string[];
 }
 
 /** What an update replaces. Without an annotation, the group keeps the one that it has. */
@@ -78,10 +80,16 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
     if (type !== CREATED) return null;
     validateGroupSource(source as GroupSource, 'source');
     const definition = { name, source: source as GroupSource, settings: complete, id, ...annotation };
-    return { kind: 'created', definition };
+    const { aclNames } = others;
+    if (aclNames === undefined) return { kind: 'created', definition };
+    return isTexts(aclNames) ? { kind: 'created', definition: { ...definition, aclNames } } : null;
   } catch {
     return null;
   }
+}
+
+function isTexts(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
 /** An append to a system stream of which only the newest event counts: sets its metadata. */

@@ -57,8 +57,7 @@ function changes(
       read: readCreateGroup,
       target: ({ name }) => name,
       run: async (group, signal, { admitted }) => {
-        await admitted?.groups.check('group-admin', group.name, group.source);
-        await groups.create(group, signal);
+        await groups.create(admitted === null ? group : await admitted.groups.toCreate(group), signal);
       },
       encode,
     }),

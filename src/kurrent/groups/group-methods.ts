@@ -101,10 +101,10 @@ export function groupMethods(
 
 /** Callers who may not read system streams get `$all` without them, as in their reads. */
 async function permitted(group: NewGroup, { admitted }: ServedCall): Promise<NewGroup> {
-  if (admitted === null || (await admitted.groups.may('group-admin', group.source))) return group;
-  const source = group.source.kind === 'all' ? { ...group.source, includeSystem: false } : group.source;
-  await admitted.groups.check('group-admin', group.name, source);
-  return { ...group, source };
+  if (admitted === null) return group;
+  const { source } = group;
+  const isNarrowed = source.kind === 'all' && !(await admitted.groups.may('group-admin', source));
+  return admitted.groups.toCreate(isNarrowed ? { ...group, source: { ...source, includeSystem: false } } : group);
 }
 
 /** Selects the oldest parked events, at most this many. May be asked again about the same event. */

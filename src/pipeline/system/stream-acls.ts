@@ -9,6 +9,7 @@ import { readDocument } from '../../domain/metadata-document.ts';
 import type { StreamAcl } from '../../domain/metadata-document.ts';
 import { metadataStreamOf, subjectOf } from '../../domain/stream-metadata.ts';
 import type { Store } from '../../storage/store.ts';
+import type { Visibility } from '../event-pipeline.ts';
 
 /** Memory for the cache, in bytes, roughly. */
 const BYTES_MAX = 8 * 1024 * 1024;
@@ -46,6 +47,20 @@ export class StreamAcls {
     if (this.#store.removals === 0) return null;
     const held = this.#held.get(streamId);
     return held === undefined ? this.#load(streamId) : held;
+  }
+
+  /** Hides the streams whose ACL has a list of readers without one of these names. */
+  visibleTo(names: readonly string[]): Visibility {
+    return {
+      hidden: async (streamIds) => {
+        const hidden = new Set<string>();
+        for (const streamId of streamIds()) {
+          const readers = (await this.of(streamId))?.read ?? null;
+          if (readers?.some((name) => names.includes(name)) === false) hidden.add(streamId);
+        }
+        return hidden;
+      },
+    };
   }
 
   stop(): void {

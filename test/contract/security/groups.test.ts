@@ -101,3 +101,62 @@ describe('a consumer group', () => {
     await eventually('the hidden event', () => others.streams.includes('hidden'));
   });
 });
+
+describe('a consumer group that a user creates', () => {
+  const ALL: Grant = { actions: ['read', 'group-admin'], streams: '*' };
+
+  it('leaves out the streams that ACLs hide from the user, and goes on', async () => {
+    const { admin, user } = await scene();
+    const ann = await user('ann', ALL);
+    const readers = { hidden: ['bob'], nobody: [], named: ['bob', 'ann'], everybody: ['$all'], operators: ['$ops'] };
+    for (const [stream, read] of Object.entries(readers)) await admin.setStreamMetadata(stream, { acl: { read } });
+    const appendAll = async (): Promise<void> => {
+      for (const stream of [...Object.keys(readers), 'open']) await admin.append(stream, [EVENT]);
+    };
+    await appendAll();
+    await ann.groups.create('g', { settings: { strategy: 'single', inFlightMax: 1 } });
+    const { streams } = consume(ann, 'g');
+    await eventually('the old events', () => streams.includes('open'));
+    await appendAll();
+    await eventually('the new events', () => streams.length >= 6);
+    expect(streams).toEqual(['named', 'everybody', 'open', 'named', 'everybody', 'open']);
+  });
+
+  it('does not tell whether a filter matches a hidden event', async () => {
+    const { admin, user } = await scene();
+    const ann = await user('ann', ALL);
+    await admin.setStreamMetadata('layoff-bob', { acl: { read: ['admin'] } });
+    await admin.append('layoff-bob', [EVENT]);
+    for (const name of ['ann', 'bob'])
+      await ann.groups.create(name, { filter: { kind: 'stream-prefix', prefix: `layoff-${name}` } });
+    const [absent, hidden] = await Array.fromAsync(ann.groups.list());
+    expect(hidden).toMatchObject({ name: 'bob', lagEvents: absent?.lagEvents, lagMillis: 0 });
+    expect(absent?.lagMillis).toBe(0);
+  });
+
+  it('drops the waiting events of a stream that becomes hidden', async () => {
+    const { admin, user } = await scene();
+    const ann = await user('ann', ALL);
+    await ann.groups.create('g', { settings: { strategy: 'single', inFlightMax: 1 } });
+    for (const stream of ['first', 'later-hidden', 'last']) await admin.append(stream, [EVENT]);
+    const streams: string[] = [];
+    const worker = ann.consume('g', async ({ streamId }) => {
+      if (streamId === 'first') await admin.setStreamMetadata('later-hidden', { acl: { read: ['admin'] } });
+      streams.push(streamId);
+    });
+    onTestFinished(() => worker.stop());
+    await eventually('the last event', () => streams.includes('last'));
+    expect(streams).toEqual(['first', 'last']);
+  });
+
+  it('has all streams if the user may back them up', async () => {
+    const { admin, user } = await scene();
+    const ann = await user('ann', { actions: ['read', 'backup', 'group-admin'], streams: '*' });
+    await admin.setStreamMetadata('hidden', { acl: { read: ['admin'] } });
+    await admin.append('hidden', [EVENT]);
+    await ann.groups.create('g');
+    const { streams } = consume(ann, 'g');
+    await eventually('the event', () => streams.length > 0);
+    expect(streams).toEqual(['hidden']);
+  });
+});

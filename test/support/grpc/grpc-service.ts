@@ -10,6 +10,7 @@ import { createGrpcServer } from '../../../src/grpc/grpc-server.ts';
 import type { GrpcServer, GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import { ErrorInfo } from '../../../src/wire/gen/graveyar/v1/errors.ts';
 import { Status } from '../../../src/wire/gen/google/rpc/status.ts';
+import { defined } from '../../../src/lib/assert.ts';
 import type { InvariantViolation } from '../../../src/lib/assert.ts';
 import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
@@ -44,8 +45,9 @@ export interface GrpcService {
 /** Starts a server. `options` override the defaults. */
 export async function startService(options: Partial<GrpcServerOptions> = {}): Promise<GrpcService> {
   const store = await MemoryStore.open();
-  const pipeline = options.pipeline ?? createPipeline(store);
-  const groups = options.pipeline === undefined ? { groups: new ConsumerGroups({ pipeline, store }) } : {};
+  const own = options.pipeline === undefined ? createPipeline(store) : null;
+  const pipeline = defined(options.pipeline ?? own, 'a pipeline');
+  const groups = own === null ? {} : { groups: new ConsumerGroups({ pipeline: own, store }) };
   const errors: LoggedError[] = [];
   const fatal: InvariantViolation[] = [];
   const logger: Logger = {

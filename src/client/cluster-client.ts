@@ -80,7 +80,10 @@ export class ClusterClient {
     );
   }
 
-  /** The members as the leader sees them. */
+  /**
+   * The members as the leader sees them. Users without the action `cluster-read` get only ids,
+   * names, client addresses, roles and health.
+   */
   members(options: CallOptions = {}): Promise<readonly ClusterMember[]> {
     const { path } = ClusterService.listMembers;
     const decode = (answer: Uint8Array): ClusterMember[] => ListMembersResponse.decode(answer).members.map(memberOf);

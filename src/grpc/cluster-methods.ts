@@ -5,7 +5,7 @@
 import type { ClusterAdmin, ErasureStatus, InvitationToken, MemberStatus } from '../cluster/cluster-admin.ts';
 import { invalidArgument, validateText } from '../domain/validate-text.ts';
 import { parseHostPort } from '../net/host-port.ts';
-import { memberMessage, stateMessage } from './cluster-state.ts';
+import { discoveryMessage, memberMessage, stateMessage } from './cluster-state.ts';
 import { leaderCalls } from './forwarded-method.ts';
 import type { Forwarder } from './forwarder.ts';
 import {
@@ -71,9 +71,10 @@ export function clusterMethods({
   };
   const listMembers: UnaryMethod<null, Uint8Array> = {
     read: readNothing,
-    run: () => {
+    run: (_request, _signal, { admitted }) => {
       const { members, clusterId } = admin.status();
-      const message = { members: members.map(memberMessage), clusterId: clusterId ?? '' };
+      const encode = admitted === null || admitted.may('cluster-read') ? memberMessage : discoveryMessage;
+      const message = { members: members.map(encode), clusterId: clusterId ?? '' };
       return Promise.resolve(ListMembersResponse.encode(message).finish());
     },
     encode: (bytes) => bytes,

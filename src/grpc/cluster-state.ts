@@ -47,6 +47,23 @@ export function memberMessage(member: MemberStatus): ClusterMember {
   };
 }
 
+/** Likewise, with only what a client needs to choose a member. */
+export function discoveryMessage(member: MemberStatus): ClusterMember {
+  const { id, name, clientAddress, role, healthy } = memberMessage(member);
+  return {
+    id,
+    name,
+    clientAddress,
+    role,
+    healthy,
+    peerAddress: '',
+    outgoing: false,
+    quarantine: '',
+    reclaimRemaining: 0,
+    disk: undefined,
+  };
+}
+
 /** The ClusterState message. `risks`: what the member lacks although others can reach it. */
 export function stateMessage(status: ClusterStatus, risks: readonly string[]): ClusterState {
   const {

@@ -4,6 +4,7 @@
 import type { TransportReceivers } from '../cluster/transport.ts';
 import { invalidArgument } from '../domain/validate-text.ts';
 import { MemberRequest, MemberResponse } from '../wire/gen/graveyar/raft/v1/peer.ts';
+import type { AuditEntry } from '../wire/gen/graveyar/raft/v1/peer.ts';
 import { decodeRequest } from '../wire/request-reader.ts';
 import type { FrameConnection } from './frame-connection.ts';
 import { FrameKind } from './frame.ts';
@@ -14,11 +15,22 @@ import { REQUEST_PAYLOAD_MAX } from './limits.ts';
 
 type Request = NonNullable<MemberRequest['request']>;
 
+/** The audit log of this member. */
+export interface PeerAudit {
+  /** Records that a connection was refused. */
+  refused(address: string, reason: string): void;
+  /** Stores the entries of another member. Durable when it resolves. */
+  store(entries: readonly AuditEntry[]): Promise<void>;
+}
+
+/** Who gets the requests. */
+export type RequestReceivers = TransportReceivers & { readonly audit: PeerAudit | null };
+
 /** Answers the single request of an authenticated member. */
 export async function answerMember(
   connection: FrameConnection,
   greeting: Greeting,
-  receivers: TransportReceivers,
+  receivers: RequestReceivers,
 ): Promise<void> {
   connection.payloadMax = REQUEST_PAYLOAD_MAX;
   connection.keepAlive();
@@ -33,7 +45,7 @@ export async function answerMember(
 async function answerTo(
   request: Request | undefined,
   { from, startId }: Greeting,
-  { joins, attestation }: TransportReceivers,
+  { joins, attestation, audit }: RequestReceivers,
 ): Promise<MemberResponse> {
   switch (request?.$case) {
     case 'describe': {
@@ -44,8 +56,11 @@ async function answerTo(
     }
     case 'attest':
       return { attest: Buffer.from(await attestation.attest(from, request.attest)) };
+    case 'audit':
+      await audit?.store(request.audit.entries);
+      return { attest: Buffer.alloc(0) };
     case undefined:
-      throw invalidArgument('request', 'must be set', 'describe or attest');
+      throw invalidArgument('request', 'must be set', 'describe, attest or audit');
   }
 }
 

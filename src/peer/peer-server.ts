@@ -5,7 +5,6 @@
  */
 import type { Socket } from 'node:net';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
-import type { TransportReceivers } from '../cluster/transport.ts';
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { InvariantViolation } from '../lib/assert.ts';
 import { ByteBudget } from '../lib/byte-budget.ts';
@@ -36,6 +35,7 @@ import {
   RECORDS_PAYLOAD_MAX,
 } from './limits.ts';
 import { answerMember } from './member-requests.ts';
+import type { PeerAudit, RequestReceivers } from './member-requests.ts';
 import { certificateProblem, clusterProblem } from './member-certificate.ts';
 import { PeerRegistry } from './peer-registry.ts';
 import { IncomingTls } from './secure-socket.ts';
@@ -56,6 +56,8 @@ export interface PeerServerOptions {
   readonly snapshotMemory?: ByteBudget;
   /** Called for each refused connection, with the reason. */
   readonly refused?: (kind: ConnectionRefusal) => void;
+  /** Default: none. */
+  readonly audit?: PeerAudit;
   /** Called with a broken invariant. It must end the process. */
   readonly onFatal: (error: InvariantViolation) => void;
 }
@@ -141,7 +143,8 @@ export class PeerServer {
       if (greeting === null) return;
       // Members keep their connections, however many strangers connect.
       this.#gate.busy(socket);
-      await serveMember(connection, greeting, host.receivers, this.#snapshotMemory);
+      const receivers = { ...host.receivers, audit: this.#options.audit ?? null };
+      await serveMember(connection, greeting, receivers, this.#snapshotMemory);
     } catch (error) {
       // The other side has already disconnected: there is no one to answer.
       if (connection.end !== null && !(connection.end instanceof FrameError)) return;
@@ -190,14 +193,16 @@ export class PeerServer {
     if (error instanceof FrameError) {
       this.#refuse('protocol', address, error.message);
     } else if (isStoreError(error)) {
-      this.#refuse('membership', address, error.message);
+      this.#refuse('membership', address, error.message, !error.retryable);
     } else {
       this.#options.logger.error('a connection on the peer port failed', { address, error });
       if (error instanceof InvariantViolation) this.#options.onFatal(error);
     }
   }
 
-  #refuse(kind: ConnectionRefusal, address: string, reason: string): void {
+  /** `isFinal`: false if the caller has only come at the wrong time. */
+  #refuse(kind: ConnectionRefusal, address: string, reason: string, isFinal = true): void {
+    if (isFinal) this.#options.audit?.refused(address, reason);
     this.#options.refused?.(kind);
     this.#warnings.warn(kind, 'refused a connection on the peer port', { address, reason });
   }
@@ -210,7 +215,7 @@ export class PeerServer {
 async function serveMember(
   connection: FrameConnection,
   greeting: Greeting,
-  receivers: TransportReceivers,
+  receivers: RequestReceivers,
   snapshotMemory: ByteBudget,
 ): Promise<void> {
   const { purpose, from } = greeting;

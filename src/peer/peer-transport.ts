@@ -18,6 +18,7 @@ import { withAnySignal } from '../lib/deadline.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import type { Message } from '../raft/messages.ts';
 import { Introduction as IntroductionMessage, Purpose } from '../wire/gen/graveyar/raft/v1/peer.ts';
+import type { AuditEntry } from '../wire/gen/graveyar/raft/v1/peer.ts';
 import { decodeRequest } from '../wire/request-reader.ts';
 import { Connector } from './connector.ts';
 import type { FrameConnection } from './frame-connection.ts';
@@ -147,6 +148,13 @@ export class PeerTransport implements Transport {
       requestOf(connection, { $case: 'attest', attest }, either),
     );
     return answer.attest;
+  }
+
+  /** Asks a member, the leader, to store audit entries. Durable when it resolves. */
+  async sendAudit(id: number, entries: readonly AuditEntry[], signal: AbortSignal): Promise<void> {
+    await this.#withConnection(id, Purpose.PURPOSE_REQUEST, signal, (connection, either) =>
+      requestOf(connection, { $case: 'audit', audit: { entries: [...entries] } }, either),
+    );
   }
 
   stop(): Promise<void> {

@@ -82,6 +82,7 @@ export class AccessControl {
   readonly required: boolean;
   readonly accounts: Accounts;
   readonly audit: Audit;
+  readonly trail: AuditTrail;
   readonly #pipeline: ComposedPipeline;
   readonly #directory = new Directory();
   readonly #streams: Readonly<Record<AccessStream, SystemStream>>;
@@ -91,7 +92,6 @@ export class AccessControl {
   readonly #operatorToken: OperatorToken | null;
   readonly #operations: OpenOperations;
   readonly #first: FirstAdministrator;
-  readonly #trail: AuditTrail;
   readonly #limits: UserLimits;
   readonly #clock: Clock;
   readonly #stopped = new AbortController();
@@ -108,8 +108,8 @@ export class AccessControl {
     this.#limits = options.limits ?? new UserLimits(NO_USER_LIMITS, clock);
     this.#pipeline = pipeline;
     this.#clock = clock;
-    this.#trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
-    this.audit = new Audit(auditLogger, clock, options.auditScope ?? 'administration', this.#trail);
+    this.trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
+    this.audit = new Audit(auditLogger, clock, options.auditScope ?? 'administration', this.trail);
     const follow = (name: AccessStream): SystemStream =>
       pipeline.follow(name, (event) => {
         this.#first.stepDown();
@@ -184,9 +184,14 @@ export class AccessControl {
     return user === null ? '' : `user "${user}"`;
   }
 
+  /** Whether the caller may do this to the cluster, or to users. */
+  may(caller: Caller, action: ClusterAction | GroupAction): boolean {
+    return mayManage(this.#rights(caller), action);
+  }
+
   /** Throws PERMISSION_DENIED unless the caller may do this to the cluster, or to users. */
   checkAction(caller: Caller, action: ClusterAction | GroupAction, call: CallInfo): void {
-    if (!mayManage(this.#rights(caller), action)) throw this.#refuse(caller, call, action, 'the cluster');
+    if (!this.may(caller, action)) throw this.#refuse(caller, call, action, 'the cluster');
   }
 
   /** Counts a call of the caller until the returned function is called. See {@link UserLimits}. */
@@ -265,7 +270,7 @@ export class AccessControl {
     this.#stopped.abort(notServing('the server is stopping'));
     this.#first.stop();
     this.audit.stop();
-    this.#trail.stop();
+    this.trail.stop();
     this.#keys?.stop();
     for (const stream of Object.values(this.#streams)) stream.stop();
   };

@@ -3,12 +3,11 @@
  * `$audit`. Identical entries within a second are merged into one with a count.
  *
  * Invariants: recording an entry never blocks, and never fails a call. Memory is bounded: beyond a
- * number of different entries, the rest of a second is only counted. Only the leader appends to the
- * stream, so that a forwarded call is recorded once.
+ * number of different entries, the rest of a second is only counted. Other members send their
+ * entries to the leader, which appends them.
  */
 import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../domain/append.ts';
-import { isStoreError } from '../domain/errors.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf, readMetadataRules } from '../domain/stream-metadata.ts';
 import { delay } from '../lib/clock.ts';
@@ -23,6 +22,14 @@ export interface AuditStreamOptions {
   readonly retentionMillis: number;
   /** Whether this member leads. */
   readonly leads: () => boolean;
+  /** Has the leader append entries. Null: only what this member sees while it leads is stored. */
+  readonly send: ((entries: readonly StreamEntry[], signal: AbortSignal) => Promise<void>) | null;
+}
+
+/** An event of the stream. */
+export interface StreamEntry {
+  readonly id: string;
+  readonly json: string;
 }
 
 export interface AuditTrailParts {
@@ -42,6 +49,8 @@ const PAUSE_MILLIS = 1_000;
 const STORE_MILLIS = 10_000;
 /** How often the entries of a second are appended again, with the same event ids. */
 const ATTEMPTS_MAX = 5;
+/** Entries are stored in parts of at most this size, which fit into a request between members. */
+export const PART_BYTES = 64 * 1024;
 
 interface Counted {
   readonly fields: LogFields;
@@ -65,7 +74,7 @@ export class AuditTrail {
 
   /** Takes an entry. `isLogged`: its line is in the log already. */
   record(fields: LogFields, isLogged: boolean): void {
-    if (isLogged && this.#parts.stream?.leads() !== true) return;
+    if (isLogged && this.#stream === null) return;
     const key = JSON.stringify(fields);
     const known = this.#entries.get(key);
     if (known !== undefined) known.count += 1;
@@ -75,10 +84,28 @@ export class AuditTrail {
     if (!this.#isRunning) void this.#run();
   }
 
+  /**
+   * Appends entries to the stream, if this member keeps one. Rejects like an append, for example
+   * with NOT_LEADER.
+   */
+  async append(entries: readonly StreamEntry[]): Promise<void> {
+    const { stream } = this.#parts;
+    if (stream === null) return;
+    await this.#keepFor(stream.retentionMillis);
+    const events = entries.map((entry) => jsonEvent('$audit', entry));
+    await this.#append({ streamId: AUDIT_STREAM, events, expectedVersion: { kind: 'any' } });
+  }
+
   /** Stops writing. Entries of the last second may be missing in the stream. */
   stop(): void {
     this.#stopped.abort(new Error('stopped'));
     this.#log(this.#take());
+  }
+
+  /** Null: this member's entries do not reach a stream now. */
+  get #stream(): AuditStreamOptions | null {
+    const { stream } = this.#parts;
+    return stream !== null && (stream.send !== null || stream.leads()) ? stream : null;
   }
 
   /** Writes the entries of each second, until there are none. Never rejects. */
@@ -113,25 +140,33 @@ export class AuditTrail {
     }
   }
 
-  /** Appends the entries if this member leads. Rejects only when it is stopped. */
+  /** Stores the entries in the stream. Rejects only when it is stopped. */
   async #store(entries: readonly Counted[]): Promise<void> {
-    const { stream, clock, logger } = this.#parts;
-    if (stream?.leads() !== true) return;
-    const events = entries.map(({ fields, count }) => jsonEvent('$audit', { ...fields, count }));
+    const { clock, logger } = this.#parts;
+    const stream = this.#stream;
+    if (stream === null) return;
+    const parts = inParts(entries.map(({ fields, count }) => entryOf({ ...fields, count })));
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#keepFor(stream.retentionMillis);
-        await this.#append({ streamId: AUDIT_STREAM, events, expectedVersion: { kind: 'any' } });
+        for (let [part] = parts; part !== undefined; [part] = parts) {
+          await this.#storePart(stream, part);
+          parts.shift();
+        }
         return;
       } catch (error) {
         this.#stopped.signal.throwIfAborted();
-        if (attempt === ATTEMPTS_MAX || (isStoreError(error) && error.is('NOT_LEADER'))) {
-          logger.warn('audit: entries are in the log, but not in the stream $audit', { count: events.length, error });
+        if (attempt === ATTEMPTS_MAX) {
+          const count = parts.flat().length;
+          logger.warn('audit: entries are in the log, but not in the stream $audit', { count, error });
           return;
         }
         await delay(clock, PAUSE_MILLIS, this.#stopped.signal);
       }
     }
+  }
+
+  #storePart({ leads, send }: AuditStreamOptions, part: readonly StreamEntry[]): Promise<void> {
+    return send === null || leads() ? this.append(part) : this.#inTime((signal) => send(part, signal));
   }
 
   /** Sets the retention of the stream, unless it has it already. */
@@ -140,7 +175,7 @@ export class AuditTrail {
     const seconds = Math.max(1, Math.ceil(millis / 1000));
     const known = await this.#parts.pipeline.metadata(AUDIT_STREAM, { kind: 'local' }, this.#stopped.signal);
     if (known === null || readMetadataRules(known.data).maxAgeSeconds !== seconds) {
-      const events = [jsonEvent(METADATA_EVENT_TYPE, { $maxAge: seconds })];
+      const events = [jsonEvent(METADATA_EVENT_TYPE, entryOf({ $maxAge: seconds }))];
       const streamId = metadataStreamOf(AUDIT_STREAM);
       await this.#append({ streamId, events, expectedVersion: { kind: 'any' }, change: 'set' });
     }
@@ -148,21 +183,35 @@ export class AuditTrail {
   }
 
   async #append(part: StreamAppend): Promise<void> {
-    const { pipeline, clock } = this.#parts;
+    await this.#inTime((signal) => this.#parts.pipeline.append({ streams: [part], condition: null }, signal));
+  }
+
+  #inTime<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const late = (): Error => new Error(`no answer within ${STORE_MILLIS} ms`);
-    await withDeadline(clock, STORE_MILLIS, this.#stopped.signal, late, (signal) =>
-      pipeline.append({ streams: [part], condition: null }, signal),
-    );
+    return withDeadline(this.#parts.clock, STORE_MILLIS, this.#stopped.signal, late, work);
   }
 }
 
-function jsonEvent(type: string, content: unknown): ProposedEvent {
-  return {
-    id: randomUUID(),
-    type,
-    data: new TextEncoder().encode(JSON.stringify(content)),
-    contentType: 'application/json',
-    metadata: new Uint8Array(0),
-    tags: [],
-  };
+function entryOf(content: unknown): StreamEntry {
+  return { id: randomUUID(), json: JSON.stringify(content) };
+}
+
+function inParts(entries: readonly StreamEntry[]): StreamEntry[][] {
+  const parts: StreamEntry[][] = [];
+  let room = 0;
+  for (const entry of entries) {
+    const bytes = entry.id.length + Buffer.byteLength(entry.json);
+    if (bytes > room) {
+      parts.push([]);
+      room = PART_BYTES;
+    }
+    parts.at(-1)?.push(entry);
+    room -= bytes;
+  }
+  return parts;
+}
+
+function jsonEvent(type: string, { id, json }: StreamEntry): ProposedEvent {
+  const data = new TextEncoder().encode(json);
+  return { id, type, data, contentType: 'application/json', metadata: new Uint8Array(0), tags: [] };
 }

@@ -3,14 +3,17 @@
  */
 import type { ReplicatedNode } from '../cluster/replicated-node.ts';
 import type { Settings } from '../config/settings.ts';
+import { notLeader } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import { AccessControl } from '../security/access-control.ts';
+import type { AuditStreamOptions } from '../security/audit-trail.ts';
 import type { OperatorToken } from '../security/operator-token.ts';
 import { UserLimits } from '../security/user-limits.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { MetricsRegistry } from '../telemetry/metrics-registry.ts';
 import { jwtOptions } from './jwt-options.ts';
+import type { MemberAudit } from './member-audit.ts';
 
 /** What access control needs besides the settings. */
 export interface AccessParts {
@@ -19,17 +22,36 @@ export interface AccessParts {
   readonly auditLogger?: Logger;
   readonly pipeline: ComposedPipeline;
   readonly node: Pick<ReplicatedNode, 'admin'>;
+  readonly audit: MemberAudit;
   readonly adminPassword: string | null;
   readonly operatorToken: OperatorToken | null;
   readonly registry: MetricsRegistry;
 }
 
 /** The caller stops it before the pipeline. */
-export function openAccess(settings: Settings, { node, registry, ...parts }: AccessParts): AccessControl {
+export function openAccess(settings: Settings, { node, registry, audit, ...parts }: AccessParts): AccessControl {
   const { authentication: required, audit: auditScope, auditRetention: retentionMillis } = settings;
-  const auditStream = retentionMillis === 0 ? null : { retentionMillis, leads: () => node.admin.leader().self };
+  const auditStream = retentionMillis === 0 ? null : { retentionMillis, ...wayToLeader(node.admin, audit) };
   const limits = openLimits(settings, registry, parts.clock);
-  return new AccessControl({ ...parts, required, auditScope, auditStream, limits, jwt: jwtOptions(settings) });
+  const access = new AccessControl({ ...parts, required, auditScope, auditStream, limits, jwt: jwtOptions(settings) });
+  audit.access = access;
+  return access;
+}
+
+function wayToLeader(
+  admin: ReplicatedNode['admin'],
+  { transport }: MemberAudit,
+): Omit<AuditStreamOptions, 'retentionMillis'> {
+  const leads = (): boolean => admin.leader().self;
+  if (transport === null) return { leads, send: null };
+  return {
+    leads,
+    send: async (entries, signal) => {
+      const leader = await admin.waitForLeader(signal);
+      if (leader.leaderId === null) throw notLeader(leader);
+      await transport.sendAudit(leader.leaderId, entries, signal);
+    },
+  };
 }
 
 /** The limits of users, with a metric of refusals. */

@@ -18,6 +18,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, listenFailure } from '../exit/failure.ts';
 import type { DescriptorPlan } from './descriptor-plan.ts';
+import type { MemberAudit } from './member-audit.ts';
 import type { MemoryAccounts } from './memory-accounts.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 import { readSecretFile } from './secret-file.ts';
@@ -27,6 +28,7 @@ export interface MemberContext {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly observer: ClusterObserver;
+  readonly audit: MemberAudit;
   readonly onFatal: (error: unknown) => void;
   readonly descriptors: DescriptorPlan;
   readonly memory: MemoryPlan;
@@ -103,6 +105,7 @@ async function listenForPeers(settings: Settings, context: MemberContext): Promi
       observer.connectionRefused(kind);
     },
   });
+  context.audit.transport = transport;
   try {
     const bound = await transport.listen();
     context.logger.info('listening for members', { ...bound, advertised: peerAddressOf(settings) });

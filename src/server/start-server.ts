@@ -47,6 +47,7 @@ import type { MemoryPlan } from './memory-plan.ts';
 import { monitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './admin-password.ts';
 import { openOperatorToken } from './operator-token-file.ts';
+import { MemberAudit } from './member-audit.ts';
 import { openAccess } from './open-access.ts';
 import { openMember, peerHostIn } from './open-member.ts';
 import { openServerTls } from './open-tls.ts';
@@ -101,8 +102,10 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const metrics = await listen(http, 'metrics', settings.metricsHost, settings.metricsPort);
     started.push(() => http.stop());
 
+    const audit = new MemberAudit();
     const node = await openMember(settings, {
       ...context,
+      audit,
       descriptors,
       memory,
       accounts,
@@ -119,7 +122,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const stopMarking = markTime({ pipeline, store: node.store, clock, leads: () => node.admin.leader().self });
     started.push(() => groups.stop(), stopMarking);
 
-    const access = openAccess(settings, { ...context, pipeline, node, adminPassword, operatorToken, registry });
+    const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
     started.push(access.stop);
 
     const served = { pipeline, groups, node, tls, access, risks };
@@ -216,7 +219,7 @@ function openGroups(
 }
 
 interface GrpcParts {
-  readonly pipeline: EventPipeline;
+  readonly pipeline: ComposedPipeline;
   readonly groups: ConsumerGroups;
   readonly node: ReplicatedNode;
   readonly registry: MetricsRegistry;

@@ -1,5 +1,6 @@
 // Three real processes that require authentication: users are replicated, and calls are forwarded.
 import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { Client, credentials, Metadata, status as Code } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
@@ -132,6 +133,49 @@ describe('a cluster with authentication', { timeout: 240_000 }, () => {
     const ofEach = ['jwt:eve', 'jwt:eve', 'ann', 'ann'];
     const callers = [...ofEach, ...ofEach, 'ann'].map((user) => `${user} at 127.0.0.1`).sort();
     await expect.poll(() => forwardedCalls('AppendEvent'), options).toEqual(callers);
+  });
+
+  it('keeps the refusals of followers, and of the port for members, in the stream $audit', async () => {
+    const leader = await cluster.leader();
+    const follower = defined(
+      cluster.nodes.find((node) => node !== leader),
+      'a follower',
+    );
+    const guess = `Basic ${Buffer.from('admin:a guess').toString('base64')}`;
+    expect(await append(plain(follower), guess)).toBe(Code.UNAUTHENTICATED);
+    const stranger = connect(Number(follower.peerAddress.split(':')[1]), '127.0.0.1');
+    stranger.on('error', () => undefined).write('GET / HTTP/1.1\r\nHost: store\r\n\r\n');
+    onTestFinished(() => void stranger.destroy());
+    const entries = async (): Promise<unknown[]> => {
+      const events = await cluster
+        .client()
+        .readStream('$audit')
+        .toArray()
+        .catch(() => []);
+      return events.map((event) => event.json());
+    };
+    const denied = { outcome: 'denied', address: '127.0.0.1', user: null };
+    await expect.poll(entries, { timeout: 20_000 }).toEqual(
+      expect.arrayContaining([
+        expect.objectContaining({ ...denied, method: 'graveyar.v1.EventStore/AppendEvent', target: 'user "admin"' }),
+        expect.objectContaining({
+          ...denied,
+          method: 'peer connection',
+          target: expect.stringContaining('frame') as string,
+        }),
+      ]),
+    );
+  });
+
+  it('tells users without cluster-read only how to reach the members', async () => {
+    await cluster.client().access.setUser('ann', { password: 'password 1', roles: ['writer'] });
+    const ann = cluster.client({ credentials: { username: 'ann', password: 'password 1' } });
+    const [few, all] = [await ann.cluster.members(), await cluster.client().cluster.members()];
+    expect(few.map(({ clientAddress }) => clientAddress).sort()).toEqual(
+      cluster.nodes.map(({ address }) => address).sort(),
+    );
+    for (const member of few) expect(member).toMatchObject({ peerAddress: '', matchIndex: null, disk: null });
+    for (const member of all) expect(member.matchIndex).not.toBeNull();
   });
 
   it('keeps its users when the leader changes, and ends subscriptions on every member', async () => {

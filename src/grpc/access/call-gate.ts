@@ -51,6 +51,11 @@ export class AdmittedCall {
     if (this.caller !== null && connection !== null) this.#stops.push(this.#access.enter(this.caller, connection));
   }
 
+  /** Whether the caller may do this too. A refusal is not audited. */
+  may(action: ClusterAction): boolean {
+    return this.caller !== null && this.#access.may(this.caller, action);
+  }
+
   /** Consumer groups as the caller may use them. Throws UNAUTHENTICATED if there is no caller. */
   get groups(): GroupGuard {
     if (this.caller === null) throw unauthenticated('the call has no credentials');

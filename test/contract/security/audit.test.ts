@@ -52,7 +52,7 @@ it.each([
 });
 
 it('is kept in a stream, which only administrators can read', async () => {
-  const auditStream = { retentionMillis: 3_600_000, leads: () => true };
+  const auditStream = { retentionMillis: 3_600_000, leads: () => true, send: null };
   const service = await startSecured({}, { auditStream });
   const bob = await asBob(service);
   await useStreams(bob);

@@ -5,7 +5,7 @@ import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { readMetadataRules } from '../../../src/domain/stream-metadata.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../../../src/pipeline/event-pipeline.ts';
-import { AUDIT_STREAM, AuditTrail, DIFFERENT_MAX } from '../../../src/security/audit-trail.ts';
+import { AUDIT_STREAM, AuditTrail, DIFFERENT_MAX, PART_BYTES } from '../../../src/security/audit-trail.ts';
 import type { AuditStreamOptions } from '../../../src/security/audit-trail.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
@@ -27,7 +27,8 @@ async function scene(stream: Partial<AuditStreamOptions> | null, wrap: Wrap = (p
   const logger = { ...silentLogger, info: (_: string, fields: LogFields = {}) => void lines.push(fields) };
   const events: RecordedEvent[] = [];
   const follower = pipeline.follow(AUDIT_STREAM, (event) => void events.push(event));
-  const options = stream === null ? null : { retentionMillis: 90 * DAY_MILLIS, leads: () => true, ...stream };
+  const options =
+    stream === null ? null : { retentionMillis: 90 * DAY_MILLIS, leads: () => true, send: null, ...stream };
   const trail = new AuditTrail({ pipeline: wrap(pipeline), clock, logger, stream: options });
   onTestFinished(async () => {
     trail.stop();
@@ -80,7 +81,30 @@ it('stores nothing twice when the outcome of an append was unknown', async () =>
     ]);
 });
 
-it('leaves the stream to the leader', async () => {
+it('sends the entries of a follower to the leader in parts, and none twice when an answer is lost', async () => {
+  const leader = await scene({});
+  const sizes: number[] = [];
+  const { trail, clock } = await scene({
+    leads: () => false,
+    send: async (entries) => {
+      await leader.trail.append(entries);
+      sizes.push(entries.reduce((bytes, { id, json }) => bytes + id.length + json.length, 0));
+      if (sizes.length === 2) throw new Error('the connection broke');
+    },
+  });
+  const entries = Array.from({ length: 300 }, (_, index) => ({ target: String(index).padEnd(500) }));
+  for (const entry of entries) trail.record(entry, true);
+  await expect
+    .poll(() => {
+      clock.advance(1_000);
+      return leader.stored();
+    }, PATIENCE)
+    .toEqual(entries.map((entry) => ({ ...entry, count: 1 })));
+  expect(sizes.length).toBeGreaterThan(3);
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(PART_BYTES);
+});
+
+it('leaves the stream to the leader if it cannot send to it', async () => {
   const asked: string[] = [];
   const { trail, clock, lines } = await scene({ leads: () => false }, (pipeline) => ({
     metadata: (...args) => pipeline.metadata(...args),

@@ -2175,7 +2175,10 @@ export const ClusterService = {
       Buffer.from(ClusterStatusResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ClusterStatusResponse => ClusterStatusResponse.decode(value),
   },
-  /** Returns the members as the leader sees them. Followers forward the request to the leader. */
+  /**
+   * Returns the members as the leader sees them. Followers forward the request to the leader.
+   * Users without the action `cluster-read` get only ids, names, client addresses, roles and health.
+   */
   listMembers: {
     path: "/graveyar.v1.Cluster/ListMembers" as const,
     requestStream: false as const,
@@ -2344,7 +2347,10 @@ export interface ClusterServer extends UntypedServiceImplementation {
    * members.
    */
   status: handleUnaryCall<ClusterStatusRequest, ClusterStatusResponse>;
-  /** Returns the members as the leader sees them. Followers forward the request to the leader. */
+  /**
+   * Returns the members as the leader sees them. Followers forward the request to the leader.
+   * Users without the action `cluster-read` get only ids, names, client addresses, roles and health.
+   */
   listMembers: handleUnaryCall<ListMembersRequest, ListMembersResponse>;
   /**
    * Makes the answering member create a cluster. The member must have been started with
@@ -2421,7 +2427,10 @@ export interface ClusterClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ClusterStatusResponse) => void,
   ): ClientUnaryCall;
-  /** Returns the members as the leader sees them. Followers forward the request to the leader. */
+  /**
+   * Returns the members as the leader sees them. Followers forward the request to the leader.
+   * Users without the action `cluster-read` get only ids, names, client addresses, roles and health.
+   */
   listMembers(
     request: ListMembersRequest,
     callback: (error: ServiceError | null, response: ListMembersResponse) => void,

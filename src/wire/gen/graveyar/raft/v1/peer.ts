@@ -165,7 +165,24 @@ export interface MemberRequest {
     | //
     /** Attests what the caller has on disk. */
     { $case: "attest"; attest: Buffer }
+    | //
+    /** Asks the leader to append entries to the stream `$audit`. Answered once they are committed. */
+    { $case: "audit"; audit: AuditEntries }
     | undefined;
+}
+
+/** Entries of a member's audit log. */
+export interface AuditEntries {
+  /** The entries, in order. */
+  entries: AuditEntry[];
+}
+
+/** An event of the stream `$audit`. */
+export interface AuditEntry {
+  /** UUID of the event, so that a repeated request appends nothing twice. */
+  id: string;
+  /** The data of the event: a JSON object. */
+  json: string;
 }
 
 /** The answer to a MemberRequest. */
@@ -961,6 +978,9 @@ export const MemberRequest: MessageFns<MemberRequest> = {
       case "attest":
         writer.uint32(18).bytes(message.request.attest);
         break;
+      case "audit":
+        AuditEntries.encode(message.request.audit, writer.uint32(26).fork()).join();
+        break;
     }
     return writer;
   },
@@ -992,6 +1012,117 @@ export const MemberRequest: MessageFns<MemberRequest> = {
             }
 
             message.request = { $case: "attest", attest: Buffer.from(reader.bytes()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.request = { $case: "audit", audit: AuditEntries.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAuditEntries(): AuditEntries {
+  return { entries: [] };
+}
+
+export const AuditEntries: MessageFns<AuditEntries> = {
+  encode(message: AuditEntries, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.entries) {
+      AuditEntry.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AuditEntries {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAuditEntries();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.entries.push(AuditEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAuditEntry(): AuditEntry {
+  return { id: "", json: "" };
+}
+
+export const AuditEntry: MessageFns<AuditEntry> = {
+  encode(message: AuditEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.json !== "") {
+      writer.uint32(18).string(message.json);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AuditEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAuditEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.json = reader.string();
             continue;
           }
         }

@@ -174,7 +174,8 @@ export class Worker {
 function checkArguments(handler: Handler, options: ConsumeOptions): void {
   checkFunction(handler, 'handler');
   checkOptions(options, 'options');
-  checkWhole(options.concurrency ?? CONCURRENCY, 'concurrency', 1, CREDITS_MAX / 2);
+  const { concurrency = CONCURRENCY } = options;
+  checkWhole(concurrency, 'concurrency', 1, CREDITS_MAX / 2);
   checkOptionalWhole(options.handlerMillisMax, 'handlerMillisMax', 1);
   if (options.onError !== undefined) checkFunction(options.onError, 'onError');
 }

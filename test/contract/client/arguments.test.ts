@@ -111,6 +111,7 @@ describe('an invalid argument', () => {
     ['options', (client) => first(client.groups.list(null))],
     ['options', (client) => client.access.setUser('ann', null)],
     ['concurrency', (client) => client.consume('g', String, { concurrency: 500_001 }).finished],
+    ['concurrency', (client) => client.consume('g', String, { concurrency: null }).finished],
     ['onError', (client) => client.consume('g', String, { onError: 'park' }).finished],
     ['window', (client) => first(client.deliveries('g', { window: 1_000_001 }))],
     ['roles', (client) => client.access.setUser('ann', { roles: 'admin' })],

@@ -1,6 +1,7 @@
 /**
  * The queue of admitted appends, in two lanes: large appends wait apart from the others, so that
- * they do not delay them. The lanes take turns. Must not know limits or time.
+ * they do not delay them. So do the appends of busy callers while there is a backlog. The lanes
+ * take turns. Must not know limits or time.
  *
  * Invariants: within a lane, appends keep their order. An append never overtakes an earlier one of
  * the same caller, for example of the same session. Appends that were put back come first.
@@ -13,6 +14,9 @@ import type { PendingAppend } from './pending-append.ts';
  * takes at most a few milliseconds.
  */
 export const LARGE_APPEND_BYTES = 2 * 1024 * 1024;
+
+/** A caller is busy when its unanswered appends have about this many bytes of memory. */
+export const BUSY_CALLER_BYTES = 128 * 1024;
 
 /** Which appends may be taken next. */
 export type Wanted = 'any' | 'no-large';
@@ -43,10 +47,12 @@ export class AppendLanes {
 
   /**
    * Whether the append belongs in the lane of large ones: it is large, or follows one that its
-   * caller has there.
+   * caller has there, or its caller is busy and the other lane holds as much as a large append.
    */
   isForLarge(pending: PendingAppend): boolean {
-    return pending.bytes >= LARGE_APPEND_BYTES || this.#lastLargeOf(pending) !== null;
+    const { bytes, watchedIn } = pending;
+    if (bytes >= LARGE_APPEND_BYTES || this.#lastLargeOf(pending) !== null) return true;
+    return this.#ordinary.bytes >= LARGE_APPEND_BYTES && bytes * (watchedIn?.size ?? 1) >= BUSY_CALLER_BYTES;
   }
 
   /** Adds an append at the end of its lane. */
@@ -118,7 +124,7 @@ export class AppendLanes {
   }
 
   #lastOrdinaryOf({ watchedIn }: PendingAppend): PendingAppend | undefined {
-    // Large appends are rare, so this search is cheaper than a note for each ordinary one.
+    // Callers rarely change lanes, so this search is cheaper than a note for each append.
     return [...(watchedIn ?? [])].findLast((one) => this.#ordinary.has(one));
   }
 }

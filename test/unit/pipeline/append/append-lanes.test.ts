@@ -1,7 +1,7 @@
 // Large appends do not hold up others, and callers keep their order.
 import { describe, expect, it } from 'vitest';
 import type { Append } from '../../../../src/domain/append.ts';
-import { LARGE_APPEND_BYTES } from '../../../../src/pipeline/append/append-lanes.ts';
+import { BUSY_CALLER_BYTES, LARGE_APPEND_BYTES } from '../../../../src/pipeline/append/append-lanes.ts';
 import { AppendBench } from '../../../support/pipeline/stepped-pipeline.ts';
 import { append } from '../../../support/events.ts';
 import { settle } from '../../../support/store/controlled-store.ts';
@@ -76,16 +76,16 @@ describe('large appends', () => {
 
   it('have their turn beside large groups of small appends', async () => {
     const bench = new AppendBench({ group: { ...group, bytesMax: 8 * LARGE_APPEND_BYTES } });
-    const half = new Uint8Array(LARGE_APPEND_BYTES / 2);
+    const small = new Uint8Array(LARGE_APPEND_BYTES / 32);
     const askForGroup = (first: number): void => {
-      for (let n = first; n < first + 3; n++) bench.ask(large(`half-${n}`, n, half));
+      for (let n = first; n < first + 48; n++) bench.ask(large(`small-${n}`, n, small));
     };
     askForGroup(0);
     await bench.load();
-    bench.ask(large('large', 10));
-    askForGroup(3);
+    bench.ask(large('large', 100));
+    askForGroup(48);
     await bench.load();
-    expect(bench.store.commits.map(({ group }) => group.appends.length)).toEqual([3, 1]);
+    expect(bench.store.commits.map(({ group }) => group.appends.length)).toEqual([48, 1]);
   });
 
   it('and all others exceed the limit of the queue by one append at most', async () => {
@@ -117,5 +117,35 @@ describe('large appends', () => {
     await settle();
     expect(asked.map(({ answer }) => answer)).toContain('OVERLOADED');
     expect(small.answer).toBeUndefined();
+  });
+});
+
+describe('a backlog of appends that are not large', () => {
+  const data = new Uint8Array(BUSY_CALLER_BYTES / 4);
+  const [SESSIONS, EACH] = [5, 100];
+  const names = (session: number): string[] => Array.from({ length: EACH }, (_, n) => `s${session}-${n}`);
+
+  async function committed(): Promise<string[]> {
+    const bench = new AppendBench({ group });
+    for (let session = 0; session < SESSIONS; session++) {
+      const { signal } = new AbortController();
+      for (const [n, name] of names(session).entries()) bench.ask(large(name, session * EACH + n, data), signal);
+    }
+    const { signal } = new AbortController();
+    for (const n of [0, 1]) bench.ask(append(`light-${n}`, [SESSIONS * EACH + n]), signal);
+    return (await commitAll(bench)).flat();
+  }
+
+  it('delays a caller with few bytes in flight by a few groups only', async () => {
+    const before = (await committed()).indexOf('light-1');
+    expect(before).toBeGreaterThan(0);
+    expect(before * data.length).toBeLessThan(3 * LARGE_APPEND_BYTES);
+  });
+
+  it('keeps the order of each caller', async () => {
+    const order = await committed();
+    for (let session = 0; session < SESSIONS; session++) {
+      expect(order.filter((name) => name.startsWith(`s${session}-`))).toEqual(names(session));
+    }
   });
 });

@@ -18,9 +18,9 @@ export interface CallListener {
 }
 
 /** The fixed cost of handling a message, as an equivalent number of bytes. */
-const MESSAGE_BYTES = 1024;
-/** A call waits for its turn after this many bytes. */
-const TURN_BYTES = 64 * 1024;
+const MESSAGE_BYTES = 256;
+/** A call waits for its turn after this many bytes. They may hold thousands of tiny events. */
+const TURN_BYTES = 16 * 1024;
 
 export class PacedListener implements CallListener {
   readonly #call: CallListener & { readonly ended: boolean };

@@ -67,7 +67,8 @@ function toEvent({ recordId, properties, schema, data }: AppendRecord): Proposed
     throw invalidArgument(PROPERTIES, 'are too large', `${countText(limits.metadataBytes)} bytes as JSON`);
   }
   return {
-    id: recordId ?? randomUUID(),
+    // A new UUID is a tree of 20 strings, and a call may keep thousands. This makes it one string.
+    id: recordId ?? randomUUID().toLowerCase(),
     type: schema.name,
     contentType: format === 'Json' ? 'application/json' : 'application/octet-stream',
     data,

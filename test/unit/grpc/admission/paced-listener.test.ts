@@ -20,7 +20,8 @@ function slowCall() {
 
 it.each([
   [0, 128],
-  [64 * 1024, 2],
+  [8 * 1024, 4],
+  [16 * 1024, 2],
 ])('with messages of %i bytes, message %i waits for a later turn', async (length, count) => {
   const { call, listener } = slowCall();
   for (let at = 0; at < count; at++) listener.onReceiveMessage(new Uint8Array(length));

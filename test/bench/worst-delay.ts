@@ -15,8 +15,9 @@ import type { Attack } from './worst-delay/attack.ts';
 import { EVENT_ATTACKS } from './worst-delay/event-attacks.ts';
 import { MANAGEMENT_ATTACKS } from './worst-delay/management-attacks.ts';
 import { startMeasured } from './worst-delay/measured-server.ts';
+import { OTHER_ATTACKS } from './worst-delay/other-attacks.ts';
 
-const ATTACKS = [...EVENT_ATTACKS, ...MANAGEMENT_ATTACKS];
+const ATTACKS = [...EVENT_ATTACKS, ...OTHER_ATTACKS, ...MANAGEMENT_ATTACKS];
 const QUIET_MILLIS = 2_000;
 const README = `${ROOT}/test/bench/worst-delay/README.md`;
 const FIGURES = /(<!-- figures -->\n)[^]*(<!-- end of figures -->)/;

@@ -115,6 +115,14 @@ export const EVENT_ATTACKS: readonly Attack[] = [
     },
   },
   {
+    call: 'AppendUnordered',
+    what: '1,000 appends of 60 kB at once',
+    run: ({ client }) => {
+      const event = { type: 'worst', data: Buffer.alloc(60_000), contentType: 'application/octet-stream' };
+      return atOnce(1000, (n) => client.append(`worst-medium-${n}`, [event]));
+    },
+  },
+  {
     call: 'ReadStream',
     what: '200 streams backwards at once',
     run: ({ client, signal }) =>

@@ -104,10 +104,21 @@ export function callMethod(
   headers: Metadata,
   answersMax = Infinity,
 ): Promise<Called> {
+  return callPath(client, pathOf(method), requests, headers, answersMax);
+}
+
+/** Likewise, for a method of any API, by its full path. */
+export function callPath(
+  client: Client,
+  path: string,
+  requests: readonly Buffer[],
+  headers: Metadata,
+  answersMax = Infinity,
+): Promise<Called> {
   const identity = (bytes: Buffer): Buffer => bytes;
   return new Promise((resolve) => {
     const answers: Buffer[] = [];
-    const call = client.makeBidiStreamRequest(pathOf(method), identity, identity, headers);
+    const call = client.makeBidiStreamRequest(path, identity, identity, headers);
     call.on('data', (answer: Buffer) => {
       if (answers.push(answer) >= answersMax) call.cancel();
     });

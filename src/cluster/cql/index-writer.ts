@@ -22,11 +22,11 @@ import type { StoredAppend } from '../../storage/stored-append.ts';
  */
 const BACKLOG_MAX = { appends: 4096, partitions: 1024, bytes: 2 * 1024 * 1024 };
 /**
- * A backlog of this many appends waits up to `millis` for further commits. Otherwise the index
- * writes of each group compete with the commits for the database. Smaller backlogs are written at
- * once.
+ * A backlog of this many appends or bytes waits up to `millis` for further commits. Otherwise the
+ * index writes of each group compete with the commits for the database. Smaller backlogs are
+ * written at once.
  */
-const LINGER = { appends: 128, millis: 400 };
+const LINGER = { appends: 128, bytes: 128 * 1024, millis: 400 };
 
 export interface IndexWriterParts {
   readonly clock: Clock;
@@ -88,7 +88,8 @@ export class IndexWriter {
   }
 
   get #mayLinger(): boolean {
-    return this.#hasMore && !this.#isFull && this.#waiting.appends >= LINGER.appends;
+    const { appends, bytes } = this.#waiting;
+    return this.#hasMore && !this.#isFull && (appends >= LINGER.appends || bytes >= LINGER.bytes);
   }
 
   async #linger(): Promise<void> {

@@ -29,7 +29,12 @@ async function start() {
     const decided = Array.from({ length: appends }, (_, i) => ({ ...decide(), streamNumber: streamNumberOf(i) }));
     writer.add(encodeGroup(decided), hasMore);
   };
-  return { clock, writer, writes, add };
+  /** Adds a group of about this size, which another commit follows. */
+  const addLarge = (kibibytes: number): void => {
+    const events = [{ ...proposed(0), data: new Uint8Array(1024 * kibibytes) }];
+    writer.add(encodeGroup([decider.decide({ streamId: 's', events, createdAt: 1000 })]), true);
+  };
+  return { clock, writer, writes, add, addLarge };
 }
 
 it('writes a small backlog at once, and any backlog that no commit follows', async () => {
@@ -49,6 +54,18 @@ it('writes large groups together with the last commit that follows them', async 
   }
   await writer.drain();
   expect(writes).toEqual([3 * 128]);
+});
+
+it.each([
+  { kibibytes: 127, expected: [1, 1] },
+  { kibibytes: 128, expected: [2] },
+])('writes an append of $kibibytes KiB and the next one as $expected', async ({ kibibytes, expected }) => {
+  const { writer, writes, add, addLarge } = await start();
+  addLarge(kibibytes);
+  await turn();
+  add(1, false);
+  await writer.drain();
+  expect(writes).toEqual(expected);
 });
 
 it('waits for further commits for 400 ms at most', async () => {

@@ -2,7 +2,7 @@
  * `npm run bench:cql -- [--seconds 10] [--rounds 3] [--events 1000000]`: measures the CQL engine on
  * three Cassandra nodes that sync every write. First it fills a store, and measures restarts and
  * take-overs as it grows. Then it compares reads and appends, in alternating rounds; with
- * `--only <text>`, only the loads whose name contains it.
+ * `--only <pattern>`, only the loads whose name matches it. The first one is named `take-overs`.
  */
 import { randomInt } from 'node:crypto';
 import { loadavg } from 'node:os';
@@ -43,6 +43,7 @@ const { values } = parseArgs({
   },
 });
 const [millis, rounds, events] = [1000 * Number(values.seconds), Number(values.rounds), Number(values.events)];
+const only = new RegExp(values.only);
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
 
 interface Server extends ServerProcess {
@@ -95,6 +96,7 @@ async function grow(flags: readonly string[]): Promise<Server> {
       while (appends * BATCH_EVENTS < size) await client.append(`s-${appends++ % STREAMS}`, newEvents(BATCH_EVENTS));
     };
     await Promise.all(Array.from({ length: BATCHES_IN_FLIGHT }, fill));
+    if (!only.test('take-overs')) continue;
     const figures = { startMillis: [] as unknown[], recoveryMillis: [] as unknown[], takeOverMillis: [] as number[] };
     for (let round = 0; round < rounds; round += 1) {
       const next = await start(flags);
@@ -119,14 +121,18 @@ function lineOf({ log }: Server, wanted: string): LogLine {
   );
 }
 
-/** Processor time so far, in ms: of the servers, of the database, and of this process. */
+/**
+ * Processor time so far, in ms: of the servers, of the database, of this process, and of the leader
+ * alone, which is the oldest server.
+ */
 function cpuMillis(): readonly number[] {
-  const pids = new Set([...servers].map(({ pid }) => pid));
+  const pids = [...servers].map(({ pid }) => pid);
   const { user, system } = process.cpuUsage();
-  const sums = [0, 0, (user + system) / 1000];
+  const sums = [0, 0, (user + system) / 1000, 0];
   for (const child of childUsage()) {
-    const at = pids.has(child.pid) ? 0 : 1;
+    const at = pids.includes(child.pid) ? 0 : 1;
     sums[at] = (sums[at] ?? 0) + child.cpuMillis;
+    if (child.pid === pids[0]) sums[3] = child.cpuMillis;
   }
   return sums;
 }
@@ -136,7 +142,7 @@ async function measure(run: () => Promise<number>): Promise<{ readonly rate: num
   const [before, began] = [cpuMillis(), performance.now()];
   const rate = await run();
   const done = (rate * (performance.now() - began)) / 1000;
-  return { rate, micros: cpuMillis().map((now, i) => Math.round((10_000 * (now - (before[i] ?? 0))) / done) / 10) };
+  return { rate, micros: cpuMillis().map((now, i) => Math.round((100_000 * (now - (before[i] ?? 0))) / done) / 100) };
 }
 
 /**
@@ -144,7 +150,7 @@ async function measure(run: () => Promise<number>): Promise<{ readonly rate: num
  * processes share the cores of one machine, so it also reports which of them spent the time.
  */
 async function compare(load: string, ways: Readonly<Record<string, () => Promise<number>>>): Promise<void> {
-  if (!load.includes(values.only)) return;
+  if (!only.test(load)) return;
   const runs = Object.entries(ways).map(([way, run]) => ({ way, run, rates: [] as number[], costs: [] as number[][] }));
   for (let round = 0; round < rounds; round += 1) {
     for (const { run, rates, costs } of runs) {
@@ -154,9 +160,9 @@ async function compare(load: string, ways: Readonly<Record<string, () => Promise
     }
   }
   for (const { way, rates, costs } of runs) {
-    const [server, database, client] = [0, 1, 2].map((i) => median(costs.map((micros) => micros[i] ?? 0)));
+    const [server, database, client, leader] = [0, 1, 2, 3].map((i) => median(costs.map((micros) => micros[i] ?? 0)));
     const firstToThis = medianRatio(runs[0]?.rates ?? [], rates);
-    report({ load, way, median: median(rates), rates, firstToThis, cpuMicros: { server, database, client } });
+    report({ load, way, median: median(rates), rates, firstToThis, cpuMicros: { server, leader, database, client } });
   }
 }
 

@@ -17,6 +17,7 @@ import { randomFraction } from '../../lib/random.ts';
 import { useDatabase } from '../../server/connect-database.ts';
 import { STORE } from '../../server/open-cql-member.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
+import { withDatabaseAdvice } from '../../storage/cql/database-damage.ts';
 import { agreeOnConsistency } from '../../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase } from '../../storage/cql/driver/check-database.ts';
 import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
@@ -53,7 +54,9 @@ export async function copyPlaces(
     return await useTables(from.settings, async (tables) => copy(await openCqlSource(tables, ask)));
   } catch (error) {
     options.signal.throwIfAborted();
-    throw error instanceof CopyRefused ? new CommandFailure(error.message, EXIT.conflict, { cause: error }) : error;
+    if (error instanceof CopyRefused) throw new CommandFailure(error.message, EXIT.conflict, { cause: error });
+    // Damage is most likely in the source: the target is new.
+    throw from.kind === 'cql' ? withDatabaseAdvice(error) : error;
   } finally {
     options.signal.removeEventListener('abort', end);
     end();

@@ -5,6 +5,7 @@
 import { isStoreError } from '../../domain/errors.ts';
 import { withDeadline } from '../../lib/deadline.ts';
 import { newestTail } from '../../storage/cql/buckets.ts';
+import { withDatabaseAdvice } from '../../storage/cql/database-damage.ts';
 import { giveUpAfter } from '../../storage/cql/until-answered.ts';
 import type { Ask } from '../../storage/cql/until-answered.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
@@ -90,7 +91,8 @@ export class CqlLeadership {
     try {
       epoch = await giveUpAfter(clock, answerMillis, closing, (own) => election.claim(own));
       if (epoch !== null) await this.#begin(epoch);
-    } catch (error) {
+    } catch (cause) {
+      const error = withDatabaseAdvice(cause);
       // A later leader deletes rows that this one looks for. That is not corruption.
       if (isCorruption(error) && epoch !== null && (await this.holds(epoch))) failed(error);
       if (!closing.aborted) logger.warn('leader takeover failed', { error });
@@ -116,7 +118,7 @@ export class CqlLeadership {
     const recoveryMillis = Math.round(clock.monotonicMillis() - began);
     logger.info('this node leads', { epoch, events: term.tail.nextPosition, recoveryMillis });
     term.over.addEventListener('abort', () => {
-      logger.info('this node no longer leads', { epoch, reason: String(term.over.reason) });
+      logger.info('this node no longer leads', { epoch, reason: String(withDatabaseAdvice(term.over.reason)) });
       election.changed();
       // It leads again at once if no other node does.
       if (!closing.aborted) void this.look().catch(() => undefined);

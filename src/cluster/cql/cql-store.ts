@@ -12,6 +12,7 @@ import { assert } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
 import { unlessAborted, withAnySignal, withDeadline } from '../../lib/deadline.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
+import { failWithDatabaseAdvice, withDatabaseAdvice } from '../../storage/cql/database-damage.ts';
 import type { FollowedState } from '../../storage/cql/followed-state.ts';
 import type { LogPages } from '../../storage/cql/log-pages.ts';
 import type { Ask, Retries } from '../../storage/cql/until-answered.ts';
@@ -139,14 +140,14 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     const { term } = this.#leadership;
     // Readers on any node ask for the head of a deleted stream in this way.
     const needsNoIds = !this.leads && [...need.streams.values()].every((ids) => ids.length === 0);
-    if (needsNoIds) return this.state.factsOf([...need.streams.keys()]);
+    if (needsNoIds) return this.state.factsOf([...need.streams.keys()]).catch(failWithDatabaseAdvice);
     if (term === null) throw notLeader(this.#parts.election.hint);
     try {
       return await term.state.loadForDecision(need);
     } catch (error) {
       // A later leader deletes rows that this one looks for. That is not corruption.
       const isDeposed = term.isOver || (isCorruption(error) && !(await this.#leadership.holds(term.epoch)));
-      throw isDeposed ? notLeader(this.#parts.election.hint) : error;
+      throw isDeposed ? notLeader(this.#parts.election.hint) : withDatabaseAdvice(error);
     }
   }
 
@@ -171,13 +172,13 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
       term.end(null);
       return 'lost-race';
     }
-    return term.commit(group);
+    return term.commit(group).catch(failWithDatabaseAdvice);
   }
 
   async awaitLinearizable(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     this.#assertServing();
-    const end = await unlessAborted(signal, () => this.#follower.readEnd());
+    const end = await unlessAborted(signal, () => this.#follower.readEnd()).catch(failWithDatabaseAdvice);
     await this.waitForApplied(end, signal);
     this.#caughtUp = true;
   }
@@ -214,6 +215,10 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return this.#close;
   }
 
+  protected override readFailed(error: unknown): unknown {
+    return withDatabaseAdvice(error);
+  }
+
   async #end(): Promise<void> {
     this.#closing.abort(notServing(CLOSED));
     await this.#leadership.resign(this.#parts.leaderWaitMillis);
@@ -241,7 +246,8 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
         isFailing = false;
       } catch (error) {
         const isNews = !isFailing && !this.#closing.signal.aborted;
-        if (isNews) logger.warn('cannot use the database; retrying', { task, reason: String(error) });
+        const reason = String(withDatabaseAdvice(error));
+        if (isNews) logger.warn('cannot use the database; retrying', { task, reason });
         isFailing = true;
       }
       await delay(this.#parts.retries.clock, millis, signal).catch(() => undefined);

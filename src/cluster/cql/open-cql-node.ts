@@ -4,6 +4,7 @@
 import { randomInt } from 'node:crypto';
 import { systemClock } from '../../lib/clock.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
+import { failWithDatabaseAdvice } from '../../storage/cql/database-damage.ts';
 import { INLINE_BYTES_MAX } from '../../storage/cql/group-rows.ts';
 import type { ReplicatedNode } from '../replicated-node.ts';
 import { CqlAdmin } from './cql-admin.ts';
@@ -24,7 +25,8 @@ export interface CqlNodeOptions extends Omit<CqlStoreOptions, 'node'> {
 export async function openCqlNode(tables: CqlTables, options: CqlNodeOptions): Promise<ReplicatedNode> {
   const { name, clientAddress, clock = systemClock } = options;
   const id = randomInt(1, LARGEST_ID);
-  const { store, election } = await openCqlStore(tables, { ...options, node: { id, name, endpoint: clientAddress } });
+  const node = { id, name, endpoint: clientAddress };
+  const { store, election } = await openCqlStore(tables, { ...options, node }).catch(failWithDatabaseAdvice);
   const never = new Promise<never>(() => undefined);
   return {
     store,

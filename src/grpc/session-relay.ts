@@ -78,9 +78,8 @@ export class SessionRelay extends ServerCall {
   }
 
   #begin(upstream: RawDuplex): void {
-    upstream.on('error', (error) => {
-      this.fail(asFailure(error));
-    });
+    // `#answer` gets the error after the responses that the leader has sent before it.
+    upstream.on('error', () => undefined);
     if (this.ended || this.#cancelled) {
       upstream.cancel();
       return;

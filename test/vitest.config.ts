@@ -6,6 +6,13 @@ const ON_DEMAND = ['cql', 'kurrent']
   .filter((name) => process.env[name.toUpperCase()] !== '1')
   .map((name) => `test/${name}/**`);
 const SHARED_WORKERS = ['test/unit/**/*.test.ts', 'test/tidy/**/*.test.ts'];
+/** These run a second time, against servers with worker threads. `test:workers` runs many more. */
+const WITH_WORKER_THREADS = [
+  'test/contract/grpc/{calls,connections,forwarding,standard-services}.test.ts',
+  'test/contract/kurrent/{hostile-requests,protocol}.test.ts',
+  'test/contract/security/{certificates,groups,strangers,user-limits}.test.ts',
+  'test/integration/grpc/{broken-calls,kept-memory,reset-calls}.test.ts',
+];
 
 // The tests start the program hundreds of times. With this cache, a start takes less than half of
 // the processor time.
@@ -37,6 +44,16 @@ export default defineConfig({
           include: ['test/**/*.test.ts'],
           // Vitest does not apply --exclude to projects.
           exclude: [...SHARED_WORKERS, ...ON_DEMAND, ...(process.env['END_TO_END'] === 'later' ? ['test/e2e/**'] : [])],
+          pool: 'forks',
+          globalSetup: ['test/tooling/native-libraries.ts'],
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'workers',
+          include: WITH_WORKER_THREADS,
+          env: { TEST_WORKERS: '1' },
           pool: 'forks',
           globalSetup: ['test/tooling/native-libraries.ts'],
         },

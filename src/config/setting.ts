@@ -94,6 +94,23 @@ export function optionalIntegerSetting(
   return { description, placeholder, fallback: null, schema: schema.nullable(), print: (value) => value ?? '' };
 }
 
+/** A whole number from `min` to `max`, or `auto`. */
+export function integerOrAutoSetting(
+  description: string,
+  range: { readonly min: number; readonly max: number },
+  fallback: number | 'auto',
+): Setting<number | 'auto'> {
+  const rule = `must be auto or a whole number from ${range.min} to ${range.max}`;
+  const number = integerSetting(description, range, range.min).schema;
+  const schema = z.unknown().transform((raw, context) => {
+    const value = raw === 'auto' ? raw : number.safeParse(raw).data;
+    if (value !== undefined) return value;
+    context.addIssue(rule);
+    return z.NEVER;
+  });
+  return { description, placeholder: '<number|auto>', fallback: String(fallback), schema, print: (value) => value };
+}
+
 /** A size in bytes from `min` to `max`, written like `64MiB`. */
 export function sizeSetting(
   description: string,

@@ -6,6 +6,7 @@ import { addressListSetting, memberListSetting, optionalAddressSetting } from '.
 import { roleMapSetting } from './role-map-setting.ts';
 import {
   durationSetting,
+  integerOrAutoSetting,
   integerSetting,
   optionalIntegerSetting,
   optionalSizeSetting,
@@ -140,6 +141,11 @@ export const settings = {
   memoryLimit: optionalSizeSetting(
     "how much memory the server may use; if not set, the container's limit or the machine's memory",
     { min: 256 * MiB, max: 1024 * GiB },
+  ),
+  workers: integerOrAutoSetting(
+    "how many threads serve the connections of clients; 0 leaves that to the main thread; auto: the container's or the machine's cores minus 2, at most 4, and at most one for each 768MiB of memory",
+    { min: 0, max: 64 },
+    0,
   ),
   tlsDirectory: optionalTextSetting(
     'directory with ca.crt, tls.crt and tls.key (graveyar certs create), for clients and members; the other TLS settings override it',

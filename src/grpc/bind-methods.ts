@@ -4,17 +4,11 @@
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { MethodRule } from './access/method-rules.ts';
 import type { CallContext } from './call-context.ts';
+import type { MethodShape } from './call-transport.ts';
 import type { DirectMethod } from './direct-methods.ts';
 import type { ErrorStatus } from './access/identified-call.ts';
 import type { ServerCall } from './server-call.ts';
 import type { CallFactory } from './unary-call.ts';
-
-/** A method, as the generated code describes it. */
-interface MethodShape {
-  readonly path: string;
-  readonly requestStream: boolean;
-  readonly responseStream: boolean;
-}
 
 /**
  * The methods of `service`. Each needs a factory and a rule. `errorStatus`: for services whose

@@ -12,8 +12,9 @@ import { CallPlaces } from './admission/call-places.ts';
 import { CallTurns } from './admission/call-turns.ts';
 import { ExpendableStreams } from './admission/expendable-streams.ts';
 import type { KeptRequests } from './admission/kept-requests.ts';
+import type { CallStream } from './call-stream.ts';
 import type { FailureReporter } from './failure-reporter.ts';
-import type { RequestIntake } from './request-intake.ts';
+import type { IntakeCall } from './request-intake.ts';
 import type { ResponseMemory } from './response-memory.ts';
 
 /** A call, as its server sees it. */
@@ -29,12 +30,20 @@ export interface LiveCall {
   drain(): void;
 }
 
+/** What calls use of `RequestIntake`. With workers, that runs in their threads. */
+export interface CallIntake {
+  follow(stream: CallStream, call: IntakeCall): void;
+  delivered(stream: CallStream): void;
+  holdsBack(stream: CallStream): boolean;
+  ended(stream: CallStream): void;
+}
+
 /** The memory accounts of calls, and the maximum number of calls. */
 export interface CallMemory {
   /** Requests that calls are processing. */
   readonly requests: ByteBudget;
   /** Requests that are arriving. */
-  readonly intake: RequestIntake;
+  readonly intake: CallIntake;
   /** Requests that calls keep while they wait for their clients. */
   readonly kept: KeptRequests;
   readonly responses: ResponseMemory;

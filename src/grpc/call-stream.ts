@@ -6,9 +6,43 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { Metadata } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { defined } from '../lib/assert.ts';
+import type { RemoteEnd } from '../net/connection-gate.ts';
+
+/** What calls may use of their HTTP/2 session. */
+export interface CallSession {
+  readonly socket: RemoteEnd;
+  once(event: 'close', listener: () => void): unknown;
+}
+
+type StreamFlag = 'closed' | 'destroyed' | 'aborted' | 'readableEnded' | 'writableEnded' | 'headersSent';
+
+/** What calls may use of their HTTP/2 stream. With workers, a stand-in provides just this. */
+export interface CallStream extends Readonly<Record<StreamFlag, boolean>> {
+  readonly session: CallSession | undefined;
+  readonly state: { readonly remoteClose?: number | undefined };
+  write(bytes: Uint8Array, written: (error?: Error | null) => void): unknown;
+  close(code: number): void;
+  destroy(): unknown;
+  once(event: 'close', listener: () => void): unknown;
+}
 
 /** The stream of a call that the library passed to an interceptor. */
-export function streamOf(call: ServerInterceptingCallInterface): ServerHttp2Stream {
+export function streamOf(call: ServerInterceptingCallInterface): CallStream {
+  return http2StreamOf(call);
+}
+
+/** Whether the client has reset the stream, or its connection has closed. */
+export function isCallerGone({ closed, destroyed, aborted }: CallStream): boolean {
+  return closed || destroyed || aborted;
+}
+
+/** Whether the client has not closed its side of the stream. */
+export function isKeptOpen(stream: CallStream): boolean {
+  return !stream.readableEnded && stream.state.remoteClose === 0;
+}
+
+/** The whole stream, for code that runs on the thread of the connection. */
+export function http2StreamOf(call: ServerInterceptingCallInterface): ServerHttp2Stream {
   return defined((call as { readonly stream?: ServerHttp2Stream }).stream, "the stream of grpc-js's call");
 }
 

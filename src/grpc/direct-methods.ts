@@ -1,26 +1,21 @@
 /**
- * Registers the paths of methods with grpc-js, and intercepts their calls before the library wraps
- * them in streams. Uses only the public interceptor interface (gRPC proposal L112): an interceptor
- * may answer a call itself.
+ * Intercepts the calls of methods before grpc-js wraps them in streams. Uses only the public
+ * interceptor interface (gRPC proposal L112): an interceptor may answer a call itself.
  */
-import type { Http2Session } from 'node:http2';
 import { ServerInterceptingCall } from '@grpc/grpc-js';
-import type { MethodDefinition, Server, ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
+import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
 import { StoreError } from '../domain/errors.ts';
-import { InvariantViolation } from '../lib/assert.ts';
 import { callStatus, failureOf } from '../wire/status.ts';
 import type { CallStatus } from '../wire/status.ts';
 import { PacedListener } from './admission/paced-listener.ts';
 import type { CallContext } from './call-context.ts';
 import { callerOf, streamOf } from './call-stream.ts';
+import type { CallSession } from './call-stream.ts';
+import type { MethodShape } from './call-transport.ts';
 import type { ServerCall } from './server-call.ts';
 
 /** One method, and how its calls are created. */
-export interface DirectMethod {
-  /** For example "/graveyar.v1.EventStore/AppendEvent". */
-  readonly path: string;
-  readonly requestStream: boolean;
-  readonly responseStream: boolean;
+export interface DirectMethod extends MethodShape {
   readonly create: (base: ServerInterceptingCallInterface) => ServerCall;
 }
 
@@ -29,7 +24,7 @@ export interface InterceptorOptions {
   /** Shared by all calls of the server. */
   readonly context: CallContext;
   /** Gets the connection of each call. */
-  readonly called?: (session: Http2Session) => void;
+  readonly called?: (session: CallSession) => void;
 }
 
 /** An intercepted call. Our call gets its events instead of the library's listener. */
@@ -46,22 +41,31 @@ class DirectCall extends ServerInterceptingCall {
   }
 
   override start(): void {
-    const stream = streamOf(this.#base);
-    // The client has reset the call already. The library would never report the end of such a call,
-    // so its place would be lost.
-    if (stream.destroyed || stream.closed) return;
-    const { memory, places, messageTurns } = this.#context;
-    const caller = callerOf(this.#base);
-    if (places.isFullFor(caller)) {
-      this.#base.sendStatus(tooManyCalls(places.max));
-      return;
-    }
-    const call = this.#create(this.#base);
-    memory?.intake.follow(stream, call);
-    this.#base.start(new PacedListener(call, messageTurns, caller));
-    // It waited for its turn while the server began to stop. An endless call would delay the stop.
-    if (this.#context.draining) call.drain();
+    startCall(this.#base, this.#create, this.#context);
   }
+}
+
+/** Gives a new call a place and begins it, or refuses it. */
+export function startCall(
+  base: ServerInterceptingCallInterface,
+  create: DirectMethod['create'],
+  context: CallContext,
+): void {
+  const stream = streamOf(base);
+  // The client has reset the call already. The library would never report the end of such a call,
+  // so its place would be lost.
+  if (stream.destroyed || stream.closed) return;
+  const { memory, places, messageTurns } = context;
+  const caller = callerOf(base);
+  if (places.isFullFor(caller)) {
+    base.sendStatus(tooManyCalls(places.max));
+    return;
+  }
+  const call = create(base);
+  memory?.intake.follow(stream, call);
+  base.start(new PacedListener(call, messageTurns, caller));
+  // It waited for its turn while the server began to stop. An endless call would delay the stop.
+  if (context.draining) call.drain();
 }
 
 function tooManyCalls(limit: number): CallStatus {
@@ -82,27 +86,4 @@ export function directInterceptor(
     const create = byPath.get(definition.path);
     return create === undefined ? new ServerInterceptingCall(base) : new DirectCall(base, create, context);
   };
-}
-
-const identity = (bytes: Buffer): Buffer => bytes;
-
-/** Registers the paths of the methods with the server. */
-export function registerDirectMethods(server: Server, methods: readonly DirectMethod[]): void {
-  const definition: Record<string, MethodDefinition<Buffer, Buffer>> = {};
-  const handlers: Record<string, () => never> = {};
-  for (const { path, requestStream, responseStream } of methods) {
-    definition[path] = {
-      path,
-      requestStream,
-      responseStream,
-      requestSerialize: identity,
-      requestDeserialize: identity,
-      responseSerialize: identity,
-      responseDeserialize: identity,
-    };
-    handlers[path] = () => {
-      throw new InvariantViolation(`${path} has not been intercepted`);
-    };
-  }
-  server.addService(definition, handlers);
 }

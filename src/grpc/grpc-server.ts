@@ -2,9 +2,6 @@
  * The gRPC server: options, start and stop. Composes the other files of this folder, and defines
  * the order of the steps of a stop.
  */
-import type { Http2Session } from 'node:http2';
-import { Server } from '@grpc/grpc-js';
-import type { ServerOptions } from '@grpc/grpc-js';
 import { limits } from '../domain/limits.ts';
 import type { ClusterAdmin } from '../cluster/cluster-admin.ts';
 import type { ConsumerGroups } from '../groups/consumer-groups.ts';
@@ -13,7 +10,6 @@ import { ByteBudget } from '../lib/byte-budget.ts';
 import type { Clock } from '../lib/clock.ts';
 import { ConnectionGate } from '../net/connection-gate.ts';
 import type { BoundAddress } from '../net/listen.ts';
-import { speaksTls } from '../net/speaks-tls.ts';
 import type { TlsSource } from '../net/tls-source.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
@@ -21,9 +17,8 @@ import type { CallObserver } from '../telemetry/call-observer.ts';
 import { noCallObserver } from '../telemetry/call-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { CallGate } from './access/call-gate.ts';
-import { followClientCertificates } from './access/client-certificates.ts';
 import { CallContext } from './call-context.ts';
-import { directInterceptor, registerDirectMethods } from './direct-methods.ts';
+import type { CallSession } from './call-stream.ts';
 import { FailureReporter } from './failure-reporter.ts';
 import { Forwarder } from './forwarder.ts';
 import { Health } from './health.ts';
@@ -32,10 +27,11 @@ import { directMethods } from './methods.ts';
 import type { ServedCluster } from './cluster-methods.ts';
 import type { MoreMethods } from './methods.ts';
 import { KeptRequests } from './admission/kept-requests.ts';
-import { receiveCalls } from './admission/new-calls.ts';
+import { openFront } from './server-front.ts';
 import { RequestIntake } from './request-intake.ts';
 import { ResponseMemory } from './response-memory.ts';
-import { serverCredentials } from './tls-credentials.ts';
+import { relayedIntake } from './workers/relayed-call.ts';
+import type { WorkerPlan } from './workers/worker-pool.ts';
 
 /** The memory limits of calls. */
 export interface ServerMemory {
@@ -105,6 +101,8 @@ export interface GrpcServerOptions {
   readonly memory?: ServerMemory;
   /** The longest time that a unary call may take, in milliseconds, default 60,000. */
   readonly unaryMillisMax?: number;
+  /** Threads that serve the connections. Default: none, the calling thread does. */
+  readonly workers?: WorkerPlan | null;
 }
 
 /** A gRPC server. */
@@ -134,10 +132,6 @@ const CLUSTER_NAME = 'graveyar.v1.Cluster';
 const GROUPS_NAME = 'graveyar.v1.ConsumerGroups';
 const ACCESS_NAME = 'graveyar.v1.Access';
 
-/** The calls of a client that does not answer a ping are cancelled. */
-const KEEPALIVE_MILLIS = 30_000;
-const KEEPALIVE_TIMEOUT_MILLIS = 20_000;
-
 const noMethods: MoreMethods = () => [];
 
 /** Creates a server, which does not listen yet. */
@@ -157,27 +151,12 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   });
   const context = callContext(options, memory, keep);
   const methods = directMethods({ pipeline, groups, cluster, access, health }, context, more);
-  const server = new Server({
-    ...channelOptions(options.streamsPerConnectionMax ?? 10_000, memory.requestBytesMax),
-    // If callers must authenticate, unauthenticated connections count as idle and can be evicted.
-    interceptors: [directInterceptor(methods, context.gate === null ? { context, called: keep } : { context })],
-  });
-  registerDirectMethods(server, methods);
-  receiveCalls(server, context.turns);
-  const injector = server.createConnectionInjector(serverCredentials(options.tls ?? null));
-  followClientCertificates(server, clock, access?.audit ?? null);
-  const plain = options.tlsOptional === true ? server.createConnectionInjector(serverCredentials(null)) : null;
+  // If callers must authenticate, unauthenticated connections count as idle and can be evicted.
+  const front = openFront(options, memory, { methods, context, ...(context.gate === null ? { called: keep } : {}) });
   const gate = new ConnectionGate({
+    ...front.connections,
     max: options.connectionsMax ?? 10_000,
     clock,
-    accepted: (socket) => {
-      // The library reads at once what has already arrived, which may be hundreds of calls.
-      context.turns.run(socket.remoteAddress ?? '', () => {
-        if (socket.destroyed) return;
-        const isPlain = plain !== null && !speaksTls(socket);
-        (isPlain ? plain : injector).injectConnection(socket);
-      });
-    },
     refused: () => {
       observer.connectionRefused();
     },
@@ -187,20 +166,18 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     health.setServing(false);
     const closed = gate.close();
     context.drain();
-    // Tells clients to start no more calls on their connections. A connection closes with its last
-    // call. The callback is useless: on Node 24 it runs while calls are still live. forceShutdown
-    // misses some connections, so the gate closes them instead.
-    server.tryShutdown(() => undefined);
+    front.shutDown();
     const cancel = clock.setTimer(graceMillis, () => {
       gate.cut();
     });
     await closed;
     cancel();
+    await front.stop();
     cluster?.forwarder.close();
   };
   return {
     async start() {
-      const bound = await gate.listen(options.host, options.port);
+      const bound = await front.start(() => gate.listen(options.host, options.port));
       health.setServing(options.serving ?? true);
       return bound;
     },
@@ -215,10 +192,10 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   };
 }
 
-type SessionListener = (session: Http2Session) => void;
+type SessionListener = (session: CallSession) => void;
 
 function oncePerSession(listener: SessionListener): SessionListener {
-  const known = new WeakSet<Http2Session>();
+  const known = new WeakSet<CallSession>();
   return (session) => {
     if (known.has(session)) return;
     known.add(session);
@@ -228,7 +205,7 @@ function oncePerSession(listener: SessionListener): SessionListener {
 
 /** What all calls of the server share. */
 function callContext(options: GrpcServerOptions, memory: ServerMemory, authenticated: SessionListener): CallContext {
-  const { clock, logger, observer = noCallObserver, access } = options;
+  const { clock, logger, observer = noCallObserver, access, workers = null } = options;
   const { requests, responses, requestBytesMax, callsMax } = memory;
   return new CallContext({
     clock,
@@ -238,7 +215,10 @@ function callContext(options: GrpcServerOptions, memory: ServerMemory, authentic
     gate: access?.required === true ? new CallGate(access, authenticated) : null,
     memory: {
       requests,
-      intake: new RequestIntake({ budget: requests, clock, messageBytesMax: requestBytesMax }),
+      intake:
+        workers === null
+          ? new RequestIntake({ budget: requests, clock, messageBytesMax: requestBytesMax })
+          : relayedIntake,
       kept: new KeptRequests(requests, clock),
       responses: new ResponseMemory(responses, clock),
       callsMax,
@@ -251,16 +231,4 @@ function clusterOf({ cluster, clock, tlsOptional }: GrpcServerOptions): ServedCl
   const { admin, forwardTls, risks = [] } = cluster;
   const connections = new LeaderConnections(forwardTls, clock, tlsOptional);
   return { admin, risks, forwarder: new Forwarder(admin, connections, clock) };
-}
-
-function channelOptions(streamsMax: number, requestBytesMax: number): ServerOptions {
-  return {
-    'grpc.max_receive_message_length': requestBytesMax,
-    'grpc.max_send_message_length': limits.requestBytes,
-    'grpc.max_concurrent_streams': streamsMax,
-    'grpc.keepalive_time_ms': KEEPALIVE_MILLIS,
-    'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MILLIS,
-    // Nothing uses the library's introspection, and it costs time in every call.
-    'grpc.enable_channelz': 0,
-  };
 }

@@ -22,13 +22,16 @@ export interface IntakeCall {
   /** Whether the call has ended. Then arriving data is dropped. */
   readonly ended: boolean;
   /** Ends the call with this error. */
-  refuse(error: StoreError): void;
+  refuse(error: StoreError<'OVERLOADED'>): void;
   /** Assembles the messages of the call with `decoder` from now on. */
   decodeWith(decoder: MessageDecoder): void;
 }
 
+/** The account for requests. */
+export type IntakeBudget = Pick<ByteBudget, 'limit' | 'waiting' | 'take' | 'charge' | 'wait' | 'release'>;
+
 export interface RequestIntakeOptions {
-  readonly budget: ByteBudget;
+  readonly budget: IntakeBudget;
   readonly clock: Clock;
   /** The library rejects larger messages itself. */
   readonly messageBytesMax: number;
@@ -78,7 +81,7 @@ interface Arrival {
 }
 
 export class RequestIntake {
-  readonly #budget: ByteBudget;
+  readonly #budget: IntakeBudget;
   readonly #clock: Clock;
   readonly #messageBytesMax: number;
   readonly #arrivals = new Map<FollowedStream, Arrival>();
@@ -113,6 +116,11 @@ export class RequestIntake {
     this.#budget.release(arrival.whole);
     arrival.whole = 0;
     this.#forgetIfIdle(stream, arrival);
+  }
+
+  /** Records that a request waits for memory in another thread. Slow ones here must give way. */
+  contended(): void {
+    this.#cancelSweep ??= this.#sweepLater();
   }
 
   /** Whether a message of the stream waits for memory. */

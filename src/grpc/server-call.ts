@@ -17,7 +17,7 @@ import { deadlineFromGrpc } from '../wire/call-deadline.ts';
 import { IdentifiedCall } from './access/identified-call.ts';
 import type { KeepingCall } from './admission/kept-requests.ts';
 import type { CallContext, LiveCall } from './call-context.ts';
-import { callerOf, decodeWith, streamOf, writeFramed } from './call-stream.ts';
+import { callerOf, decodeWith, isCallerGone, isKeptOpen, streamOf, writeFramed } from './call-stream.ts';
 import type { MessageDecoder } from './call-stream.ts';
 import { COPIES } from './request-intake.ts';
 import type { IntakeCall } from './request-intake.ts';
@@ -253,8 +253,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
    * {@link onCancel}.
    */
   protected get isCallerGone(): boolean {
-    const { closed, destroyed, aborted } = streamOf(this.#base);
-    return closed || destroyed || aborted;
+    return isCallerGone(streamOf(this.#base));
   }
 
   protected readMore(): void {
@@ -369,7 +368,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.context.places.leave(this.#caller);
     this.#taken(this.#untaken);
     const stream = streamOf(this.#base);
-    if (!stream.readableEnded && stream.state.remoteClose === 0) this.context.expendable.add(stream);
+    if (isKeptOpen(stream)) this.context.expendable.add(stream);
   }
 
   /** Tells a client that is still sending requests to stop. */

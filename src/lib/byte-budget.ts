@@ -26,6 +26,7 @@ export class ByteBudget {
   readonly #observer: BudgetObserver | null;
   readonly #waiters = new Set<Waiter>();
   #used = 0;
+  #changed: (() => void) | null = null;
 
   constructor(name: string, limit: number, observer: BudgetObserver | null = null) {
     assert(limit > 0, () => `the budget "${name}" needs a limit above 0`);
@@ -49,7 +50,7 @@ export class ByteBudget {
    */
   take(bytes: number): boolean {
     if (this.#waiters.size === 0 && this.#fits(bytes)) {
-      this.#used += bytes;
+      this.charge(bytes);
       return true;
     }
     this.#observer?.full(this);
@@ -59,6 +60,19 @@ export class ByteBudget {
   /** Takes the bytes even beyond the limit, for memory that is already in use. */
   charge(bytes: number): void {
     this.#used += bytes;
+    this.#changed?.();
+  }
+
+  /**
+   * Calls `changed` after each change of `used` or `waiting`, until the returned function is
+   * called. A budget has at most one such listener.
+   */
+  watch(changed: () => void): () => void {
+    assert(this.#changed === null, () => `the budget "${this.name}" is watched already`);
+    this.#changed = changed;
+    return () => {
+      this.#changed = null;
+    };
   }
 
   /**
@@ -68,8 +82,10 @@ export class ByteBudget {
   wait(bytes: number, granted: () => void): () => void {
     const waiter: Waiter = { bytes, granted };
     this.#waiters.add(waiter);
+    this.#changed?.();
     return () => {
       if (this.#waiters.delete(waiter)) this.#grant();
+      this.#changed?.();
     };
   }
 
@@ -78,6 +94,7 @@ export class ByteBudget {
     this.#used -= bytes;
     assert(this.#used >= 0, () => `the budget "${this.name}" got back more than was taken`);
     if (this.#waiters.size > 0) this.#grant();
+    this.#changed?.();
   }
 
   #fits(bytes: number): boolean {

@@ -6,6 +6,7 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { ConnectionPlaces } from './connection-places.ts';
+import type { Connection } from './connection-places.ts';
 import { listen } from './listen.ts';
 import type { BoundAddress } from './listen.ts';
 
@@ -20,10 +21,21 @@ export interface ConnectionGateOptions {
   readonly accepted: (socket: Socket) => void;
   /** Called for each connection that was closed because there are too many. */
   readonly refused: () => void;
+  /**
+   * For connections that another thread serves. The gate then reads nothing from a socket, keeps
+   * its stand-in, and does not call `accepted`.
+   */
+  readonly standInFor?: (socket: Socket) => DistantConnection;
+}
+
+/** Stands in for a socket that another thread serves. */
+export interface DistantConnection extends Connection {
+  /** Moves the socket to that thread. */
+  handOver(): void;
 }
 
 /** The other end of a connection. A socket is one. */
-export type RemoteEnd = Pick<Socket, 'remoteAddress' | 'remotePort'>;
+export type RemoteEnd = Pick<Connection, 'remoteAddress' | 'remotePort'>;
 
 function keyOf({ remoteAddress, remotePort }: RemoteEnd): string {
   return `${remoteAddress ?? ''} ${remotePort ?? 0}`;
@@ -43,37 +55,43 @@ export class ConnectionGate {
   readonly #createServer: () => Server;
   readonly #places: ConnectionPlaces;
   readonly #clock: Clock;
-  readonly #acceptedAt = new WeakMap<Socket, number>();
+  readonly #acceptedAt = new WeakMap<Connection, number>();
   /** Open connections by {@link keyOf} their remote end. */
-  readonly #byRemote = new Map<string, Socket>();
+  readonly #byRemote = new Map<string, Connection>();
+  readonly #accepted: (socket: Socket) => void;
+  /** Connections in other threads. Node's servers no longer count them. */
+  readonly #distant = new Set<Promise<void>>();
   #cancelSweep: CancelTimer | null = null;
 
-  constructor({ max, clock, accepted, refused }: ConnectionGateOptions) {
+  constructor({ max, clock, accepted, refused, standInFor }: ConnectionGateOptions) {
     this.#clock = clock;
     this.#places = new ConnectionPlaces(max, refused);
+    this.#accepted = accepted;
     const take = (socket: Socket): void => {
-      if (!this.#places.take(socket)) return;
-      this.#acceptedAt.set(socket, clock.monotonicMillis());
-      const remote = keyOf(socket);
-      this.#byRemote.set(remote, socket);
-      socket.once('close', () => {
-        // A new connection from there may be accepted before this one has closed.
-        if (this.#byRemote.get(remote) === socket) this.#byRemote.delete(remote);
-      });
-      this.#cancelSweep ??= this.#sweepLater();
-      // A session of HTTP/2 or TLS costs far more than a socket, so only connections that sent data
-      // get one.
-      socket.once('readable', () => {
-        if (socket.readableLength > 0) accepted(socket);
-        else socket.destroy();
-      });
-      socket.on('error', () => undefined);
+      if (standInFor === undefined) this.adopt(socket);
+      else if (this.#distant.size < max + LEAVING) this.#handOver(standInFor(socket));
+      else {
+        socket.destroy();
+        refused();
+      }
     };
     this.#createServer = () => {
-      const server = createServer({ noDelay: true }, take);
+      const server = createServer({ noDelay: true, pauseOnConnect: standInFor !== undefined }, take);
       server.maxConnections = max + LEAVING;
       return server.on('drop', refused);
     };
+  }
+
+  /** Treats a socket like one that the gate has accepted itself. */
+  adopt(socket: Socket): void {
+    if (!this.#take(socket)) return;
+    // A session of HTTP/2 or TLS costs far more than a socket, so only connections that sent data
+    // get one.
+    socket.once('readable', () => {
+      if (socket.readableLength > 0) this.#accepted(socket);
+      else socket.destroy();
+    });
+    socket.on('error', () => undefined);
   }
 
   /** Number of open connections. */
@@ -103,12 +121,39 @@ export class ConnectionGate {
   /** Stops accepting. Resolves when the last connection is closed. */
   async close(): Promise<void> {
     await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))));
+    await Promise.all(this.#distant);
     this.#cancelSweep?.();
   }
 
   /** Closes all connections at once. */
   cut(): void {
     for (const socket of [...this.#places.sockets]) socket.destroy();
+  }
+
+  /** Gives the connection a place, or closes it and returns false. */
+  #take(socket: Connection): boolean {
+    if (!this.#places.take(socket)) return false;
+    this.#acceptedAt.set(socket, this.#clock.monotonicMillis());
+    const remote = keyOf(socket);
+    this.#byRemote.set(remote, socket);
+    socket.once('close', () => {
+      // A new connection from there may be accepted before this one has closed.
+      if (this.#byRemote.get(remote) === socket) this.#byRemote.delete(remote);
+    });
+    this.#cancelSweep ??= this.#sweepLater();
+    return true;
+  }
+
+  #handOver(connection: DistantConnection): void {
+    if (!this.#take(connection)) return;
+    const closed = new Promise<void>((resolve) => {
+      connection.once('close', () => {
+        this.#distant.delete(closed);
+        resolve();
+      });
+    });
+    this.#distant.add(closed);
+    connection.handOver();
   }
 
   #sweepLater(): CancelTimer {

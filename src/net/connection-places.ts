@@ -6,7 +6,15 @@
  * while one is free. When none is free, the longest idle connection of the address with the most
  * idle ones is closed to make room. An address that has used up its share closes one of its own.
  */
-import type { Socket } from 'node:net';
+
+/** An accepted socket, or what stands in for it. */
+export interface Connection {
+  readonly remoteAddress?: string | undefined;
+  readonly remotePort?: number | undefined;
+  readonly bytesRead: number;
+  destroy(): unknown;
+  once(event: 'close', listener: () => void): unknown;
+}
 
 /**
  * An address may hold this many times the places that are still free: one address alone up to 8 of
@@ -19,13 +27,13 @@ interface Neighbours {
   readonly address: string;
   count: number;
   /** Idle ones, the longest idle first. */
-  readonly idle: Set<Socket>;
+  readonly idle: Set<Connection>;
 }
 
 export class ConnectionPlaces {
   readonly #max: number;
   readonly #refused: () => void;
-  readonly #sockets = new Map<Socket, Neighbours>();
+  readonly #sockets = new Map<Connection, Neighbours>();
   readonly #byAddress = new Map<string, Neighbours>();
 
   /**
@@ -38,7 +46,7 @@ export class ConnectionPlaces {
   }
 
   /** All connections that have a place. */
-  get sockets(): Iterable<Socket> {
+  get sockets(): Iterable<Connection> {
     return this.#sockets.keys();
   }
 
@@ -51,9 +59,9 @@ export class ConnectionPlaces {
    * Gives a new connection a place until it closes. It counts as idle until {@link busy}. False:
    * there was no place, and the connection has been closed.
    */
-  take(socket: Socket): boolean {
+  take(socket: Connection): boolean {
     const address = socket.remoteAddress ?? '';
-    const neighbours = this.#byAddress.get(address) ?? { address, count: 0, idle: new Set<Socket>() };
+    const neighbours = this.#byAddress.get(address) ?? { address, count: 0, idle: new Set<Connection>() };
     const free = this.#max - this.#sockets.size;
     if (neighbours.count >= SHARE_OF_FREE * free && !this.#closeOneOf(free > 0 ? neighbours : this.#mostIdle())) {
       socket.destroy();
@@ -71,17 +79,17 @@ export class ConnectionPlaces {
   }
 
   /** Marks the connection as in use, so it keeps its place. */
-  busy(socket: Socket): void {
+  busy(socket: Connection): void {
     this.#sockets.get(socket)?.idle.delete(socket);
   }
 
   /** Marks the connection as idle again. */
-  idle(socket: Socket): void {
+  idle(socket: Connection): void {
     this.#sockets.get(socket)?.idle.add(socket);
   }
 
   /** Closes idle connections for which `isSilent` holds. */
-  closeIdle(isSilent: (socket: Socket) => boolean): void {
+  closeIdle(isSilent: (socket: Connection) => boolean): void {
     for (const { idle } of this.#byAddress.values()) {
       for (const socket of [...idle]) if (isSilent(socket)) socket.destroy();
     }
@@ -104,7 +112,7 @@ export class ConnectionPlaces {
     return true;
   }
 
-  #leave(socket: Socket): void {
+  #leave(socket: Connection): void {
     const neighbours = this.#sockets.get(socket);
     if (neighbours === undefined) return;
     this.#sockets.delete(socket);

@@ -12,6 +12,8 @@ export interface DescriptorNeeds {
   readonly segmentSize: number;
   /** Whether the member port is open. */
   readonly hasPeers: boolean;
+  /** The number of worker threads. Default 0. */
+  readonly workers?: number;
 }
 
 /** Descriptors by use. Their sum never exceeds the limit. */
@@ -29,6 +31,8 @@ export interface DescriptorPlan {
  * rest.
  */
 const RUNTIME = 56;
+/** The event loop of a worker thread. */
+const WORKER = 6;
 /**
  * Segments that the log prepares ahead. Between two compactions it also holds up to twice
  * `logSize`.
@@ -46,7 +50,7 @@ export function planDescriptors(limit: number, needs: DescriptorNeeds): Descript
   const segments = 2 * Math.ceil(needs.logSize / needs.segmentSize) + SEGMENTS_AHEAD;
   const metrics = clamp(Math.floor(limit / 32), 8, 256);
   const peers = needs.hasPeers ? clamp(Math.floor(limit / 16), 16, 1_000) : 0;
-  const fixed = RUNTIME + segments + metrics + peers;
+  const fixed = RUNTIME + WORKER * (needs.workers ?? 0) + segments + metrics + peers;
   const left = limit - fixed;
   if (left < TABLES_MIN + CLIENTS_MIN) return { needed: fixed + TABLES_MIN + CLIENTS_MIN };
   const tables = Math.max(TABLES_MIN, Math.floor(left / 4));

@@ -11,6 +11,11 @@ const MiB = 1024 * 1024;
 /** The minimum memory of a server, in bytes. */
 export const MEMORY_LIMIT_MIN = 256 * MiB;
 
+/** What a worker takes: its program, its heap, and calls that wait for their turn. */
+export const WORKER_BYTES = 96 * MiB;
+/** The part of {@link WORKER_BYTES} that is V8's young generation. */
+export const WORKER_YOUNG_BYTES = 48 * MiB;
+
 /** The number of RocksDB's write buffers. */
 export const WRITE_BUFFERS = 3;
 
@@ -18,6 +23,8 @@ export const WRITE_BUFFERS = 3;
 export interface MemoryPlan {
   /** The whole memory of the process. */
   readonly total: number;
+  /** The number of worker threads. */
+  readonly workers: number;
   /** The maximum size of a request, see `limits.requestBytes`. */
   readonly requestBytesMax: number;
   /** Requests that are being received or processed. */
@@ -45,7 +52,7 @@ export interface MemoryPlan {
   readonly erasures: number;
   /** Events that wait for the consumers of groups. */
   readonly consumerGroups: number;
-  /** Unused buffers that have not been collected yet. */
+  /** Unused buffers that have not been collected yet, in each thread. */
   readonly garbage: number;
   /**
    * The smallest size of each of the two halves of V8's young generation. A multiple of 1 MiB.
@@ -78,11 +85,12 @@ export function isMemoryLimited(setting: number | null): boolean {
 }
 
 /** Divides `total` bytes. From about 4 GiB on, every part has as much as it can use. */
-export function planMemory(total: number): MemoryPlan {
-  const free = Math.max(total - AT_REST, MEMORY_LIMIT_MIN - AT_REST);
+export function planMemory(total: number, workers = 0): MemoryPlan {
+  const free = Math.max(total - AT_REST - workers * WORKER_BYTES, MEMORY_LIMIT_MIN - AT_REST);
   const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
   const plan: MemoryPlan = {
     total,
+    workers,
     requestBytesMax: Math.min(limits.requestBytes, Math.floor(total / 14)),
     requests: share(21, 2_048 * MiB),
     responses: share(13, 1_024 * MiB),
@@ -94,7 +102,7 @@ export function planMemory(total: number): MemoryPlan {
     idFilters: share(6, 128 * MiB),
     erasures: share(2, 32 * MiB),
     consumerGroups: share(2, 64 * MiB),
-    garbage: share(12, 4_096 * MiB),
+    garbage: Math.floor(share(12, 4_096 * MiB) / (workers + 1)),
     semiSpace: Math.floor(Math.min(SEMI_SPACE_MAX, (total * YOUNG_PART) / 2) / MiB) * MiB,
     calls: Math.floor(share(5, 512 * MiB) / CALL_BYTES),
   };

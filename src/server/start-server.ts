@@ -54,6 +54,7 @@ import { openServerTls } from './open-tls.ts';
 import type { ServerTls } from './open-tls.ts';
 import { Readiness } from './readiness.ts';
 import { reportRisks } from './report-risks.ts';
+import { countWorkers, planWorkers } from './worker-plan.ts';
 
 /** The process-wide parts that a server uses. */
 export interface ServerContext {
@@ -81,8 +82,8 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const startedAt = clock.monotonicMillis();
   const label = leaderLabel(settings, context);
   const registry = new MetricsRegistry();
-  const descriptors = shareDescriptors(settings);
-  const memory = planMemory(settings.memoryLimit ?? availableMemory());
+  const memory = shareMemory(settings);
+  const descriptors = shareDescriptors(settings, memory);
   const accounts = openMemoryAccounts(memory, context);
   let grpc: GrpcServer | null = null;
   const contact = new LeaderContact(clock, settings.electionTimeout);
@@ -130,7 +131,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const bound = await listenForClients(grpc, settings);
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
-    logger.info('serving', { ...bound, ...describeServing(settings, metrics, node), startMillis });
+    logger.info('serving', { ...bound, ...describeServing(settings, metrics, node, memory), startMillis });
     label?.follow(node.admin);
     const parts = { ...served, grpc, http, label, clock };
     return {
@@ -158,9 +159,10 @@ function describeServing(
   { tlsCertificate, dataDirectory }: Settings,
   { host, port }: BoundAddress,
   { store }: ReplicatedNode,
+  { workers }: MemoryPlan,
 ): LogFields {
   const metrics = { metricsHost: host, metricsPort: port };
-  return { tls: tlsCertificate !== null, ...metrics, dataDirectory, events: store.appliedEnd };
+  return { tls: tlsCertificate !== null, ...metrics, dataDirectory, events: store.appliedEnd, workers };
 }
 
 function hasOtherVoters({ storage }: Settings, { admin }: ReplicatedNode): boolean {
@@ -249,6 +251,7 @@ function grpcServer(
     cluster: { admin: node.admin, forwardTls: tls.clients?.forMembers ?? null, risks },
     more: kurrentMethods,
     serving: false,
+    workers: planWorkers(memory),
     // Connections take memory too: 20 KiB each, and up to 64 KiB more for unfinished headers.
     connectionsMax: Math.min(descriptors.clients, memory.calls),
     memory: { ...accounts, requestBytesMax: memory.requestBytesMax, callsMax: memory.calls },
@@ -256,10 +259,16 @@ function grpcServer(
   });
 }
 
+/** Plans the memory. Throws when it is too small for the workers. */
+function shareMemory({ memoryLimit, workers }: Settings): MemoryPlan {
+  const total = memoryLimit ?? availableMemory();
+  return planMemory(total, countWorkers(workers, total));
+}
+
 /** Plans the file descriptors. Throws when the limit on open files is too low to serve. */
-function shareDescriptors(settings: Settings): DescriptorPlan {
+function shareDescriptors(settings: Settings, { workers }: MemoryPlan): DescriptorPlan {
   const limit = openFilesMax();
-  const plan = planDescriptors(limit, { ...settings, hasPeers: hasPeerPort(settings) });
+  const plan = planDescriptors(limit, { ...settings, workers, hasPeers: hasPeerPort(settings) });
   if ('clients' in plan) return plan;
   const { needed } = plan;
   throw new CommandFailure(

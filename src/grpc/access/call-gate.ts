@@ -2,7 +2,6 @@
  * Admits calls: authenticates the caller and checks the rule of the method, before a request is
  * read. Exists only if callers must authenticate.
  */
-import type { Http2Session } from 'node:http2';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError, permissionDenied, unauthenticated } from '../../domain/errors.ts';
@@ -15,6 +14,7 @@ import type { ClusterAction, GroupAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { callerOf, streamOf } from '../call-stream.ts';
+import type { CallSession } from '../call-stream.ts';
 import { certificateNames } from './certificate-names.ts';
 import type { MethodRule } from './method-rules.ts';
 
@@ -97,12 +97,12 @@ export class AdmittedCall {
 
 export class CallGate {
   readonly #access: AccessControl;
-  readonly #authenticated: (session: Http2Session) => void;
+  readonly #authenticated: (session: CallSession) => void;
   /** A session's socket is a proxy, which is too slow to ask for each call. */
-  readonly #addresses = new WeakMap<Http2Session, string>();
+  readonly #addresses = new WeakMap<CallSession, string>();
 
   /** `authenticated` gets the connection of each call with valid credentials. */
-  constructor(access: AccessControl, authenticated: (session: Http2Session) => void) {
+  constructor(access: AccessControl, authenticated: (session: CallSession) => void) {
     this.#authenticated = authenticated;
     this.#access = access;
   }

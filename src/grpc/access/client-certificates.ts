@@ -1,5 +1,5 @@
 /**
- * Monitors client certificates: audits those that are rejected during the handshake, and
+ * Monitors client certificates: reports those that are rejected during the handshake, and
  * closes a connection when its certificate expires. TLS itself checks a certificate only once, and
  * not at all when a session is resumed.
  */
@@ -9,7 +9,6 @@ import type { Server } from '@grpc/grpc-js';
 import { defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { failedHandshake } from '../../net/failed-handshake.ts';
-import type { Audit } from '../../security/audit.ts';
 
 /** How long calls may continue after the certificate of their connection has expired. */
 export const EXPIRED_CALLS_MILLIS = 5_000;
@@ -18,14 +17,17 @@ export const EXPIRED_CALLS_MILLIS = 5_000;
  * Monitors the connections of the newest connection injector of `server`. The library has no public
  * API for them.
  */
-export function followClientCertificates(server: Server, clock: Clock, audit: Audit | null): void {
+export function followClientCertificates(
+  server: Server,
+  clock: Clock,
+  refused: (address: string, reason: string) => void,
+): void {
   const listeners = Reflect.get(server, 'http2Servers') as ReadonlyMap<Http2SecureServer, unknown>;
   const listener = defined([...listeners.keys()].at(-1), "the HTTP/2 server of grpc-js's injector");
   listener.on('tlsClientError', (error: Error, socket: TLSSocket) => {
     const { address, reason, isCertificate } = failedHandshake(error, socket);
     // Other failures are mostly the probes of load balancers.
-    if (!isCertificate) return;
-    audit?.refused({ caller: null, address, method: 'TLS handshake', target: reason, forwarded: false, client: null });
+    if (isCertificate) refused(address, reason);
   });
   listener.on('session', (session) => {
     closeAtExpiry(session, clock);

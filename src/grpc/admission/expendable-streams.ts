@@ -4,12 +4,12 @@
  * room, so that a health check always gets its answer.
  */
 import { constants } from 'node:http2';
-import type { ServerHttp2Stream } from 'node:http2';
+import type { CallStream } from '../call-stream.ts';
 
 export class ExpendableStreams {
   readonly #max: number;
   /** The oldest one first. */
-  readonly #open = new Set<ServerHttp2Stream>();
+  readonly #open = new Set<CallStream>();
 
   /** `max`: how many may be open at once. */
   constructor(max: number) {
@@ -17,7 +17,7 @@ export class ExpendableStreams {
   }
 
   /** Counts the stream until it closes. Idempotent. */
-  add(stream: ServerHttp2Stream): void {
+  add(stream: CallStream): void {
     if (stream.destroyed || this.#open.has(stream)) return;
     this.#open.add(stream);
     stream.once('close', () => this.#open.delete(stream));

@@ -12,7 +12,7 @@ export interface KeepingCall {
   /** Whether the server holds its next message back. Then its client is not to blame. */
   readonly isHeldBack: boolean;
   /** Ends the call with this error. */
-  refuse(error: StoreError): void;
+  refuse(error: StoreError<'OVERLOADED'>): void;
 }
 
 const SWEEP_MILLIS = 1_000;

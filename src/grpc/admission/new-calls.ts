@@ -7,6 +7,7 @@ import { constants } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
+import type { CallStream } from '../call-stream.ts';
 import type { CallTurns } from './call-turns.ts';
 import { dropLongTimeout } from '../long-timeouts.ts';
 import type { Headers } from '../long-timeouts.ts';
@@ -36,14 +37,18 @@ export function receiveCalls(server: Server, turns: CallTurns): void {
       dropLongTimeout(headers);
       handler.call(this, interceptors, stream, headers);
     };
-    const caller = stream.session ?? stream;
     if (!cleanHeaders(headers)) {
       if (!stream.destroyed && !stream.closed) stream.respond(HEADERS_TOO_LARGE, { endStream: true });
-    } else if (turns.isFullFor(caller)) {
-      stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     } else {
-      turns.run(caller, begin);
+      beginInTurn(stream, turns, begin);
     }
   };
   Reflect.set(server, '_streamHandler', receive);
+}
+
+/** Runs `begin` in the turn of the stream's connection, or resets the stream if too many wait. */
+export function beginInTurn(stream: CallStream, turns: CallTurns, begin: () => void): void {
+  const caller = stream.session ?? stream;
+  if (turns.isFullFor(caller)) stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  else turns.run(caller, begin);
 }

@@ -42,7 +42,8 @@ it('a missing or refused certificate is in the audit log, with its address', asy
 it('a connection ends when its certificate expires, and the expired certificate cannot open a new one', async () => {
   const clock = new ManualClock();
   clock.micros = (now + HOUR_MILLIS - 1_000) * 1000;
-  const { port } = await startSecured({ tls, clock });
+  // Workers have a clock of their own; see test/integration/grpc/workers.test.ts.
+  const { port } = await startSecured({ tls, clock, workers: null });
   const session = open(port, ann);
   const ping = (): Promise<Error | null> => new Promise((resolve) => session.ping(resolve));
   await once(session, 'remoteSettings');

@@ -16,6 +16,8 @@ import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
+import { planWorkers } from '../../../src/server/worker-plan.ts';
+import { TEST_WORKERS } from '../workers.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Logger, LogFields } from '../../../src/telemetry/logger.ts';
@@ -65,6 +67,7 @@ export async function startService(options: Partial<GrpcServerOptions> = {}): Pr
     onFatal: (error) => {
       fatal.push(error);
     },
+    workers: planWorkers({ workers: TEST_WORKERS, garbage: 256 * 1024 * 1024 }),
     ...groups,
     ...options,
   });

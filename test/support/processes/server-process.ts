@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { join } from 'node:path';
 import { printHostPort } from '../../../src/net/host-port.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
+import { WORKERS_ENVIRONMENT } from '../workers.ts';
 
 export const MAIN = join(ROOT, 'src', 'main.ts');
 
@@ -64,7 +65,7 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
   const inherited = Object.entries(process.env).filter(
     (entry): entry is [string, string] => entry[1] !== undefined && !entry[0].startsWith('GRAVEYAR_'),
   );
-  return { ...Object.fromEntries(inherited), ...extra };
+  return { ...Object.fromEntries(inherited), ...WORKERS_ENVIRONMENT, ...extra };
 }
 
 /** Servers that run. None outlives this process, even if it is interrupted. */

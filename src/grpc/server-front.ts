@@ -1,0 +1,68 @@
+/**
+ * Chooses what serves the connections of a server: its own thread, or workers.
+ */
+import type { InvariantViolation } from '../lib/assert.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { ConnectionGateOptions } from '../net/connection-gate.ts';
+import type { TlsSource } from '../net/tls-source.ts';
+import type { AccessControl } from '../security/access-control.ts';
+import { openTransport } from './call-transport.ts';
+import type { TransportSettings } from './call-transport.ts';
+import { directInterceptor } from './direct-methods.ts';
+import type { CallHandlers } from './workers/relayed-calls.ts';
+import { WorkerPool } from './workers/worker-pool.ts';
+import type { WorkerPlan } from './workers/worker-pool.ts';
+
+/** See `GrpcServerOptions`. */
+interface FrontOptions extends Partial<Pick<TransportSettings, 'tlsOptional' | 'streamsPerConnectionMax'>> {
+  readonly clock: Clock;
+  readonly tls?: TlsSource;
+  readonly access?: AccessControl;
+  readonly workers?: WorkerPlan | null;
+  readonly onFatal: (error: InvariantViolation) => void;
+}
+
+/** What lies between the sockets and the calls of a server. */
+export interface ServerFront {
+  /** Where the connection gate passes connections. */
+  readonly connections: Pick<ConnectionGateOptions, 'accepted' | 'standInFor'>;
+  /** Calls `listen` when connections can be served. Leaves nothing running if it rejects. */
+  start<T>(listen: () => Promise<T>): Promise<T>;
+  /** Tells clients to start no more calls. A connection closes with its last call. */
+  shutDown(): void;
+  /** To be called when all connections have closed. */
+  stop(): Promise<void>;
+}
+
+/** Creates the front, which does not run yet. */
+export function openFront(
+  { clock, tls: source, access, workers = null, onFatal, ...limits }: FrontOptions,
+  { requestBytesMax }: Pick<TransportSettings, 'requestBytesMax'>,
+  handlers: CallHandlers,
+): ServerFront {
+  const { tlsOptional = false, streamsPerConnectionMax = 10_000 } = limits;
+  const settings = { tlsOptional, streamsPerConnectionMax, requestBytesMax };
+  const handshakeRefused = (address: string, target: string): void => {
+    access?.audit.refused({ caller: null, address, method: 'TLS handshake', target, forwarded: false, client: null });
+  };
+  const shared = { clock, tls: source ?? null, handshakeRefused, ...handlers };
+  if (workers === null) {
+    const interceptor = directInterceptor(handlers.methods, handlers);
+    const { accept, shutDown } = openTransport({ ...settings, ...shared, interceptor, turns: handlers.context.turns });
+    return { connections: { accepted: accept }, start: (listen) => listen(), shutDown, stop: () => Promise.resolve() };
+  }
+  const pool = new WorkerPool(workers, { ...shared, settings, onFatal });
+  return {
+    connections: { accepted: () => undefined, standInFor: pool.standInFor },
+    start: (listen) =>
+      pool
+        .start()
+        .then(listen)
+        .catch(async (error: unknown) => {
+          await pool.stop();
+          throw error;
+        }),
+    shutDown: () => pool.shutDown(),
+    stop: () => pool.stop(),
+  };
+}

@@ -1,0 +1,260 @@
+/**
+ * Stands in for a call of grpc-js, and for its HTTP/2 stream, while both are in a worker. So the
+ * core handles it with the same code as a call on its own thread. Its counterpart is
+ * `worker-call.ts`.
+ *
+ * Invariants: a listener gets `onCancel` exactly once, and nothing after it. A message is counted
+ * in the account for requests from its arrival in the core until its call counts it.
+ */
+import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import type { StoreError } from '../../domain/errors.ts';
+import { InvariantViolation } from '../../lib/assert.ts';
+import { asBuffer } from '../../wire/request-reader.ts';
+import type { KeepingCall } from '../admission/kept-requests.ts';
+import type { CallListener } from '../admission/paced-listener.ts';
+import type { CallIntake, CallMemory } from '../call-context.ts';
+import type { CallSession, CallStream } from '../call-stream.ts';
+import { COPIES } from '../request-intake.ts';
+import type { IntakeCall } from '../request-intake.ts';
+import type { Link } from './link.ts';
+import type { AuthContext, ToWorker } from './protocol.ts';
+
+/** An HTTP/2 session in a worker. */
+export interface RelayedSession extends CallSession {
+  readonly auth: AuthContext;
+  readonly closed: boolean;
+}
+
+/** What a call shares with other calls of its worker. */
+export interface CallOrigin {
+  readonly worker: Link<ToWorker>;
+  readonly memory: CallMemory;
+  readonly readsAtOnce: boolean;
+  readonly host: string;
+  /** Must not be changed. */
+  readonly metadata: Metadata;
+}
+
+type Base = ServerInterceptingCallInterface;
+
+export class RelayedCall implements Base, CallStream, KeepingCall {
+  /** The worker's library sends the headers, and drops what is written after the status. */
+  readonly headersSent = true;
+  readonly writableEnded = false;
+  readonly aborted = false;
+  /** Whether the client keeps its side open shows only in the worker, which reports it. */
+  readonly readableEnded = true;
+  readonly state = {};
+  closed = false;
+  destroyed = false;
+  isHeldBack = false;
+  /** Whether the call is over for the library. */
+  isFinished = false;
+  readonly #id: number;
+  readonly #session: RelayedSession;
+  readonly #origin: CallOrigin;
+  readonly #deadline: number;
+  #listener: CallListener | null = null;
+  #call: IntakeCall | null = null;
+  #refusal: StoreError<'OVERLOADED'> | null = null;
+  #onClose: (() => void) | null = null;
+  /** Messages that were not asked for yet. Null stands for the half-close. */
+  readonly #inbox: (Uint8Array | null)[] = [];
+  /** Counted bytes of all messages, and of those among them that the listener has got. */
+  #counted = 0;
+  #handed = 0;
+  #isAsked = false;
+  #isWorkerReading: boolean;
+  /** The callbacks of responses that the transport has not accepted. Null: none was ever sent. */
+  #unflushed: (() => void)[] | null = null;
+
+  constructor(id: number, session: RelayedSession, deadline: number, origin: CallOrigin) {
+    this.#id = id;
+    this.#session = session;
+    this.#deadline = deadline;
+    this.#origin = origin;
+    this.#isWorkerReading = origin.readsAtOnce;
+  }
+
+  /** See `streamOf`. */
+  get stream(): CallStream {
+    return this;
+  }
+
+  /** As in Node, a closed stream has none. Listeners of a closed session would never be called. */
+  get session(): CallSession | undefined {
+    return this.destroyed || this.#session.closed ? undefined : this.#session;
+  }
+
+  start(listener: CallListener): void {
+    this.#listener = listener;
+    listener.onReceiveMetadata(this.#origin.metadata);
+    if (this.#refusal !== null) this.refuse(this.#refusal);
+  }
+
+  startRead(): void {
+    if (this.isFinished) return;
+    this.#isAsked = true;
+    if (this.#inbox.length > 0) this.#hand();
+    else if (!this.#isWorkerReading) {
+      this.#isWorkerReading = true;
+      this.#origin.worker.call('read', this.#id);
+    }
+  }
+
+  sendMessage(message: Uint8Array, flushed: () => void): void {
+    this.#send(message, false, flushed);
+  }
+
+  write(messages: Uint8Array, flushed: () => void): void {
+    this.#send(messages, true, flushed);
+  }
+
+  sendStatus({ code, details, metadata }: Parameters<Base['sendStatus']>[0]): void {
+    if (this.isFinished) return;
+    this.#origin.worker.call('status', this.#id, code, details, metadata?.toHttp2Headers() ?? null);
+    // Like the library. Refused calls would otherwise keep their places for a round trip.
+    if (this.#unflushed === null) this.finish();
+  }
+
+  close(code: number): void {
+    this.closed = true;
+    this.#origin.worker.call('reset', this.#id, code);
+  }
+
+  destroy(): void {
+    this.#origin.worker.call('destroy', this.#id);
+    this.streamClosed();
+  }
+
+  once(_: 'close', listener: () => void): void {
+    const before = this.#onClose;
+    this.#onClose = () => {
+      before?.();
+      listener();
+    };
+  }
+
+  getPeer(): string {
+    const { remoteAddress, remotePort } = this.#session.socket;
+    return remoteAddress === undefined ? 'unknown' : `${remoteAddress}:${remotePort ?? 0}`;
+  }
+
+  getDeadline(): number {
+    return this.#deadline;
+  }
+
+  getHost(): string {
+    return this.#origin.host;
+  }
+
+  getAuthContext(): AuthContext {
+    return this.#session.auth;
+  }
+
+  sendMetadata(): never {
+    throw new InvariantViolation('workers do not relay the headers of responses');
+  }
+
+  getConnectionInfo(): never {
+    throw new InvariantViolation('workers do not relay the local address');
+  }
+
+  getMetricsRecorder(): never {
+    throw new InvariantViolation('workers do not relay load reports');
+  }
+
+  /** The worker has read a message, or the half-close (null). See `ToCore.message`. */
+  arrived(message: Uint8Array | null, isLast: boolean, taken: number): void {
+    const { requests } = this.#origin.memory;
+    const length = this.isFinished ? 0 : (message?.length ?? 0);
+    requests.charge(COPIES * length);
+    if (taken > 0) requests.release(taken);
+    if (this.isFinished) return;
+    if (isLast) this.#isWorkerReading = false;
+    this.#counted += COPIES * length;
+    this.#inbox.push(message);
+    if (this.#isAsked) this.#hand();
+    else this.#keepUnasked();
+  }
+
+  /** The transport has accepted a response. */
+  flushed(): void {
+    this.#unflushed?.shift()?.();
+  }
+
+  /** Ends the call because its requests lack memory. */
+  refuse(error: StoreError<'OVERLOADED'>): void {
+    this.#refusal = error;
+    if (this.#call?.ended === false) this.#call.refuse(error);
+    this.#dropInbox();
+  }
+
+  /** The library has finished the call. Idempotent. */
+  finish(): void {
+    if (this.isFinished) return;
+    this.isFinished = true;
+    this.#dropInbox();
+    queueMicrotask(() => this.#listener?.onCancel());
+  }
+
+  /** The stream has closed. Idempotent. */
+  streamClosed(): void {
+    if (this.destroyed) return;
+    this.closed = this.destroyed = true;
+    this.finish();
+    this.#onClose?.();
+  }
+
+  /** See {@link CallIntake.follow}. */
+  follow(call: IntakeCall): void {
+    this.#call = call;
+  }
+
+  /** See {@link CallIntake.delivered}. */
+  delivered(): void {
+    this.#origin.memory.requests.release(this.#handed);
+    this.#counted -= this.#handed;
+    this.#handed = 0;
+  }
+
+  #dropInbox(): void {
+    this.#inbox.length = 0;
+    this.#origin.memory.kept.forget(this);
+    this.#handed = this.#counted;
+    if (this.#counted > 0) this.delivered();
+  }
+
+  /** A client that takes no responses could keep messages in the inbox for as long as it likes. */
+  #keepUnasked(): void {
+    if (this.#counted > this.#handed) this.#origin.memory.kept.keep(this, 0);
+  }
+
+  #hand(): void {
+    const message = this.#inbox.shift() ?? null;
+    this.#isAsked = false;
+    this.#origin.memory.kept.forget(this);
+    if (message === null) {
+      this.#listener?.onReceiveHalfClose();
+      return;
+    }
+    this.#handed += COPIES * message.length;
+    this.#keepUnasked();
+    this.#listener?.onReceiveMessage(asBuffer(message));
+  }
+
+  #send(bytes: Uint8Array, isFramed: boolean, flushed: () => void): void {
+    if (this.isFinished) return;
+    (this.#unflushed ??= []).push(flushed);
+    this.#origin.worker.call('send', this.#id, bytes, isFramed);
+  }
+}
+
+/** The intake of a server with workers. Each worker has the real one for its streams. */
+export const relayedIntake: CallIntake = {
+  follow: (stream: RelayedCall, call) => stream.follow(call),
+  delivered: (stream: RelayedCall) => stream.delivered(),
+  holdsBack: (stream: RelayedCall) => stream.isHeldBack,
+  // The worker does this when it gets the status.
+  ended: () => undefined,
+};

@@ -1,0 +1,89 @@
+/**
+ * The core's view of the sessions and calls of one worker. It begins each call like one that
+ * arrived on the core's own thread, so all limits on calls hold for all workers together.
+ */
+import { EventEmitter } from 'node:events';
+import { Metadata } from '@grpc/grpc-js';
+import { StoreError } from '../../domain/errors.ts';
+import { defined } from '../../lib/assert.ts';
+import { beginInTurn } from '../admission/new-calls.ts';
+import { startCall } from '../direct-methods.ts';
+import type { DirectMethod, InterceptorOptions } from '../direct-methods.ts';
+import type { Link } from './link.ts';
+import type { Lending, ToCore, ToWorker } from './protocol.ts';
+import { RelayedCall } from './relayed-call.ts';
+import type { CallOrigin, RelayedSession } from './relayed-call.ts';
+
+/** What the core does with calls. */
+export interface CallHandlers extends InterceptorOptions {
+  readonly methods: readonly DirectMethod[];
+}
+
+type CallEvents = Omit<ToCore, keyof Lending | 'alive' | 'connectionClosed' | 'handshakeRefused'>;
+
+/** Whether workers may read requests before the core has admitted their calls. */
+export function readsAtOnce({ context }: CallHandlers): boolean {
+  return context.gate === null;
+}
+
+/** Returns the receiver of a worker's events, and a function that closes all that is still open. */
+export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [CallEvents, () => void] {
+  const { context, methods, called } = handlers;
+  const sessions = new Map<number, RelayedSession & EventEmitter & { closed: boolean }>();
+  const calls = new Map<number, RelayedCall>();
+  const memory = defined(context.memory, 'the memory accounts of calls');
+  let origin: CallOrigin = { worker, memory, readsAtOnce: readsAtOnce(handlers), host: '', metadata: new Metadata() };
+  const events: CallEvents = {
+    sessionOpened: (id, socket, auth) =>
+      sessions.set(id, Object.assign(new EventEmitter(), { socket, auth, closed: false })),
+    sessionClosed: (id) => {
+      const session = defined(sessions.get(id), 'a session that was opened');
+      sessions.delete(id);
+      session.closed = true;
+      session.emit('close');
+    },
+    headers: (host, headers) => {
+      const metadata = new Metadata();
+      for (const [name, value] of Object.entries(JSON.parse(headers) as Record<string, string>)) {
+        metadata.set(name, value);
+      }
+      origin = { ...origin, host, metadata };
+    },
+    begin: (id, sessionId, method, deadline) => {
+      const session = defined(sessions.get(sessionId), 'the session of a new call');
+      const call = new RelayedCall(id, session, deadline, origin);
+      calls.set(id, call);
+      beginInTurn(call, context.turns, () => {
+        if (call.isFinished) return;
+        called?.(session);
+        startCall(call, defined(methods[method], 'the method of a new call').create, context);
+      });
+    },
+    message: (id, message, isLast, taken) => {
+      const call = calls.get(id);
+      if (call === undefined) memory.requests.release(taken);
+      else call.arrived(message, isLast, taken);
+    },
+    halfClose: (id) => calls.get(id)?.arrived(null, false, 0),
+    heldBack: (id, isHeldBack) => {
+      const call = calls.get(id);
+      if (call !== undefined) call.isHeldBack = isHeldBack;
+    },
+    overloaded: (id, message, details) => calls.get(id)?.refuse(new StoreError('OVERLOADED', message, details)),
+    flushed: (id) => calls.get(id)?.flushed(),
+    finished: (id, isKeptOpen) => {
+      const call = calls.get(id);
+      call?.finish();
+      if (call !== undefined && isKeptOpen) context.expendable.add(call);
+    },
+    closed: (id) => {
+      calls.get(id)?.streamClosed();
+      calls.delete(id);
+    },
+  };
+  const closeAll = (): void => {
+    for (const id of [...calls.keys()]) events.closed(id);
+    for (const id of [...sessions.keys()]) events.sessionClosed(id);
+  };
+  return [events, closeAll];
+}

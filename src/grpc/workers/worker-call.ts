@@ -1,0 +1,130 @@
+/**
+ * One call in a worker. It passes the events of grpc-js to the core, and does what the core says.
+ * Its counterpart is `relayed-call.ts`. Must not know what messages mean.
+ *
+ * Invariant: after the core has asked for a message, the worker reads at most
+ * {@link READ_AHEAD_BYTES} and one message more.
+ */
+import type { OutgoingHttpHeaders, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import { Metadata } from '@grpc/grpc-js';
+import type { ServerInterceptingCallInterface, status as Code } from '@grpc/grpc-js';
+import type { StoreError } from '../../domain/errors.ts';
+import { asBuffer } from '../../wire/request-reader.ts';
+import { decodeWith, http2StreamOf, isCallerGone, isKeptOpen, writeFramed } from '../call-stream.ts';
+import type { MessageDecoder } from '../call-stream.ts';
+import type { IntakeCall, RequestIntake } from '../request-intake.ts';
+import { MOVED_BYTES, surrender } from './link.ts';
+import type { Link } from './link.ts';
+import type { ToCore } from './protocol.ts';
+import type { BorrowedBudget } from './shared-budget.ts';
+
+/** Without reading ahead, a session would get one message for each turn of the core. */
+const READ_AHEAD_BYTES = 64 * 1024;
+/** The fixed cost of a message, as an equivalent number of bytes. */
+const MESSAGE_BYTES = 1024;
+
+const DROP_ALL: MessageDecoder = { write: () => [] };
+
+/** What the calls of a worker share. */
+export interface WorkerParts {
+  readonly core: Link<ToCore>;
+  readonly intake: RequestIntake;
+  readonly budget: BorrowedBudget;
+}
+
+export class WorkerCall implements IntakeCall {
+  readonly stream: ServerHttp2Stream;
+  ended = false;
+  readonly #id: number;
+  readonly #base: ServerInterceptingCallInterface;
+  readonly #parts: WorkerParts;
+  readonly #hasManyRequests: boolean;
+  /** How many more bytes may be read. */
+  #credit = 0;
+  #isHeldBack = false;
+  #isAnswered = false;
+
+  constructor(id: number, base: ServerInterceptingCallInterface, hasManyRequests: boolean, parts: WorkerParts) {
+    this.#id = id;
+    this.#base = base;
+    this.#parts = parts;
+    this.#hasManyRequests = hasManyRequests;
+    this.stream = http2StreamOf(base);
+    parts.intake.follow(this.stream, this);
+    if (!hasManyRequests) return;
+    const compare = (): void => {
+      if (parts.intake.holdsBack(this.stream) === this.#isHeldBack) return;
+      this.#isHeldBack = !this.#isHeldBack;
+      parts.core.call('heldBack', id, this.#isHeldBack);
+    };
+    this.stream.on('data', compare).on('resume', compare);
+  }
+
+  /** The core asks for messages. */
+  read(): void {
+    this.#credit = this.#hasManyRequests ? READ_AHEAD_BYTES : 1;
+    this.#base.startRead();
+  }
+
+  onReceiveMessage(message: Uint8Array): void {
+    if (this.ended) return;
+    this.#credit -= MESSAGE_BYTES + message.length;
+    const { core, intake, budget } = this.#parts;
+    const taken = budget.withhold(() => intake.delivered(this.stream));
+    core.call('message', this.#id, surrender(message), this.#credit <= 0, taken);
+    if (this.#credit > 0) this.#base.startRead();
+  }
+
+  onReceiveHalfClose(): void {
+    // The library also reports a half-close when the caller has gone away in mid-request.
+    if (!this.ended && !isCallerGone(this.stream)) this.#parts.core.call('halfClose', this.#id);
+  }
+
+  onCancel(): void {
+    this.#end();
+    if (!this.stream.destroyed) this.report('finished', this.#id, isKeptOpen(this.stream));
+  }
+
+  /** The core sends the status. Until then, the library must not assemble or inflate anything. */
+  refuse(error: StoreError<'OVERLOADED'>): void {
+    this.ended = true;
+    this.decodeWith(DROP_ALL);
+    this.#parts.core.call('overloaded', this.#id, error.message, error.details);
+  }
+
+  decodeWith(decoder: MessageDecoder): void {
+    decodeWith(this.#base, decoder);
+  }
+
+  /** Sends a response. Takes ownership of the bytes. */
+  send(bytes: Uint8Array, isFramed: boolean): void {
+    const flushed = (): void => {
+      this.report('flushed', this.#id);
+    };
+    if (isFramed) {
+      writeFramed(this.#base, bytes, flushed);
+      return;
+    }
+    this.#base.sendMessage(asBuffer(bytes), flushed);
+    // The library has made a copy. No account covers this one, so it is freed at once.
+    if (bytes.length >= MOVED_BYTES) (bytes.buffer as ArrayBuffer).transfer(0);
+  }
+
+  sendStatus(code: Code, details: string, trailers: OutgoingHttpHeaders | null): void {
+    const metadata = trailers === null ? null : Metadata.fromHttp2Headers(trailers as IncomingHttpHeaders);
+    this.#isAnswered = true;
+    this.#base.sendStatus({ code, details, metadata });
+    this.#end();
+  }
+
+  /** Tells the core. Once it has sent the status, this can wait for the next batch. */
+  report<Name extends 'flushed' | 'finished' | 'closed'>(name: Name, ...values: Parameters<ToCore[Name]>): void {
+    if (this.#isAnswered) this.#parts.core.note(name, ...values);
+    else this.#parts.core.call(name, ...values);
+  }
+
+  #end(): void {
+    this.ended = true;
+    this.#parts.intake.ended(this.stream);
+  }
+}

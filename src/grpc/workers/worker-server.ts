@@ -1,0 +1,153 @@
+/**
+ * What runs in a worker: TLS, HTTP/2 and grpc-js for the connections that the core hands over. It
+ * knows the paths of methods, but no message, user or store.
+ */
+import type { Http2Session } from 'node:http2';
+import type { MessagePort } from 'node:worker_threads';
+import { ServerInterceptingCall } from '@grpc/grpc-js';
+import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
+import type { Socket } from 'node:net';
+import { defined } from '../../lib/assert.ts';
+import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
+import { ConnectionGate } from '../../net/connection-gate.ts';
+import { CallTurns } from '../admission/call-turns.ts';
+import { http2StreamOf } from '../call-stream.ts';
+import { openTransport } from '../call-transport.ts';
+import { RequestIntake } from '../request-intake.ts';
+import { awaitCore } from './backlog.ts';
+import { deliver, Link } from './link.ts';
+import type { Batch } from './link.ts';
+import type { ToCore, ToWorker, WorkerSetup } from './protocol.ts';
+import { RelayedTls } from './relayed-tls.ts';
+import { BorrowedBudget } from './shared-budget.ts';
+import { WorkerCall } from './worker-call.ts';
+import type { WorkerParts } from './worker-call.ts';
+
+/** How long the core may not know that a call it has answered is over. */
+const NOTE_MILLIS = 5;
+
+/** Serves the connections that arrive on `port`, until the thread is terminated. */
+export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
+  const clock = systemClock;
+  const core = linkToCore(port, setup);
+  const budget = new BorrowedBudget(setup.budget, core);
+  const intake = new RequestIntake({ budget, clock, messageBytesMax: setup.requestBytesMax });
+  const relay = new CallRelay(setup, { core, intake, budget });
+  const { calls } = relay;
+  const tls = setup.tls === null ? null : new RelayedTls(setup.tls);
+  const transport = openTransport({
+    ...setup,
+    tls,
+    clock,
+    turns: new CallTurns(clock, setup.waitingCallsMax),
+    interceptor: relay.interceptor,
+    handshakeRefused: (address, reason) => core.call('handshakeRefused', address, reason),
+  });
+  // The core limits the connections. This gate closes those that stay silent.
+  const gate = new ConnectionGate({ max: Infinity, clock, accepted: transport.accept, refused: () => undefined });
+  const sockets = new Map<number, Socket>();
+  const receiver: ToWorker = {
+    ping: () => core.call('alive'),
+    tls: (material) => tls?.replace(material),
+    adopt: (connection, socket) => {
+      sockets.set(connection, socket);
+      socket.once('close', () => {
+        sockets.delete(connection);
+        core.call('connectionClosed', connection);
+      });
+      gate.adopt(socket);
+    },
+    closeConnection: (connection) => sockets.get(connection)?.destroy(),
+    shutDown: transport.shutDown,
+    granted: (waiter, bytes) => budget.granted(waiter, bytes),
+    contended: () => intake.contended(),
+    read: (call) => calls.get(call)?.read(),
+    send: (call, bytes, isFramed) => calls.get(call)?.send(bytes, isFramed),
+    status: (call, code, details, trailers) => calls.get(call)?.sendStatus(code, details, trailers),
+    reset: (call, code) => calls.get(call)?.stream.close(code),
+    destroy: (call) => calls.get(call)?.stream.destroy(),
+  };
+  port.on('message', (batch: Batch) => deliver(batch, receiver));
+  core.call('alive');
+}
+
+/** A batch has what all sockets have brought in one turn of the event loop. */
+function linkToCore(port: MessagePort, { backlog }: WorkerSetup): Link<ToCore> {
+  return new Link(
+    (batch, moved) => {
+      port.postMessage(batch, moved);
+      awaitCore(backlog, batch.weight);
+    },
+    (flush) => void yieldToEventLoop().then(flush),
+    (flush) => systemClock.setTimer(NOTE_MILLIS, flush),
+  );
+}
+
+/** Announces new calls to the core, and knows them until their streams close. */
+class CallRelay {
+  readonly calls = new Map<number, WorkerCall>();
+  readonly #setup: WorkerSetup;
+  readonly #parts: WorkerParts;
+  readonly #methods: ReadonlyMap<string, number>;
+  readonly #sessions = new WeakMap<Http2Session, number>();
+  #newestId = 0;
+  /** What the core was told last. Most calls have the same as the call before. */
+  #host = '';
+  #headers = '';
+
+  constructor(setup: WorkerSetup, parts: WorkerParts) {
+    this.#setup = setup;
+    this.#parts = parts;
+    this.#methods = new Map(setup.methods.map(({ path }, index) => [path, index]));
+  }
+
+  readonly interceptor: ServerInterceptor = ({ path, requestStream }, base) => {
+    const intercepted = new ServerInterceptingCall(base);
+    intercepted.start = () => {
+      this.#begin(base, defined(this.#methods.get(path), `the method ${path}`), requestStream);
+    };
+    return intercepted;
+  };
+
+  #begin(base: ServerInterceptingCallInterface, method: number, hasManyRequests: boolean): void {
+    const { core } = this.#parts;
+    const stream = http2StreamOf(base);
+    // The client has reset the call already. The library would never report its end.
+    if (stream.destroyed || stream.closed || stream.session === undefined) return;
+    const session = this.#sessions.get(stream.session) ?? this.#open(stream.session, base);
+    const id = ++this.#newestId;
+    const call = new WorkerCall(id, base, hasManyRequests, this.#parts);
+    this.calls.set(id, call);
+    stream.on('close', () => {
+      this.calls.delete(id);
+      call.report('closed', id);
+    });
+    base.start({
+      onReceiveMetadata: (metadata) => {
+        this.#describe(base.getHost(), JSON.stringify(metadata.getMap()));
+        core.call('begin', id, session, method, Number(base.getDeadline()));
+        if (this.#setup.readsAtOnce) call.read();
+      },
+      onReceiveMessage: (message: Uint8Array) => call.onReceiveMessage(message),
+      onReceiveHalfClose: () => call.onReceiveHalfClose(),
+      onCancel: () => call.onCancel(),
+    });
+  }
+
+  #describe(host: string, headers: string): void {
+    if (host === this.#host && headers === this.#headers) return;
+    this.#host = host;
+    this.#headers = headers;
+    this.#parts.core.call('headers', host, headers);
+  }
+
+  #open(session: Http2Session, base: ServerInterceptingCallInterface): number {
+    const { core } = this.#parts;
+    const id = ++this.#newestId;
+    const { remoteAddress, remotePort } = base.getConnectionInfo();
+    this.#sessions.set(session, id);
+    core.call('sessionOpened', id, { remoteAddress, remotePort }, base.getAuthContext());
+    session.once('close', () => core.call('sessionClosed', id));
+    return id;
+  }
+}

@@ -1,0 +1,14 @@
+/**
+ * The program of a worker thread; see `src/grpc/workers`. An error here ends the thread, and the
+ * core then ends the process.
+ */
+import { parentPort, workerData } from 'node:worker_threads';
+import type { WorkerSetup } from '../grpc/workers/protocol.ts';
+import { serveInWorker } from '../grpc/workers/worker-server.ts';
+import { defined } from '../lib/assert.ts';
+import { systemClock } from '../lib/clock.ts';
+import { collectBuffers } from './collect-buffers.ts';
+
+const setup = workerData as WorkerSetup;
+collectBuffers(setup.garbageMax, systemClock);
+serveInWorker(defined(parentPort, 'the port to the core'), setup);

@@ -1,0 +1,56 @@
+/**
+ * Decides how many worker threads a server has (`--workers`), and what each of them gets.
+ */
+import { extname } from 'node:path';
+import { formatSize } from '../config/size.ts';
+import { EXIT } from '../exit/exit-code.ts';
+import { CommandFailure } from '../exit/failure.ts';
+import { canMoveSockets } from '../grpc/workers/worker-pool.ts';
+import type { WorkerPlan } from '../grpc/workers/worker-pool.ts';
+import { availableCores } from './available-cores.ts';
+import { MEMORY_LIMIT_MIN, WORKER_BYTES, WORKER_YOUNG_BYTES } from './memory-plan.ts';
+import type { MemoryPlan } from './memory-plan.ts';
+
+/** What a process can use. */
+export interface Machine {
+  /** Within the CPU quota of its container. */
+  readonly cores: number;
+  readonly canMoveSockets: () => boolean;
+}
+
+/** For the core's thread, and for the disk, RocksDB and garbage collection. */
+const CORES_KEPT = 2;
+/** The core cannot keep more workers busy. */
+const AUTO_WORKERS_MAX = 4;
+/** With `auto`, workers get at most this part of the memory. */
+const MEMORY_PART = 1 / 8;
+
+/**
+ * The number of workers. `setting` is `--workers`; `memory` is that of the process, in bytes.
+ * Throws a usage error if the setting cannot be met.
+ */
+export function countWorkers(
+  setting: number | 'auto',
+  memory: number,
+  machine: Machine = { cores: availableCores(), canMoveSockets },
+): number {
+  const affordable = Math.floor((memory * MEMORY_PART) / WORKER_BYTES);
+  const count = setting === 'auto' ? Math.min(machine.cores - CORES_KEPT, affordable, AUTO_WORKERS_MAX) : setting;
+  if (count <= 0) return 0;
+  if (!machine.canMoveSockets()) {
+    if (setting === 'auto') return 0;
+    const problem = `Node ${process.version} cannot move sockets between threads`;
+    throw new CommandFailure(`--workers: ${problem}; use the latest Node 24, or --workers 0`, EXIT.usage);
+  }
+  const needed = MEMORY_LIMIT_MIN + count * WORKER_BYTES;
+  if (memory >= needed) return count;
+  const problem = `${count} workers need ${formatSize(needed)} of memory, but the server has ${formatSize(memory)}`;
+  throw new CommandFailure(`--workers: ${problem}; use fewer workers or more memory`, EXIT.usage);
+}
+
+/** The workers of a server with this memory; null: none. */
+export function planWorkers({ workers: count, garbage }: Pick<MemoryPlan, 'workers' | 'garbage'>): WorkerPlan | null {
+  // The compiler renames the files, but does not rewrite this name.
+  const entry = new URL(`worker-main${extname(import.meta.filename)}`, import.meta.url);
+  return count === 0 ? null : { count, entry, youngBytes: WORKER_YOUNG_BYTES, garbageMax: garbage };
+}

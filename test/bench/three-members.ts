@@ -12,11 +12,11 @@ export interface RunningStore {
   readonly remove: () => Promise<void>;
 }
 
-/** Starts members with their default settings. Resolves when they have a leader. */
-export async function startMembers(count: number): Promise<RunningStore> {
+/** Starts members with their default settings, or `flags`. Resolves when they have a leader. */
+export async function startMembers(count: number, flags: readonly string[] = []): Promise<RunningStore> {
   const directory = await temporaryDirectory();
   try {
-    const cluster = await startCluster(directory.path, count);
+    const cluster = await startCluster(directory.path, count, { flags });
     const remove = async (): Promise<void> => {
       await cluster.stop();
       await directory.remove();

@@ -59,6 +59,14 @@ export const settings = z
         'Free space of a volume below which no events are appended, at most 1024Gi. The rest is for deletions and upkeep. Default: a tenth of the volume, at most 1Gi, and half of a small one.',
       )
       .exactOptional(),
+    workers: z
+      .int()
+      .min(0)
+      .max(64)
+      .describe(
+        'Threads of each member that serve the connections of clients. Each needs 96Mi of the memory limit, beyond the first 256Mi. Default: that of the server (--workers).',
+      )
+      .exactOptional(),
     gracePeriodSeconds: z
       .int()
       .min(0)

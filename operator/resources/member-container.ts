@@ -114,6 +114,7 @@ function flags(cluster: GraveyarCluster, member: string): Flag[] {
     ['--grace-period', `${settings.gracePeriodSeconds}s`],
     ...(settings.reclaimRate === undefined ? [] : [sizeFlag('--reclaim-rate', settings.reclaimRate)]),
     ...(settings.diskReserve === undefined ? [] : [sizeFlag('--disk-reserve', settings.diskReserve)]),
+    ...(settings.workers === undefined ? [] : [['--workers', settings.workers] satisfies [string, number]]),
     ...tlsFlags(cluster),
     ...securityFlags(cluster),
   ];

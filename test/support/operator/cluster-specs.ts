@@ -53,7 +53,7 @@ const settings = fc
     segment: fc.integer({ min: 1, max: 1024 }),
     segments: fc.integer({ min: 1, max: 64 }),
     gracePeriodSeconds: fc.integer({ min: 0, max: 3600 }),
-    optional: fc.record({ reclaimRate: mebibytes, diskReserve: mebibytes }, { requiredKeys: [] }),
+    optional: fc.record({ reclaimRate: mebibytes, diskReserve: mebibytes, workers: fc.nat(64) }, { requiredKeys: [] }),
   })
   .map(({ rounds, segment, segments, heartbeatIntervalMillis, logLevel, gracePeriodSeconds, optional }) => ({
     heartbeatIntervalMillis,

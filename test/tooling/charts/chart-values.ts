@@ -43,6 +43,7 @@ export const FULL_SPEC: Omit<ClusterSpecInput, 'image'> = {
     segmentSize: '128Mi',
     reclaimRate: '16Mi',
     diskReserve: '2Gi',
+    workers: 2,
     gracePeriodSeconds: 30,
   },
   service: { type: 'LoadBalancer', annotations: { 'example.com/internal': 'true' } },

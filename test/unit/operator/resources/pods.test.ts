@@ -77,6 +77,7 @@ describe('pods', () => {
       const { reclaimRate, diskReserve } = spec.settings;
       if (reclaimRate !== undefined) expect(settings.reclaimRate).toBe(bytesOf(reclaimRate));
       expect(settings.diskReserve).toBe(diskReserve === undefined ? null : bytesOf(diskReserve));
+      expect(settings.workers).toBe(spec.settings.workers ?? 0);
     });
   });
 
@@ -85,7 +86,7 @@ describe('pods', () => {
     const theirs = loadSettings({ flags: {}, environment: {}, file: null });
     const keys = [
       ...(['electionTimeout', 'heartbeatInterval', 'logLevel', 'logSize', 'segmentSize', 'gracePeriod'] as const),
-      ...(['reclaimRate', 'diskReserve'] as const),
+      ...(['reclaimRate', 'diskReserve', 'workers'] as const),
     ];
     expect(keys.map((key) => [key, ours[key]])).toEqual(keys.map((key) => [key, theirs[key]]));
   });

@@ -5,26 +5,38 @@
 import type { Append, AppendResult, StreamAppend, StreamCheck } from '../../domain/append.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
+import { ChecksFailed } from '../../domain/stream-checks.ts';
+import type { FailedCheck } from '../../domain/stream-checks.ts';
 import { validateExpectedVersion, validateTransaction } from '../../domain/validate-append.ts';
 import { invalidArgument, validateCount, validateUserStreamId } from '../../domain/validate-text.ts';
 import { wholeStreams } from '../../domain/whole-streams.ts';
 import { unary } from '../../grpc/unary-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { defined } from '../../lib/assert.ts';
+import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import { AppendRecordsRequest, AppendRecordsResponse } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
 import type { AppendRecord, ConsistencyCheck } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import type { StoreParts } from '../parts.ts';
 import { writePosition } from '../position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
+import { repetitionConflict } from './repetition.ts';
 
 const ANY = { kind: 'any' } as const;
 
 /** Creates the calls of AppendRecords. */
-export function appendRecordsMethod({ pipelineOf }: StoreParts): CallFactory {
+export function appendRecordsMethod({ pipeline, pipelineOf }: StoreParts): CallFactory {
   return unary({
     read: readAppend,
-    run: async (append, signal, call) => responseOf(append, await pipelineOf(call).append(append, signal)),
+    run: async (append, signal, call) => {
+      const results = await pipelineOf(call).append(append, signal);
+      const isRepeated = results[0]?.duplicate === true;
+      const answered = isRepeated ? wholeStreams(append.streams) : append.streams;
+      // The last result of each stream.
+      const byStream = new Map(results.map((result, at) => [answered[at]?.streamId ?? '', result]));
+      if (isRepeated) await checkRepetition(pipeline, append, byStream, signal);
+      return responseOf(append, byStream);
+    },
     encode: (response) => AppendRecordsResponse.encode(response).finish(),
   });
 }
@@ -62,13 +74,27 @@ function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
   return { streamId: stream, expectedVersion };
 }
 
-function responseOf({ streams }: Append, results: readonly AppendResult[]): AppendRecordsResponse {
-  const answered = results[0]?.duplicate === true ? wholeStreams(streams) : streams;
+/** Checks of streams that the append does not write are ignored: these may have changed since. */
+async function checkRepetition(
+  pipeline: CallerPipeline,
+  { checks = [] }: Append,
+  results: ReadonlyMap<string, AppendResult>,
+  signal: AbortSignal,
+): Promise<void> {
+  const failed: FailedCheck[] = [];
+  for (const [index, check] of checks.entries()) {
+    const error = await repetitionConflict(pipeline, check, results.get(check.streamId), signal);
+    if (error !== null) failed.push({ index, error, actual: error.details.actualRevision ?? 'missing' });
+  }
+  if (failed[0] !== undefined) throw new ChecksFailed(failed[0], failed);
+}
+
+function responseOf({ streams }: Append, results: ReadonlyMap<string, AppendResult>): AppendRecordsResponse {
+  const resultOf = (stream: string): AppendResult => defined(results.get(stream), 'a result for each stream');
   // In the order of the request, also for a repetition.
-  const last = new Map(streams.map(({ streamId }) => [streamId, 0n]));
-  for (const [at, { lastRevision }] of results.entries()) last.set(answered[at]?.streamId ?? '', BigInt(lastRevision));
+  const written = [...new Set(streams.map(({ streamId }) => streamId))];
   return {
-    revisions: [...last].map(([stream, revision]) => ({ stream, revision })),
-    position: writePosition(defined(results.at(-1), 'a result for each part').lastPosition),
+    revisions: written.map((stream) => ({ stream, revision: BigInt(resultOf(stream).lastRevision) })),
+    position: writePosition(resultOf(defined(streams.at(-1), 'a part').streamId).lastPosition),
   };
 }

@@ -2,8 +2,6 @@
  * AppendSession: one atomic append to several streams, which arrive one per message.
  */
 import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
-import { StoreError } from '../../domain/errors.ts';
-import { describeVersion } from '../../domain/expected-version.ts';
 import { limits } from '../../domain/limits.ts';
 import { validateTransaction } from '../../domain/validate-append.ts';
 import { validateCount, validateUserStreamId } from '../../domain/validate-text.ts';
@@ -11,12 +9,12 @@ import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { AppendRequest, AppendSessionResponse } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
-import { isRepeatedElsewhere, lastRevision } from '../append/run-append.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
 import type { StoreParts } from '../parts.ts';
 import { writePosition } from '../position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
+import { repetitionConflict } from './repetition.ts';
 import { streamRepeated } from './session-errors.ts';
 
 /** Creates the calls of AppendSession. */
@@ -49,21 +47,12 @@ class SessionCollector implements Collector {
   async run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array> {
     const append: Append = validateTransaction({ streams: [...this.#streams.values()], condition: null });
     const results = await this.#parts.pipelineOf(call).append(append, signal);
-    const { pipeline } = this.#parts;
     for (const [at, part] of append.streams.entries()) {
-      const result = results[at];
-      if (result?.duplicate === true && (await isRepeatedElsewhere(pipeline, part, result, signal))) {
-        throw repeatedElsewhere(part, await lastRevision(pipeline, part.streamId, signal));
-      }
+      const conflict = await repetitionConflict(this.#parts.pipeline, part, results[at], signal);
+      if (conflict !== null) throw conflict;
     }
     return encodeResults(append, results);
   }
-}
-
-function repeatedElsewhere({ streamId, expectedVersion }: StreamAppend, actualRevision: number | null): StoreError {
-  const expected = describeVersion(expectedVersion);
-  const message = `stream "${streamId}" already has these events, but not after the expected version (${expected})`;
-  return new StoreError('WRONG_EXPECTED_VERSION', message, { streamId, expected, actualRevision });
 }
 
 function encodeResults({ streams }: Append, results: readonly AppendResult[]): Uint8Array {

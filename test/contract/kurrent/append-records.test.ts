@@ -30,6 +30,24 @@ it('keeps the order of records across streams, and can be repeated', async () =>
   expect(stored).toEqual(['a0', 'b0', 'a1', 'a2', 'b1']);
 });
 
+it('takes stored records for a retry only if they are where the checks of their streams expect them', async () => {
+  const client = connect((await compatibleService()).address);
+  await client.appendRecords(records(['a', 'b', 'other']));
+  const sent = records(['a', 'b', 'a']);
+  const checks = [check('other', 0n), check('a', 0n), check('b', 'stream_exists')];
+  const result = await client.appendRecords(sent, checks);
+  await client.appendRecords(records(['a', 'other']));
+  expect(await client.appendRecords(sent, checks)).toEqual(result);
+  await expect(
+    client.appendRecords(sent, [check('other', 0n), check('b', 'no_stream'), check('a', 3n)]),
+  ).rejects.toMatchObject({
+    violations: [
+      { checkIndex: 1, streamName: 'b', actualState: 1n },
+      { checkIndex: 2, streamName: 'a', actualState: 3n },
+    ],
+  });
+});
+
 it('reports all failed checks, and lets one of two appends pass that check each other', async () => {
   const client = connect((await compatibleService()).address);
   await client.appendRecords(records(['live', 'deleted']));

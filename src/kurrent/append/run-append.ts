@@ -2,10 +2,11 @@
  * Runs appends, and turns their results into what clients of this protocol expect: a conflict is an
  * answer, not an error, and a repeated append succeeds only with the expected version that it had.
  */
-import type { AppendResult, ExpectedVersion, StreamAppend } from '../../domain/append.ts';
+import type { AppendResult, ExpectedVersion, StreamAppend, StreamCheck } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { checkVersion } from '../../domain/expected-version.ts';
 import { KEEP_ALL } from '../../domain/retention.ts';
+import { subjectOf } from '../../domain/stream-metadata.ts';
 import { validateStreamId } from '../../domain/validate-text.ts';
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import { defined } from '../../lib/assert.ts';
@@ -13,7 +14,7 @@ import type { CallerPipeline, EventBatch } from '../../pipeline/event-pipeline.t
 import type { StoreParts } from '../parts.ts';
 import { streamPart } from './stream-part.ts';
 
-/** Revision and position are those of the append's last event; null when it had no events. */
+/** Revision and position are those of the append's last event; null when it had none to store. */
 export type AppendOutcome =
   | { readonly kind: 'appended'; readonly revision: number | null; readonly position: number | null }
   /** Nothing was appended. `revision` is the stream's last one; null when it does not exist. */
@@ -51,7 +52,9 @@ export async function runAppend(
     if (!isStoreError(error)) throw error;
     if (error.is('WRONG_EXPECTED_VERSION')) return { kind: 'conflict', revision: error.details.actualRevision };
     if (error.is('EVENT_ID_CONFLICT')) return { kind: 'conflict', revision: await last() };
-    throw error;
+    if (!error.is('STREAM_TOMBSTONED') || subjectOf(streamId) === null) throw error;
+    // Clients may set the metadata of a tombstoned stream, but can never read it.
+    return { kind: 'appended', revision: null, position: null };
   }
 }
 
@@ -67,7 +70,7 @@ function appendNothing(streamId: string, expected: ExpectedVersion, revision: nu
  */
 export async function isRepeatedElsewhere(
   pipeline: CallerPipeline,
-  { streamId, expectedVersion }: StreamAppend,
+  { streamId, expectedVersion }: StreamCheck,
   { firstRevision }: AppendResult,
   signal: AbortSignal,
 ): Promise<boolean> {

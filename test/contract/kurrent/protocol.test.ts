@@ -5,13 +5,20 @@ import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { notLeader, notServing } from '../../../src/domain/errors.ts';
 import { kurrentMethods } from '../../../src/kurrent/methods.ts';
-import type { AppendReq, BatchAppendReq, ReadResp } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
+import type {
+  AppendReq,
+  AppendReq_Options,
+  BatchAppendReq,
+  ReadResp,
+} from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { WrongExpectedVersion } from '../../../src/wire/gen/bigint/kurrent/v1/shared.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { append, batchAppend, headers, proposed, read, streamsClient } from '../../support/kurrent/raw-streams.ts';
 import { elect, server } from '../../support/grpc/elected-servers.ts';
 import { scriptedPipeline } from '../../support/pipeline/scripted-pipeline.ts';
+
+type Expected = AppendReq_Options['expectedStreamRevision'];
 
 const INVALID_ARGUMENT = 3;
 const NOT_FOUND = 5;
@@ -235,6 +242,26 @@ describe('Read', () => {
       details: "Event stream 'ä b' is deleted.",
       trailers: { exception: 'stream-deleted', 'stream-name': '%C3%A4 b' },
     });
+  });
+
+  it('accepts metadata of a tombstoned stream, and stores nothing', async () => {
+    const service = await compatibleService();
+    const client = streamsClient(service.address);
+    const set = (expectedStreamRevision: Expected) =>
+      append(client, [
+        { $case: 'options', options: { streamIdentifier: name('$$s'), expectedStreamRevision } },
+        eventOf(proposed(randomUUID(), { metadata: { type: '$metadata', 'content-type': 'application/json' } })),
+      ]);
+    await set(any);
+    await service.client().deleteStream('s', { tombstone: true });
+    const stored = () => service.client().readAll({ includeSystem: true }).toArray();
+    const before = await stored();
+    for (const expected of [any, { $case: 'revision', revision: 0n }] as const)
+      expect(await set(expected)).toMatchObject({ result: { $case: 'success' } });
+    const deleted = { trailers: { exception: 'stream-deleted' } };
+    expect(await read(client, { streamOption: stream('$$s') as never })).toMatchObject(deleted);
+    expect(await append(client, [optionsOf('s'), eventOf()])).toMatchObject(deleted);
+    expect(await stored()).toEqual(before);
   });
 
   it('is refused by a follower when the client requires the leader', async () => {

@@ -11,6 +11,7 @@ import { cacheDirectory } from '../tooling/kubernetes/go-programs.ts';
 
 export const PROGRAMS = join(import.meta.dirname, 'programs');
 export const BUILD_MILLIS = 30 * 60_000;
+export const NPM_INSTALL = 'npm install --no-audit --no-fund';
 const CACHE = join(cacheDirectory(), 'kurrent');
 
 /** The command line of a program. */
@@ -30,7 +31,7 @@ export async function run(cwd: string, [command = '', ...args]: readonly string[
 }
 
 /** A copy of the manifest's folder, in which `install` has run once. */
-async function installed(manifest: string, install: string): Promise<string> {
+export async function installed(manifest: string, install: string): Promise<string> {
   const hash = createHash('sha256')
     .update(readFileSync(join(PROGRAMS, manifest)))
     .digest('hex');
@@ -41,10 +42,15 @@ async function installed(manifest: string, install: string): Promise<string> {
   return directory;
 }
 
+/** The directory with the Python SDK, its dependencies and our programs. */
+export function installPython(): Promise<string> {
+  return installed('python/requirements.txt', 'python3 -m pip install --no-compile --target . -r requirements.txt');
+}
+
 function nodeSdk(name: string, node: (directory: string) => string): SdkPrograms {
   const manifest = 'node/package.json';
   const build = async (): Promise<CommandOf> => {
-    const directory = await installed(manifest, 'npm install --no-audit --no-fund');
+    const directory = await installed(manifest, NPM_INSTALL);
     return (program) => [node(directory), join(directory, `${program}.mjs`)];
   };
   return { name, manifest, build };
@@ -57,10 +63,7 @@ export const SDKS: readonly SdkPrograms[] = [
     name: 'Python',
     manifest: 'python/requirements.txt',
     async build() {
-      const directory = await installed(
-        this.manifest,
-        'python3 -m pip install --no-compile --target . -r requirements.txt',
-      );
+      const directory = await installPython();
       return (program) => ['python3', join(directory, `${program}.py`)];
     },
   },

@@ -16,6 +16,7 @@ import type { EventBatch, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from './batch-builder.ts';
 import { selectRuns } from './selection.ts';
 import type { Runs } from './selection.ts';
+import { isLarge, visibleChunks } from './visible-chunks.ts';
 
 export interface ScanPlan {
   /** Begins a pass over the store, at the append that contains `from`. */
@@ -80,21 +81,22 @@ export async function* scan(
 
 /**
  * One pass over the store. When events were removed during the pass, it stops and returns a plan
- * for the rest, because its chunk may contain removed events. It also stops after a large chunk:
- * suspended generators keep their last one, uncounted, while they wait for memory for the next.
+ * for the rest, because its chunk may contain removed events. It also stops after a large chunk.
  */
 async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<ScanStep, ScanPlan | null, undefined> {
   if (plan.limit === 0) return null;
   const chunkScan = new ChunkScan(plan);
   let given = 0;
-  const source = plan.open(plan.from)[Symbol.asyncIterator]();
+  const { isIndexed, visibility } = plan;
+  const chunks = isIndexed && visibility !== null ? visibleChunks(plan, visibility) : plan.open(plan.from);
+  const source = chunks[Symbol.asyncIterator]();
   try {
     for (;;) {
       if (slices?.over === true) await slices.next();
       const { removals } = plan.store;
       const chunk = await source.next();
       if (chunk.done === true) return null;
-      const hidden = plan.visibility === null ? NONE : await plan.visibility.hidden(() => streamsOf(chunk.value));
+      const hidden = visibility === null ? NONE : await visibility.hidden(() => streamsOf(chunk.value));
       let matched = false;
       for (const step of chunkScan.steps(chunk.value, hidden)) {
         if (step === null) {
@@ -117,13 +119,6 @@ async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<
 }
 
 const NONE: ReadonlySet<string> = new Set();
-
-/** Chunks of small records stay below this. */
-const LARGE_CHUNK_BYTES = 2 * 1024 * 1024;
-
-function isLarge(chunk: readonly StoredAppend[]): boolean {
-  return chunk.reduce((sum, { bytes }) => sum + bytes.length, 0) >= LARGE_CHUNK_BYTES;
-}
 
 function streamsOf(appends: readonly StoredAppend[]): ReadonlySet<string> {
   return new Set(appends.map(({ streamId }) => streamId));
@@ -185,7 +180,8 @@ class ChunkScan {
    * Leaves out the `hidden` streams.
    */
   *steps(chunk: readonly StoredAppend[], hidden: ReadonlySet<string>): Generator<ScanStep | null, void, undefined> {
-    let hasLooked = false;
+    // An empty chunk is a step too: the caller may want to stop.
+    let hasLooked = chunk.length === 0;
     for (const append of chunk) {
       const { untilPosition } = this.#plan;
       if (untilPosition !== null && append.firstPosition >= untilPosition) {

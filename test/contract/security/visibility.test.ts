@@ -200,3 +200,25 @@ describe('a grant that is taken back', () => {
     expect(await all.ended).toBeInstanceOf(PermissionDeniedError);
   });
 });
+
+it('the sizes of batches do not tell whether a query matches hidden events', async () => {
+  const { admin, ann } = await scene();
+  const session = admin.session();
+  const secret = (n: number) => [{ type: 't', tags: ['secret'], data: 'x'.repeat(n % 200 === 0 ? 3_000_000 : 1) }];
+  const appends = Array.from({ length: 600 }, (_, n) =>
+    n % 50 < 3 ? session.append('foreign-1', secret(n)) : session.append('own-1', [{ type: 't', tags: ['public'] }]),
+  );
+  await Promise.all(appends);
+  await session.close();
+  for (const direction of ['forwards', 'backwards'] as const) {
+    const sizes = async (guess: string): Promise<number[]> => {
+      const query = { items: ['public', guess].map((tag) => ({ types: [], tags: [tag] })) };
+      const batches = await Array.fromAsync(ann.readAll({ direction, filter: { kind: 'query', query } }).batches());
+      return batches.map(({ length }) => length);
+    };
+    const wrong = await sizes('wrong');
+    expect(wrong.length).toBeGreaterThan(1);
+    expect(wrong.reduce((sum, size) => sum + size)).toBe(564);
+    expect(await sizes('secret')).toEqual(wrong);
+  }
+});

@@ -129,7 +129,9 @@ export class ConsumerGroups {
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
   async create({ start, store, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
     const directory = await this.#directory();
-    const after = await startPlace(this.#parts.pipeline, definition.source, start, store, signal);
+    const { pipeline } = this.#parts;
+    const visibility = definition.aclNames === undefined ? null : pipeline.acls.visibleTo(definition.aclNames);
+    const after = await startPlace(pipeline, definition.source, start, store, visibility, signal);
     await this.#changing(directory.create(definition, after));
   }
 

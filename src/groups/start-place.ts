@@ -4,7 +4,7 @@
 import type { GroupSource } from '../domain/consumer-group.ts';
 import type { RecordedEvent } from '../domain/event.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
-import type { EventPipeline, SubscriptionStart } from '../pipeline/event-pipeline.ts';
+import type { AllRead, EventPipeline, SubscriptionStart, Visibility } from '../pipeline/event-pipeline.ts';
 import { decoded, lastEvent, LINEARIZABLE } from './state/stream-reads.ts';
 
 /**
@@ -18,13 +18,15 @@ export type GroupStart =
 
 /**
  * The place before the first event to deliver; null when that is the first of all. Rejects as a
- * subscription with the same start does, for example with BEYOND_END.
+ * subscription with the same start does, for example with BEYOND_END. `visibility`: null if
+ * the creator may read everything.
  */
 export async function startPlace(
   pipeline: EventPipeline,
   source: GroupSource,
   start: GroupStart,
   store: StoreIdentity | undefined,
+  visibility: Visibility | null,
   signal: AbortSignal,
 ): Promise<number | null> {
   // Also checks the filter, the place and the store.
@@ -34,7 +36,9 @@ export async function startPlace(
   if (start.kind === 'beginning') return null;
   if (start.kind === 'after') return start.value;
   if (source.kind === 'stream') return placeInStream(pipeline, source.streamId, start, signal);
-  const first = start.kind === 'time' ? await positionAtTime(pipeline, start.micros, signal) : null;
+  // The position of another event would reveal when that one was created.
+  const events = visibility === null ? { filter: null, includeSystem: true } : { ...source, visibility };
+  const first = start.kind === 'time' ? await positionAtTime(pipeline, events, start.micros, signal) : null;
   return before(first ?? next);
 }
 
@@ -54,10 +58,15 @@ async function nextPosition(
   return 0;
 }
 
-/** The position of the first event created at or after a time; null when there is none. */
-async function positionAtTime(pipeline: EventPipeline, micros: number, signal: AbortSignal): Promise<number | null> {
+/** The position of the first of these events created at or after a time; null: there is none. */
+async function positionAtTime(
+  pipeline: EventPipeline,
+  events: Pick<AllRead, 'filter' | 'includeSystem' | 'visibility'>,
+  micros: number,
+  signal: AbortSignal,
+): Promise<number | null> {
   const from = { kind: 'time', micros } as const;
-  const read = { direction: 'forwards', from, limit: 1, filter: null, includeSystem: true } as const;
+  const read = { ...events, direction: 'forwards', from, limit: 1 } as const;
   for await (const { lastPosition } of pipeline.readAll({ ...read, consistency: LINEARIZABLE }, signal)) {
     return lastPosition;
   }

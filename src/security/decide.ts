@@ -79,7 +79,7 @@ export function mayManage(rights: Rights, action: ClusterAction | GroupAction): 
  * Whether the user's grants allow this for all events that a consumer group delivers. ACLs may
  * still hide some of them.
  */
-export function mayTouchSource(rights: Rights, action: GroupAction | 'read' | 'backup', source: GroupSource): boolean {
+export function mayTouchSource(rights: Rights, action: GroupAction | 'read', source: GroupSource): boolean {
   if (isAdministrator(rights)) return true;
   const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
   if (isSystem) return false;
@@ -90,12 +90,8 @@ export function mayTouchSource(rights: Rights, action: GroupAction | 'read' | 'b
   });
 }
 
-/**
- * The names by which an ACL can let the user read a stream of this source. Null: no ACL hides one
- * from the user.
- */
-export function aclNamesOf(rights: Rights, source: GroupSource): readonly string[] | null {
-  if (mayTouchSource(rights, 'backup', source)) return null;
+/** The names by which an ACL can refer to the user. */
+export function aclNamesOf(rights: Rights): readonly string[] {
   return [EVERYBODY, OPERATORS, rights.user, ...rights.roles].filter((name) => isNamed(rights, name));
 }
 

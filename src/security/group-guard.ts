@@ -49,9 +49,9 @@ export class GroupGuard {
   ): Promise<Group & { readonly aclNames?: readonly string[] }> {
     const { name, source } = group;
     await this.check('group-admin', name, source);
+    const rights = this.#caller.rights();
     // The check covers the ACL of a single stream.
-    const aclNames = source.kind === 'stream' ? null : aclNamesOf(this.#caller.rights(), source);
-    return aclNames === null ? group : { ...group, aclNames };
+    return source.kind === 'stream' || isAdministrator(rights) ? group : { ...group, aclNames: aclNamesOf(rights) };
   }
 
   /**

@@ -149,14 +149,13 @@ describe('a consumer group that a user creates', () => {
     expect(streams).toEqual(['first', 'last']);
   });
 
-  it('has all streams if the user may back them up', async () => {
+  it('does not tell by its start when a hidden event was created', async () => {
     const { admin, user } = await scene();
-    const ann = await user('ann', { actions: ['read', 'backup', 'group-admin'], streams: '*' });
-    await admin.setStreamMetadata('hidden', { acl: { read: ['admin'] } });
-    await admin.append('hidden', [EVENT]);
-    await ann.groups.create('g');
-    const { streams } = consume(ann, 'g');
-    await eventually('the event', () => streams.length > 0);
-    expect(streams).toEqual(['hidden']);
+    const ann = await user('ann', OWN);
+    await admin.setStreamMetadata('own-hidden', { acl: { read: ['admin'] } });
+    for (const stream of ['foreign', 'own-hidden']) await admin.append(stream, [EVENT]);
+    const { firstPosition } = await admin.append('own-open', [EVENT]);
+    await ann.groups.create('g', { filter: { kind: 'stream-prefix', prefix: 'own-' }, after: new Date(1) });
+    expect((await ann.groups.get('g')).settledUntil).toBe(firstPosition - 1);
   });
 });

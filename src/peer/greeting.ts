@@ -118,6 +118,7 @@ export function refusalOf(hello: Hello, { introduction, credentials }: Transport
   if (nonce.length !== NONCE_BYTES)
     return invalidArgument('nonce', `has ${nonce.length} bytes`, `${NONCE_BYTES} bytes`);
   validateText(startId, 0, TEXT_MAX, () => 'start_id');
+  validateText(clusterId, 0, TEXT_MAX, () => 'cluster_id');
   validateText(peerAddress, 0, TEXT_MAX, () => 'peer_address');
   if (to !== own) return refused(`the caller wants to reach member ${to}, but this is member ${own}`);
   if (from === 0) return refused('the caller has no member id');

@@ -2,7 +2,7 @@
  * Who may use this member: composes users, roles, tokens, authentication and authorization over one
  * pipeline. Protocols (gRPC) call it for every call of a client.
  */
-import { isStoreError, notServing, permissionDenied } from '../domain/errors.ts';
+import { isStoreError, notServing, permissionDenied, StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { withDeadline } from '../lib/deadline.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
@@ -164,7 +164,7 @@ export class AccessControl {
   /**
    * A user or token that was created a moment ago may not have reached this member yet, or it has
    * just started. So it catches up before it refuses credentials, which it did with this `version`
-   * of the directory.
+   * of the directory. If it cannot, the refusal is the `cause` of its error.
    */
   async #again(credentials: Credentials, error: unknown, version: number): Promise<Caller> {
     const isRefusal = isStoreError(error) && error.is('UNAUTHENTICATED');
@@ -173,7 +173,11 @@ export class AccessControl {
     const late = (): Error => notServing('this member cannot reach its cluster to verify the credentials');
     await withDeadline(this.#clock, CATCH_UP_MILLIS, this.#stopped.signal, late, (signal) =>
       this.accounts.current(signal),
-    );
+    ).catch((failure: unknown) => {
+      throw isStoreError(failure)
+        ? new StoreError(failure.code, failure.message, failure.details, { cause: error })
+        : failure;
+    });
     if (this.#directory.version === version) throw error;
     return this.#authenticator.authenticate(credentials);
   }

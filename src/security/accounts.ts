@@ -54,7 +54,7 @@ const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
 const NAME_RULE = '1 to 128 letters, digits and . _ @ -, the first a letter or digit';
 const TOKEN_ID = /^[0-9a-f]{16}$/;
 /** Lets people and secret scanners recognise a token. */
-const TOKEN_PREFIX = 'graveyar-token-';
+export const TOKEN_PREFIX = 'graveyar-token-';
 
 export class Accounts {
   readonly #parts: AccountParts;

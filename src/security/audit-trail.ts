@@ -47,6 +47,7 @@ export const AUDIT_STREAM = '$audit';
 export const DIFFERENT_MAX = 1_000;
 const PAUSE_MILLIS = 1_000;
 const STORE_MILLIS = 10_000;
+const FLUSH_MILLIS = 1_000;
 /** How often the entries of a second are appended again, with the same event ids. */
 const ATTEMPTS_MAX = 5;
 /** Entries are stored in parts of at most this size, which fit into a request between members. */
@@ -64,7 +65,10 @@ export class AuditTrail {
   /** The entries of the current second, by their text. */
   #entries = new Map<string, Counted>();
   #leftOut = 0;
-  #isRunning = false;
+  /** Ends the pauses between writes. */
+  readonly #hurry = new AbortController();
+  /** Null: there is nothing to write. */
+  #running: Promise<void> | null = null;
   /** Whether this process has seen that the stream has the right retention. */
   #hasRetention = false;
 
@@ -81,7 +85,7 @@ export class AuditTrail {
     else if (this.#entries.size < (isLogged ? 2 : 1) * DIFFERENT_MAX)
       this.#entries.set(key, { fields, isLogged, count: 1 });
     else this.#leftOut += 1;
-    if (!this.#isRunning) void this.#run();
+    this.#running ??= this.#run();
   }
 
   /**
@@ -96,8 +100,21 @@ export class AuditTrail {
     await this.#append({ streamId: AUDIT_STREAM, events, expectedVersion: { kind: 'any' } });
   }
 
-  /** Stops writing. Entries of the last second may be missing in the stream. */
+  /** Writes what is left without a pause, before {@link stop}. Waits a second at most. */
+  async flush(): Promise<void> {
+    this.#hurry.abort(new Error('the server is stopping'));
+    const late = (): Error => new Error(`not stored within ${FLUSH_MILLIS} ms`);
+    const { clock, logger } = this.#parts;
+    await withDeadline(clock, FLUSH_MILLIS, this.#stopped.signal, late, async () => this.#running).catch(
+      (error: unknown) => {
+        logger.warn('audit: the last entries are in the log, but may not be in the stream $audit', { error });
+      },
+    );
+  }
+
+  /** Stops writing. Without {@link flush}, the last second may be missing in the stream. */
   stop(): void {
+    this.#hurry.abort(new Error('stopped'));
     this.#stopped.abort(new Error('stopped'));
     this.#log(this.#take());
   }
@@ -110,10 +127,10 @@ export class AuditTrail {
 
   /** Writes the entries of each second, until there are none. Never rejects. */
   async #run(): Promise<void> {
-    this.#isRunning = true;
     try {
       while (this.#entries.size > 0) {
-        await delay(this.#parts.clock, PAUSE_MILLIS, this.#stopped.signal);
+        await delay(this.#parts.clock, PAUSE_MILLIS, this.#hurry.signal).catch(() => undefined);
+        this.#stopped.signal.throwIfAborted();
         const entries = this.#take();
         this.#log(entries);
         await this.#store(entries);
@@ -121,7 +138,7 @@ export class AuditTrail {
     } catch (error) {
       if (!this.#stopped.signal.aborted) this.#parts.logger.error('the audit stopped', { error });
     }
-    this.#isRunning = false;
+    this.#running = null;
   }
 
   #take(): readonly Counted[] {

@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../lib/clock.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
+import { TOKEN_PREFIX } from './accounts.ts';
 import type { AuditTrail } from './audit-trail.ts';
 import type { Caller } from './caller.ts';
 import { RefusalCounts } from './refusal-counts.ts';
@@ -39,6 +40,10 @@ export interface AuditEntry {
 export const REFUSALS_MAX = 100;
 /** Longest target in an entry, in characters. */
 const TARGET_MAX = 500;
+/** Likewise for callers without credentials, who must not be able to store much text. */
+export const STRANGER_TARGET_MAX = 200;
+/** Control characters take six bytes in JSON. A token may be passed by mistake, as a name. */
+const UNWANTED = new RegExp(`\\p{Cc}|\\p{Cs}|(?<=${TOKEN_PREFIX})[\\w-]+`, 'gu');
 
 export class Audit {
   readonly #logger: Logger;
@@ -106,7 +111,8 @@ export class Audit {
 
 function fieldsOf({ caller, address, method, target, outcome, forwarded, client }: AuditEntry): LogFields {
   const who = { user: caller?.user ?? null, by: caller?.by ?? null, address };
-  const what = target.length <= TARGET_MAX ? target : `${target.slice(0, TARGET_MAX - 1)}…`;
+  const max = caller === null ? STRANGER_TARGET_MAX : TARGET_MAX;
+  const what = (target.length <= max ? target : `${target.slice(0, max - 1)}…`).replaceAll(UNWANTED, '?');
   const through = forwarded ? { forwarded, ...(client === null ? {} : { client }) } : {};
   return { ...who, method, target: what, outcome, ...through };
 }

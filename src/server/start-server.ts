@@ -314,6 +314,8 @@ async function stopServer(
   }
   await label?.stop();
   await grpc.stop(Math.max(0, end - clock.monotonicMillis()));
+  access.audit.stop();
+  await access.trail.flush();
   access.stop();
   await pipeline.stop();
   await node.close();

@@ -167,6 +167,18 @@ describe('a cluster with authentication', { timeout: 240_000 }, () => {
     );
   });
 
+  it('audits a wrong password on a member without a leader', async () => {
+    const [alone, ...others] = cluster.nodes;
+    const node = defined(alone, 'a member');
+    await cluster.client({}, [node]).listStreams().next();
+    await Promise.all(others.map((other) => other.kill()));
+    const guess = `Basic ${Buffer.from('admin:a guess').toString('base64')}`;
+    expect(await append(plain(node), guess)).toBe(Code.UNAVAILABLE);
+    await expect
+      .poll(() => node.process?.log, { timeout: 20_000 })
+      .toContainEqual(expect.objectContaining({ target: 'user "admin"', outcome: 'denied' }));
+  });
+
   it('tells users without cluster-read only how to reach the members', async () => {
     await cluster.client().access.setUser('ann', { password: 'password 1', roles: ['writer'] });
     const ann = cluster.client({ credentials: { username: 'ann', password: 'password 1' } });

@@ -121,7 +121,9 @@ export class CallGate {
     if (rule.needs === 'nothing') return new AdmittedCall(this.#access, null, rule, call);
     const address = this.#addressOf(base);
     const refuse = (error: unknown): never => {
-      if (isStoreError(error) && error.is('UNAUTHENTICATED')) {
+      // A member without a leader calls its refusals temporary, but they still answer a guess.
+      const errors = [error, error instanceof Error ? error.cause : null];
+      if (errors.some((one) => isStoreError(one) && one.is('UNAUTHENTICATED'))) {
         const target = this.#access.targetOfLogin(authorization);
         this.#access.audit.refused({ method, forwarded, client, caller: null, address, target });
       } else if (isStoreError(error) && error.is('OVERLOADED')) {

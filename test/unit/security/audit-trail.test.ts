@@ -138,3 +138,11 @@ it('writes the last lines when it stops', async () => {
   trail.stop();
   expect(lines).toEqual([{ target: 's', count: 1 }]);
 });
+
+it('stores the last entries at once when it is flushed', async () => {
+  const { trail, stored } = await scene({});
+  trail.record({ user: 'ann' }, true);
+  await trail.flush();
+  trail.stop();
+  await expect.poll(stored, PATIENCE).toEqual([{ user: 'ann', count: 1 }]);
+});

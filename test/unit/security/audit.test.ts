@@ -1,6 +1,6 @@
 // A flood of refusals cannot hide one: each has a line, or is counted for its user and address.
 import { expect, it } from 'vitest';
-import { Audit, REFUSALS_MAX } from '../../../src/security/audit.ts';
+import { Audit, REFUSALS_MAX, STRANGER_TARGET_MAX } from '../../../src/security/audit.ts';
 import type { Caller } from '../../../src/security/caller.ts';
 import { COUNTS_MAX } from '../../../src/security/refusal-counts.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
@@ -44,4 +44,15 @@ it('counts the refusals of too many addresses together, and reports them when it
   audit.stop();
   expect(lines).toHaveLength(COUNTS_MAX + 1);
   expect(lines.at(-1)).toMatchObject({ address: 'others', refusals: 3 });
+});
+
+it.each([
+  ['x'.repeat(STRANGER_TARGET_MAX), 'x'.repeat(STRANGER_TARGET_MAX)],
+  ['x'.repeat(STRANGER_TARGET_MAX + 1), `${'x'.repeat(STRANGER_TARGET_MAX - 1)}…`],
+  ['a\x01\n\ud800😀', 'a???😀'],
+  ['user "graveyar-token-a_B-3"', 'user "graveyar-token-?"'],
+])('keeps only a short text without control characters or tokens: %#', (target, kept) => {
+  const { lines, audit } = scene();
+  audit.refused({ caller: null, address: 'far', method: 'm', target, forwarded: false, client: null });
+  expect(lines).toMatchObject([{ target: kept }]);
 });

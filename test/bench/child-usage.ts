@@ -16,10 +16,25 @@ const MILLIS_A_TICK = 10;
 
 /** The usage of each running child, sorted by pid. Throws without /proc. */
 export function childUsage(): ChildUsage[] {
-  const pids = readdirSync('/proc/self/task').flatMap((task) =>
-    readFileSync(`/proc/self/task/${task}/children`, 'utf8').split(' ').filter(Boolean).map(Number),
+  return childrenOf(process.pid)
+    .sort((a, b) => a - b)
+    .map(usageOf);
+}
+
+/** The processor time of a process and of its running descendants. */
+export function treeCpuMillis(pid: number): number {
+  try {
+    return childrenOf(pid).reduce((sum, child) => sum + treeCpuMillis(child), usageOf(pid).cpuMillis);
+  } catch {
+    // It has ended meanwhile.
+    return 0;
+  }
+}
+
+function childrenOf(pid: number): number[] {
+  return readdirSync(`/proc/${pid}/task`).flatMap((task) =>
+    readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').split(' ').filter(Boolean).map(Number),
   );
-  return pids.sort((a, b) => a - b).map(usageOf);
 }
 
 function usageOf(pid: number): ChildUsage {

@@ -7,15 +7,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { listening, PeerProcess } from './peer-process.ts';
+import type { RunningPeer } from './peer-process.ts';
 
 const run = promisify(execFile);
-
-export interface RunningPeer {
-  /** Where the leader serves clients, as `host:port`. */
-  readonly address: string;
-  readonly version: string;
-  readonly end: () => Promise<void>;
-}
 
 interface EndpointStatus {
   readonly Endpoint: string;

@@ -1,7 +1,7 @@
 /**
  * Starts three NATS servers with a JetStream stream of three replicas that sync every message
- * (`sync_interval: always`). Also generates load: publishes that each wait for their
- * acknowledgement. Implements only the part of the NATS client protocol that this needs.
+ * (`sync_interval: always`). Implements only the part of the NATS client protocol that the
+ * benchmarks need.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -12,6 +12,7 @@ import { buildPrograms } from '../../tooling/kubernetes/go-programs.ts';
 import type { GoModule } from '../../tooling/kubernetes/go-programs.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { listening, PeerProcess } from './peer-process.ts';
+import type { RunningPeer } from './peer-process.ts';
 
 /** Built once, because Debian's version does not support `sync_interval: always`. */
 export const NATS: GoModule = {
@@ -25,19 +26,10 @@ export const NATS: GoModule = {
 /** The stream of all messages. */
 export const STREAM = 'BENCH';
 const REPLICAS = 3;
-const SUBJECTS = 1000;
 const READY_MILLIS = 30_000;
-const PAYLOAD = 'x'.repeat(256);
-
-export interface RunningNats {
-  /** The server that leads the stream, as `host:port`. */
-  readonly address: string;
-  readonly version: string;
-  readonly end: () => Promise<void>;
-}
 
 /** Starts the servers with their data in the directory, and creates the stream. */
-export async function startNats(directory: string): Promise<RunningNats> {
+export async function startNats(directory: string): Promise<RunningPeer> {
   const program = join(await buildPrograms(NATS), 'nats-server');
   const ports = await freePorts(2 * REPLICAS);
   const [clients, routes] = [ports.slice(0, REPLICAS), ports.slice(REPLICAS)];
@@ -94,42 +86,6 @@ async function makeStream(address: string): Promise<string> {
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
   throw new Error(`NATS did not create the stream: ${problem}`);
-}
-
-/**
- * Keeps `inFlight` publishes waiting for their acknowledgements for `millis`, after a warm-up that
- * does not count.
- */
-export async function measurePublishes(
-  address: string,
-  {
-    inFlight,
-    millis,
-    warmUpMillis,
-  }: { readonly inFlight: number; readonly millis: number; readonly warmUpMillis: number },
-): Promise<{ readonly perSecond: number; readonly meanMillis: number }> {
-  const connection = await NatsConnection.open(address);
-  let [next, done, waited, counting] = [0, 0, 0, false];
-  const begin = (): void => {
-    const started = performance.now();
-    connection.send(`${STREAM}.${next++ % SUBJECTS}`, PAYLOAD, (answer) => {
-      if (!answer.includes('"seq"')) throw new Error(`NATS refused a message: ${answer}`);
-      if (counting) {
-        done += 1;
-        waited += performance.now() - started;
-      }
-      begin();
-    });
-  };
-  for (let i = 0; i < inFlight; i++) begin();
-  await new Promise((resolve) => setTimeout(resolve, warmUpMillis));
-  counting = true;
-  const started = performance.now();
-  await new Promise((resolve) => setTimeout(resolve, millis));
-  const seconds = (performance.now() - started) / 1000;
-  connection.close();
-  if (done === 0) throw new Error('NATS acknowledged nothing');
-  return { perSecond: Math.round(done / seconds), meanMillis: Math.round((waited / done) * 1000) / 1000 };
 }
 
 /** A message that a consumer got. `reply`: where to acknowledge it. */

@@ -2,22 +2,31 @@
  * Runs the compared programs as child processes on loopback. Writes their output to a file.
  */
 import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import type { ChildProcess, SpawnOptions } from 'node:child_process';
 import { openSync } from 'node:fs';
 import { connect } from 'node:net';
 
 const START_MILLIS = 30_000;
+
+/** A system that serves. */
+export interface RunningPeer {
+  /** Where the leader serves clients, as `host:port`. */
+  readonly address: string;
+  readonly version: string;
+  readonly end: () => Promise<void>;
+}
 
 /** A running program. */
 export class PeerProcess {
   readonly #child: ChildProcess;
   readonly #exited: Promise<void>;
 
-  constructor(program: string, args: readonly string[], log: string) {
+  constructor(program: string, args: readonly string[], log: string, options: SpawnOptions = {}) {
     const file = openSync(log, 'a');
     this.#child = spawn(program, args, {
+      ...options,
       stdio: ['ignore', file, file],
-      env: { ...process.env, ETCD_UNSUPPORTED_ARCH: '' },
+      env: { ...process.env, ETCD_UNSUPPORTED_ARCH: '', ...options.env },
     });
     this.#exited = new Promise((resolve) => {
       this.#child.once('close', () => resolve());
@@ -25,9 +34,17 @@ export class PeerProcess {
     });
   }
 
+  /** Waits for `ready`. Ends the process if that rejects. */
+  async until(ready: Promise<unknown>): Promise<void> {
+    await ready.catch(async (error: unknown) => {
+      await this.end();
+      throw error;
+    });
+  }
+
   /** Kills the process and waits until it has ended. */
-  async end(): Promise<void> {
-    this.#child.kill('SIGKILL');
+  async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    this.#child.kill(signal);
     await this.#exited;
   }
 }

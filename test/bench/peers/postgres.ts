@@ -1,81 +1,73 @@
 /**
- * Runs one PostgreSQL server with default settings, which sync every commit, under pgbench. Each
- * transaction inserts one event. The server has no replicas, like in an application that keeps its
- * events in a table.
+ * Starts one PostgreSQL server with default settings, which sync every commit, and inserts events
+ * through `pg`. It has no replicas, like in an application that keeps its events in a table.
  */
 import { execFile, execFileSync } from 'node:child_process';
-import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { randomUUID } from 'node:crypto';
+import { chownSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import pg from 'pg';
+import { eventually } from '../../support/eventually.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
+import { repeatCall } from './loads.ts';
+import type { Load } from './measure.ts';
+import { PeerProcess } from './peer-process.ts';
+import type { RunningPeer } from './peer-process.ts';
+import { PAYLOAD } from './prepared-requests.ts';
 
-const run = promisify(execFile);
+/** Where Debian's packages put their programs, by major version. */
+export const POSTGRES_VERSIONS = '/usr/lib/postgresql';
 
-export interface InsertRate {
-  readonly perSecond: number;
-  readonly meanMillis: number;
-}
+const TABLE = `create table events (position bigserial primary key, stream text, revision bigint, id uuid unique,
+  type text, data bytea, created timestamptz default now(), unique (stream, revision))`;
 
-const TABLE =
-  'create table events (position bigserial primary key, stream text, id uuid unique, type text, data bytea, created timestamptz default now())';
-const INSERT =
-  "insert into events (stream, id, type, data) values ('bench-' || (random() * 999)::int, gen_random_uuid(), 'bench', decode(repeat('78', 256), 'hex'));";
-
-/** Rates by number of connections. Null if PostgreSQL is not installed or has no user to run it. */
-export async function measurePostgres(
-  connections: readonly number[],
-  seconds: number,
-): Promise<Map<number, InsertRate> | null> {
-  const user = postgresUser();
-  if (user === null) return null;
-  // Other users must have access, because the server does not run as root.
-  const directory = mkdtempSync(join(tmpdir(), 'graveyar-postgres-'));
-  chownSync(directory, user.uid, user.gid);
+/** Starts the server with its data in the directory, which its user must be able to reach. */
+export async function startPostgres(directory: string): Promise<RunningPeer> {
+  const major = Math.max(...readdirSync(POSTGRES_VERSIONS).map(Number));
+  const program = (name: string): string => join(POSTGRES_VERSIONS, String(major), 'bin', name);
+  const user = serverUser();
+  if (user !== null) chownSync(directory, user.uid, user.gid);
+  const options = { ...user, cwd: directory };
   const data = join(directory, 'data');
-  mkdirSync(data, { mode: 0o700 });
-  chownSync(data, user.uid, user.gid);
+  await promisify(execFile)(program('initdb'), ['-D', data, '-U', 'postgres', '-A', 'trust'], options);
   const [port = 0] = await freePorts(1);
-  const asUser = { ...user, cwd: directory, timeout: 120_000 };
-  const at = ['-h', directory, '-p', String(port), '-U', 'postgres'];
+  const args = ['-D', data, '-p', String(port), '-k', directory, '-h', '127.0.0.1'];
+  const server = new PeerProcess(program('postgres'), args, join(directory, 'log'), options);
+  const address = `127.0.0.1:${port}`;
+  const pool = poolOf(address, 1);
+  const create = (): Promise<boolean> => pool.query(TABLE).then(Boolean, () => false);
+  await server.until(eventually('the table', create, 30_000).finally(() => pool.end()));
+  // Unlike SIGKILL, this ends its other processes too.
+  return { address, version: `PostgreSQL ${major}`, end: () => server.end('SIGQUIT') };
+}
+
+/** Revisions must not repeat in later loads. */
+let revision = 0;
+
+/** A prepared insert for each call, on as many connections as there are calls in flight. */
+export const insertEvents: Load = async (address, shape, window) => {
+  const pool = poolOf(address, shape.inFlight);
+  const rows = Array.from({ length: shape.eventsEach }, (_, row) => {
+    const [first, second, third] = [2, 3, 4].map((column) => `$${3 * row + column}`);
+    return `($1, ${first}, ${second}, 'bench', ${third})`;
+  });
+  const text = `insert into events (stream, revision, id, type, data) values ${rows.join(', ')}`;
+  const insert = (stream: string): Promise<unknown> =>
+    pool.query({ name: 'insert', text, values: [stream, ...rows.flatMap(() => [revision++, randomUUID(), PAYLOAD])] });
   try {
-    await run('initdb', ['-D', data, '-U', 'postgres', '-A', 'trust'], asUser);
-    const settings = `-p ${port} -k ${directory} -c listen_addresses= -c max_connections=200`;
-    await run('pg_ctl', ['-D', data, '-w', '-l', join(directory, 'log'), '-o', settings, 'start'], asUser);
-    try {
-      await run('psql', [...at, '-c', TABLE, 'postgres'], asUser);
-      const script = join(directory, 'insert.sql');
-      writeFileSync(script, INSERT, { mode: 0o644 });
-      const rates = new Map<number, InsertRate>();
-      for (const count of connections) {
-        const load = ['-n', '-f', script, '-c', String(count), '-j', '1', '-T', String(seconds)];
-        const { stdout } = await run('pgbench', [...load, ...at, 'postgres'], asUser);
-        rates.set(count, {
-          perSecond: Math.round(found(stdout, /tps = ([\d.]+)/u)),
-          meanMillis: found(stdout, /average = ([\d.]+)/u),
-        });
-      }
-      return rates;
-    } finally {
-      await run('pg_ctl', ['-D', data, '-m', 'immediate', '-w', 'stop'], asUser);
-    }
+    return await repeatCall(insert, shape, window);
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    await pool.end();
   }
+};
+
+function poolOf(address: string, max: number): pg.Pool {
+  return new pg.Pool({ connectionString: `postgres://postgres@${address}/postgres`, max });
 }
 
-function found(text: string, pattern: RegExp): number {
-  const value = pattern.exec(text)?.[1];
-  if (value === undefined) throw new Error(`pgbench printed: ${text}`);
-  return Number(value);
-}
-
-function postgresUser(): { readonly uid: number; readonly gid: number } | null {
-  try {
-    for (const program of ['initdb', 'pg_ctl', 'pgbench']) execFileSync('sh', ['-c', `command -v ${program}`]);
-    const id = (flag: string): number => Number(execFileSync('id', [flag, 'postgres'], { encoding: 'utf8' }));
-    return { uid: id('-u'), gid: id('-g') };
-  } catch {
-    return null;
-  }
+/** The server refuses to run as root. Null: this process is not root. */
+function serverUser(): { readonly uid: number; readonly gid: number } | null {
+  const id = (flag: string): number => Number(execFileSync('id', [flag, 'postgres'], { encoding: 'utf8' }));
+  return process.getuid?.() === 0 ? { uid: id('-u'), gid: id('-g') } : null;
 }

@@ -5,8 +5,10 @@
 import { AppendEventRequest, EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { PreparedCall } from './raw-http2.ts';
 
-const PAYLOAD = Buffer.alloc(256, 'x');
-const KEYS = 1000;
+/** The data of each event. */
+export const PAYLOAD = Buffer.alloc(256, 'x');
+/** Streams or keys that are written in turn. */
+export const KEYS = 1000;
 
 /** etcd's Put. Each key repeats after 1,000 calls. */
 export function etcdPut(): PreparedCall {

@@ -9,6 +9,8 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { once } from 'node:events';
+import { framed } from '../../support/grpc/framed.ts';
+import type { Window } from './measure.ts';
 
 /** The call to make. */
 export interface PreparedCall {
@@ -33,6 +35,7 @@ const ACK = 1;
 const END_STREAM = 1;
 const END_HEADERS = 4;
 const WINDOW = 0x3fff_ffff;
+const FRAME_BYTES_MAX = 16_384;
 const LARGEST_STREAM = 0x7fff_0000;
 
 /**
@@ -47,6 +50,7 @@ export async function measureCalls(
     readonly connections: number;
     readonly millis: number;
     readonly warmUpMillis: number;
+    readonly window?: Window;
   },
 ): Promise<Load> {
   const { inFlight, connections, millis, warmUpMillis } = options;
@@ -58,7 +62,9 @@ export async function measureCalls(
   await pause(warmUpMillis);
   const started = performance.now();
   for (const connection of all) connection.begin();
+  options.window?.begin();
   await pause(millis);
+  options.window?.end();
   const seconds = (performance.now() - started) / 1000;
   const results = all.map((connection) => connection.finish());
   const latencies = Float64Array.from(results.flatMap((result) => result.latencies)).sort();
@@ -221,6 +227,7 @@ function text(value: string): Buffer {
 }
 
 function callFrames(headers: Buffer, stream: number, body: Uint8Array): Buffer {
+  if (body.length + 5 > FRAME_BYTES_MAX) return largeCallFrames(headers, stream, body);
   const bytes = Buffer.allocUnsafe(9 + headers.length + 9 + 5 + body.length);
   let at = writeHead(bytes, 0, headers.length, FRAME.headers, END_HEADERS, stream);
   at += headers.copy(bytes, at);
@@ -229,6 +236,16 @@ function callFrames(headers: Buffer, stream: number, body: Uint8Array): Buffer {
   bytes.writeUInt32BE(body.length, at + 1);
   bytes.set(body, at + 5);
   return bytes;
+}
+
+function largeCallFrames(headers: Buffer, stream: number, body: Uint8Array): Buffer {
+  const message = framed(Buffer.from(body.buffer, body.byteOffset, body.length));
+  const frames = [frame(FRAME.headers, END_HEADERS, stream, headers)];
+  for (let at = 0; at < message.length; at += FRAME_BYTES_MAX) {
+    const end = at + FRAME_BYTES_MAX;
+    frames.push(frame(FRAME.data, end < message.length ? 0 : END_STREAM, stream, message.subarray(at, end)));
+  }
+  return Buffer.concat(frames);
 }
 
 function frame(type: number, flags: number, stream: number, payload: Uint8Array = Buffer.alloc(0)): Buffer {

@@ -1,0 +1,76 @@
+/**
+ * Measures one load: its rate and latencies, and the processor time of its client and of the servers.
+ * The servers are all descendants of this process, except a client that runs as one.
+ */
+import { treeCpuMillis } from '../child-usage.ts';
+
+/** How a system is loaded. */
+export interface Shape {
+  /** Concurrent calls. */
+  readonly inFlight: number;
+  /** Events in each call. */
+  readonly eventsEach: number;
+  /** Calls begin at this rate instead, however many are in flight. Absent: they do not. */
+  readonly perSecond?: number;
+}
+
+/** The times of a load, in milliseconds. */
+export interface Timing {
+  readonly warmUpMillis: number;
+  readonly millis: number;
+}
+
+/** The calls that ended between {@link Window.begin} and {@link Window.end}. */
+export interface Calls {
+  readonly calls: number;
+  readonly p50Millis: number;
+  readonly p99Millis: number;
+}
+
+/** The part of a load that counts. */
+export interface Window {
+  /** `clientPid`: the process that makes the calls, unless this one does. */
+  begin(clientPid?: number): void;
+  end(): void;
+}
+
+/** Loads the server at an address. Rejects if a call fails. */
+export type Load = (address: string, shape: Shape & Timing, window: Window) => Promise<Calls>;
+
+/** The rate and the processor times are per event, the latencies per call. */
+export interface Figures extends Omit<Calls, 'calls'> {
+  readonly perSecond: number;
+  readonly clientMicros: number;
+  readonly serversMicros: number;
+}
+
+/** Runs the load. */
+export async function measure(load: Load, address: string, shape: Shape & Timing): Promise<Figures> {
+  let clientPid: number | undefined;
+  const sample = (): { readonly at: number; readonly client: number; readonly all: number } => {
+    const { user, system } = process.cpuUsage();
+    const client = clientPid === undefined ? (user + system) / 1000 : treeCpuMillis(clientPid);
+    return { at: performance.now(), client, all: treeCpuMillis(process.pid) - (user + system) / 1000 };
+  };
+  let [first, last] = [sample(), sample()];
+  const { calls, p50Millis, p99Millis } = await load(address, shape, {
+    begin(pid) {
+      clientPid = pid;
+      first = sample();
+    },
+    end() {
+      last = sample();
+    },
+  });
+  if (calls === 0) throw new Error(`no call to ${address} returned`);
+  const events = calls * shape.eventsEach;
+  const client = last.client - first.client;
+  const servers = last.all - first.all - (clientPid === undefined ? 0 : client);
+  return {
+    perSecond: (events * 1000) / (last.at - first.at),
+    p50Millis,
+    p99Millis,
+    clientMicros: (client * 1000) / events,
+    serversMicros: (servers * 1000) / events,
+  };
+}

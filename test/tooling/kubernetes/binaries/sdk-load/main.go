@@ -1,0 +1,111 @@
+// Loads etcd or NATS JetStream through its own Go client, over one connection, for
+// test/bench/peers. Prints "begin" after the warm-up, and the latencies as JSON at the end.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	etcd "go.etcd.io/etcd/client/v3"
+)
+
+const keys = 1000
+
+var payload = bytes.Repeat([]byte("x"), 256)
+
+// A write returns when a majority has the payload on disk.
+type write func(key string) error
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+func connect(system, address string) write {
+	if system == "etcd" {
+		client, value := must(etcd.New(etcd.Config{Endpoints: []string{address}})), string(payload)
+		return func(key string) error {
+			_, err := client.Put(context.Background(), "bench-"+key, value)
+			return err
+		}
+	}
+	stream := must(jetstream.New(must(nats.Connect(address)), jetstream.WithDefaultTimeout(time.Minute)))
+	return func(key string) error {
+		_, err := stream.Publish(context.Background(), "BENCH."+key, payload)
+		return err
+	}
+}
+
+// Starts calls at a fixed rate, whether or not earlier ones have returned.
+func pace(perSecond int, call func()) {
+	started, made := time.Now(), 0
+	for range time.Tick(time.Millisecond) {
+		for due := int(time.Since(started).Seconds() * float64(perSecond)); made < due; made++ {
+			go call()
+		}
+	}
+}
+
+func main() {
+	system := flag.String("system", "etcd", "etcd or nats")
+	address := flag.String("address", "", "host:port of the leader")
+	inFlight := flag.Int("in-flight", 1, "concurrent calls")
+	perSecond := flag.Int("per-second", 0, "a fixed rate instead of a fixed number of calls")
+	warmUp := flag.Duration("warm-up", 0, "time that does not count")
+	duration := flag.Duration("duration", time.Second, "time that counts")
+	flag.Parse()
+
+	write := connect(*system, *address)
+	var next atomic.Int64
+	var lock sync.Mutex
+	var millis []float64
+	call := func() {
+		started := time.Now()
+		must(0, write(strconv.Itoa(int(next.Add(1)%keys))))
+		lock.Lock()
+		defer lock.Unlock()
+		millis = append(millis, time.Since(started).Seconds()*1000)
+	}
+	if *perSecond > 0 {
+		go pace(*perSecond, call)
+	} else {
+		for range *inFlight {
+			go func() {
+				for {
+					call()
+				}
+			}()
+		}
+	}
+
+	time.Sleep(*warmUp)
+	lock.Lock()
+	millis = nil
+	lock.Unlock()
+	fmt.Println("begin")
+	time.Sleep(*duration)
+	// Holding the lock stops the load.
+	lock.Lock()
+	if len(millis) == 0 {
+		log.Fatal("no call returned")
+	}
+	slices.Sort(millis)
+	result := map[string]any{"calls": len(millis), "p50Millis": millis[len(millis)/2], "p99Millis": millis[len(millis)*99/100]}
+	must(0, json.NewEncoder(os.Stdout).Encode(result))
+	// The caller reads the processor time of this process, and then ends it.
+	time.Sleep(time.Minute)
+}

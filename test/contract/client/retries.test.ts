@@ -179,8 +179,7 @@ describe('a session', () => {
     const appended = session.append('a', [{ type: 't' }]);
     await eventually('it to arrive', () => held.length === 1);
     client.close();
-    await service.server.stop(0);
-    await expect(appended).rejects.toMatchObject({ code: 'CLOSED' });
+    await Promise.all([service.server.stop(0), expect(appended).rejects.toMatchObject({ code: 'CLOSED' })]);
     await session.close();
     await service.stop();
   });

@@ -47,7 +47,7 @@ export interface NewGroup {
   readonly id: string;
   /** Text that is kept with the definition. */
   readonly annotation?: string;
-  /** A stream is left out if its ACL lists readers, but none of these. Absent: no stream is. */
+  /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
   readonly aclNames?: readonly string[];
   /** The store that the start belongs to. Absent: any store will do. */
   readonly store?: StoreIdentity | undefined;

@@ -36,7 +36,7 @@ export async function startPlace(
   if (start.kind === 'beginning') return null;
   if (start.kind === 'after') return start.value;
   if (source.kind === 'stream') return placeInStream(pipeline, source.streamId, start, signal);
-  // The position of another event would reveal when that one was created.
+  // Starting at a hidden or unrelated event would reveal when that event was created.
   const events = visibility === null ? { filter: null, includeSystem: true } : { ...source, visibility };
   const first = start.kind === 'time' ? await positionAtTime(pipeline, events, start.micros, signal) : null;
   return before(first ?? next);

@@ -47,7 +47,7 @@ export function memberMessage(member: MemberStatus): ClusterMember {
   };
 }
 
-/** Likewise, with only what a client needs to choose a member. */
+/** Like {@link memberMessage}, but with only what a client needs to choose a member. */
 export function discoveryMessage(member: MemberStatus): ClusterMember {
   const { id, name, clientAddress, role, healthy } = memberMessage(member);
   return {

@@ -23,7 +23,7 @@ export interface PeerAudit {
   store(entries: readonly AuditEntry[]): Promise<void>;
 }
 
-/** Who gets the requests. */
+/** The handlers of the requests. */
 export type RequestReceivers = TransportReceivers & { readonly audit: PeerAudit | null };
 
 /** Answers the single request of an authenticated member. */

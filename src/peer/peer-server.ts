@@ -200,7 +200,7 @@ export class PeerServer {
     }
   }
 
-  /** `isFinal`: false if the caller has only come at the wrong time. */
+  /** `isFinal`: false if a retry may succeed. Only final refusals are audited. */
   #refuse(kind: ConnectionRefusal, address: string, reason: string, isFinal = true): void {
     if (isFinal) this.#options.audit?.refused(address, reason);
     this.#options.refused?.(kind);

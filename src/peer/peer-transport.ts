@@ -150,7 +150,7 @@ export class PeerTransport implements Transport {
     return answer.attest;
   }
 
-  /** Asks a member, the leader, to store audit entries. Durable when it resolves. */
+  /** Asks the leader, member `id`, to store audit entries. Durable when it resolves. */
   async sendAudit(id: number, entries: readonly AuditEntry[], signal: AbortSignal): Promise<void> {
     await this.#withConnection(id, Purpose.PURPOSE_REQUEST, signal, (connection, either) =>
       requestOf(connection, { $case: 'audit', audit: { entries: [...entries] } }, either),

@@ -164,7 +164,7 @@ export class AccessControl {
   /**
    * A user or token that was created a moment ago may not have reached this member yet, or it has
    * just started. So it catches up before it refuses credentials, which it did with this `version`
-   * of the directory. If it cannot, the refusal is the `cause` of its error.
+   * of the directory. If it cannot catch up, its error has the refusal as `cause`.
    */
   async #again(credentials: Credentials, error: unknown, version: number): Promise<Caller> {
     const isRefusal = isStoreError(error) && error.is('UNAUTHENTICATED');

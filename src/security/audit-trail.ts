@@ -22,7 +22,7 @@ export interface AuditStreamOptions {
   readonly retentionMillis: number;
   /** Whether this member leads. */
   readonly leads: () => boolean;
-  /** Has the leader append entries. Null: only what this member sees while it leads is stored. */
+  /** Sends entries to the leader. Null: this member stores its entries only while it leads. */
   readonly send: ((entries: readonly StreamEntry[], signal: AbortSignal) => Promise<void>) | null;
 }
 
@@ -100,7 +100,7 @@ export class AuditTrail {
     await this.#append({ streamId: AUDIT_STREAM, events, expectedVersion: { kind: 'any' } });
   }
 
-  /** Writes what is left without a pause, before {@link stop}. Waits a second at most. */
+  /** Writes the remaining entries at once. Call it before {@link stop}. Waits a second at most. */
   async flush(): Promise<void> {
     this.#hurry.abort(new Error('the server is stopping'));
     const late = (): Error => new Error(`not stored within ${FLUSH_MILLIS} ms`);
@@ -112,14 +112,14 @@ export class AuditTrail {
     );
   }
 
-  /** Stops writing. Without {@link flush}, the last second may be missing in the stream. */
+  /** Stops writing. Without {@link flush}, the last second may be missing from the stream. */
   stop(): void {
     this.#hurry.abort(new Error('stopped'));
     this.#stopped.abort(new Error('stopped'));
     this.#log(this.#take());
   }
 
-  /** Null: this member's entries do not reach a stream now. */
+  /** Null: this member currently cannot store its entries in the stream. */
   get #stream(): AuditStreamOptions | null {
     const { stream } = this.#parts;
     return stream !== null && (stream.send !== null || stream.leads()) ? stream : null;

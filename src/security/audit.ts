@@ -42,7 +42,7 @@ export const REFUSALS_MAX = 100;
 const TARGET_MAX = 500;
 /** Likewise for callers without credentials, who must not be able to store much text. */
 export const STRANGER_TARGET_MAX = 200;
-/** Control characters take six bytes in JSON. A token may be passed by mistake, as a name. */
+/** Masks control characters, which take six bytes in JSON, and tokens sent as names by mistake. */
 const UNWANTED = new RegExp(`\\p{Cc}|\\p{Cs}|(?<=${TOKEN_PREFIX})[\\w-]+`, 'gu');
 
 export class Audit {

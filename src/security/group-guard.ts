@@ -1,7 +1,7 @@
 /**
  * Consumer groups as one caller may use them: only those whose source its grants cover. A consumer
- * group has the events that its creator may read. An ACL may hide some of them from a consumer all
- * the same, so each delivery is checked too.
+ * group delivers the events that its creator may read. An ACL may still hide some of them from a
+ * consumer, so each delivery is checked too.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
 import type { Visibility } from '../pipeline/event-pipeline.ts';
@@ -40,8 +40,8 @@ export class GroupGuard {
   }
 
   /**
-   * The consumer group as the caller may create it: without the streams that ACLs hide from the
-   * caller, whose ids, types and tags it could otherwise guess with filters. Rejects with
+   * Restricts a new consumer group to the streams that ACLs let the caller read. Otherwise the
+   * caller could use filters to guess the ids, types and tags of hidden streams. Rejects with
    * PERMISSION_DENIED.
    */
   async toCreate<Group extends { readonly name: string; readonly source: GroupSource }>(
@@ -50,7 +50,7 @@ export class GroupGuard {
     const { name, source } = group;
     await this.check('group-admin', name, source);
     const rights = this.#caller.rights();
-    // The check covers the ACL of a single stream.
+    // For a single stream, the check above already covers its ACL.
     return source.kind === 'stream' || isAdministrator(rights) ? group : { ...group, aclNames: aclNamesOf(rights) };
   }
 

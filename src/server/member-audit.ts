@@ -1,5 +1,5 @@
 /**
- * Connects the port for members with the audit log, which is opened later because it needs the
+ * Connects the port for members to the audit log, which is opened later because it needs the
  * store. Until then, refusals on that port are only warnings.
  */
 import { notServing } from '../domain/errors.ts';

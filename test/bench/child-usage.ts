@@ -26,7 +26,7 @@ export function treeCpuMillis(pid: number): number {
   try {
     return childrenOf(pid).reduce((sum, child) => sum + treeCpuMillis(child), usageOf(pid).cpuMillis);
   } catch {
-    // It has ended meanwhile.
+    // The process has exited in the meantime.
     return 0;
   }
 }

@@ -25,7 +25,7 @@ export interface GroupDefinition {
   readonly id: string;
   /** Text that its creator keeps with it. Consumer groups do not read it. */
   readonly annotation?: string;
-  /** A stream is left out if its ACL lists readers, but none of these. Absent: no stream is. */
+  /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
   readonly aclNames?: readonly string[];
 }
 

@@ -121,7 +121,7 @@ export class CallGate {
     if (rule.needs === 'nothing') return new AdmittedCall(this.#access, null, rule, call);
     const address = this.#addressOf(base);
     const refuse = (error: unknown): never => {
-      // A member without a leader calls its refusals temporary, but they still answer a guess.
+      // A member without a leader reports a refusal as temporary, but it still reveals a bad guess.
       const errors = [error, error instanceof Error ? error.cause : null];
       if (errors.some((one) => isStoreError(one) && one.is('UNAUTHENTICATED'))) {
         const target = this.#access.targetOfLogin(authorization);

@@ -74,7 +74,7 @@ function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
   return { streamId: stream, expectedVersion };
 }
 
-/** Checks of streams that the append does not write are ignored: these may have changed since. */
+/** Ignores checks on streams that the append does not write: they may have changed since. */
 async function checkRepetition(
   pipeline: CallerPipeline,
   { checks = [] }: Append,

@@ -67,7 +67,7 @@ function toEvent({ recordId, properties, schema, data }: AppendRecord): Proposed
     throw invalidArgument(PROPERTIES, 'are too large', `${countText(limits.metadataBytes)} bytes as JSON`);
   }
   return {
-    // A new UUID is a tree of 20 strings, and a call may keep thousands. This makes it one string.
+    // A new UUID is a rope of 20 strings, and a call may keep thousands. toLowerCase flattens it.
     id: recordId ?? randomUUID().toLowerCase(),
     type: schema.name,
     contentType: format === 'Json' ? 'application/json' : 'application/octet-stream',

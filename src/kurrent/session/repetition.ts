@@ -1,6 +1,6 @@
 /**
- * Tells a retry from another append whose events are stored already: a retry expects the version
- * that its stream had before these events.
+ * Distinguishes a retry from a different append whose events are already stored: a retry expects
+ * the version that its stream had before these events.
  */
 import type { AppendResult, StreamCheck } from '../../domain/append.ts';
 import { StoreError } from '../../domain/errors.ts';

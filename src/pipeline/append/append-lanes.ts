@@ -1,7 +1,7 @@
 /**
  * The queue of admitted appends, in two lanes: large appends wait apart from the others, so that
- * they do not delay them. So do the appends of busy callers while there is a backlog. The lanes
- * take turns. Must not know limits or time.
+ * they do not delay them. During a backlog, the appends of busy callers join the large ones. The
+ * lanes take turns. Must not know limits or time.
  *
  * Invariants: within a lane, appends keep their order. An append never overtakes an earlier one of
  * the same caller, for example of the same session. Appends that were put back come first.
@@ -15,7 +15,7 @@ import type { PendingAppend } from './pending-append.ts';
  */
 export const LARGE_APPEND_BYTES = 2 * 1024 * 1024;
 
-/** A caller is busy when its unanswered appends have about this many bytes of memory. */
+/** A caller is busy when its unanswered appends use about this many bytes of memory. */
 export const BUSY_CALLER_BYTES = 128 * 1024;
 
 /** Which appends may be taken next. */

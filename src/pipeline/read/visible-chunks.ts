@@ -1,9 +1,9 @@
 /**
  * Removes hidden appends from what an index has found, and divides the rest into new chunks.
- * Batches end with their chunks, so the store's own chunks would tell a reader how many hidden
+ * A batch ends where its chunk ends, so the store's own chunks would tell a reader how many hidden
  * events match its filter. Must not know filters.
  *
- * Invariant: the chunks that are not empty depend only on the visible appends.
+ * Invariant: the non-empty chunks depend only on the visible appends.
  */
 import type { ReadDirection } from '../../storage/store.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
@@ -11,7 +11,7 @@ import type { Visibility } from '../event-pipeline.ts';
 
 type Chunk = readonly StoredAppend[];
 
-/** A pass over an index, from a position on. */
+/** A pass over an index, starting at a position. */
 interface IndexPass {
   readonly open: (from: number) => AsyncIterable<Chunk>;
   readonly from: number;
@@ -24,8 +24,8 @@ const CHUNK_MAX = { appends: 128, bytes: 256 * 1024 };
 const LARGE_CHUNK_BYTES = 2 * 1024 * 1024;
 
 /**
- * Whether a pass must end after this chunk: suspended generators keep their last one, uncounted,
- * while they wait for memory for the next.
+ * Whether a pass must end after this chunk: a suspended generator holds its last chunk, outside the
+ * memory budget, while it waits for memory for the next.
  */
 export function isLarge(chunk: Chunk): boolean {
   return chunk.reduce((sum, { bytes }) => sum + bytes.length, 0) >= LARGE_CHUNK_BYTES;

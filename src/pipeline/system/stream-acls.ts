@@ -49,7 +49,7 @@ export class StreamAcls {
     return held === undefined ? this.#load(streamId) : held;
   }
 
-  /** Hides the streams whose ACL has a list of readers without one of these names. */
+  /** Hides the streams whose ACL has a reader list with none of these names. */
   visibleTo(names: readonly string[]): Visibility {
     return {
       hidden: async (streamIds) => {

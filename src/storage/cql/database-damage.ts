@@ -16,7 +16,7 @@ export function withDatabaseAdvice(error: unknown): unknown {
   return new StoreError('STORAGE_CORRUPT', `${findingOf(error)}; ${ADVICE}`, details, options);
 }
 
-/** For `catch`: throws the error {@link withDatabaseAdvice}. */
+/** For `catch`: rethrows the error after applying {@link withDatabaseAdvice}. */
 export function failWithDatabaseAdvice(error: unknown): never {
   throw withDatabaseAdvice(error);
 }

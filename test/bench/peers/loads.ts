@@ -1,6 +1,6 @@
 /**
- * The clients of the comparison: our SDK, the Go clients of other systems, and prepared gRPC frames.
- * Each writes 256 bytes an event, to 1,000 streams or keys in turn.
+ * The benchmark's clients: our SDK, the Go clients of other systems, and prepared gRPC frames.
+ * Each writes 256 bytes per event, to 1,000 streams or keys in turn.
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { KEYS, PAYLOAD } from './prepared-requests.ts';
 import { measureCalls } from './raw-http2.ts';
 import type { PreparedCall } from './raw-http2.ts';
 
-/** Loads etcd and NATS through their Go clients. */
+/** Generates load on etcd and NATS through their Go clients. */
 export const SDK_LOAD: GoModule = {
   name: 'sdk-load',
   version: '1',

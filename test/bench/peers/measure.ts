@@ -1,6 +1,6 @@
 /**
- * Measures one load: its rate and latencies, and the processor time of its client and of the servers.
- * The servers are all descendants of this process, except a client that runs as one.
+ * Measures one load: its rate and latencies, and the processor time of its client and the servers.
+ * Every descendant of this process counts as a server, except a client process.
  */
 import { treeCpuMillis } from '../child-usage.ts';
 
@@ -10,7 +10,7 @@ export interface Shape {
   readonly inFlight: number;
   /** Events in each call. */
   readonly eventsEach: number;
-  /** Calls begin at this rate instead, however many are in flight. Absent: they do not. */
+  /** If set, calls start at this rate instead, however many are in flight. */
   readonly perSecond?: number;
 }
 
@@ -34,7 +34,7 @@ export interface Window {
   end(): void;
 }
 
-/** Loads the server at an address. Rejects if a call fails. */
+/** Generates load on the server at an address. Rejects if a call fails. */
 export type Load = (address: string, shape: Shape & Timing, window: Window) => Promise<Calls>;
 
 /** The rate and the processor times are per event, the latencies per call. */

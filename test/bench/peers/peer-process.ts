@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 
 const START_MILLIS = 30_000;
 
-/** A system that serves. */
+/** A system that is ready for calls. */
 export interface RunningPeer {
   /** Where the leader serves clients, as `host:port`. */
   readonly address: string;

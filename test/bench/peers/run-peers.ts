@@ -1,7 +1,7 @@
 /**
  * `npm run bench:peers`: compares us with other systems on this machine. They run one after the
- * other in each round, and all sync every write to disk. Prints a table with the round of median
- * rate for each load. A ratio above 1 means that we are better.
+ * other in each round, and all sync every write to disk. Prints a table with the median round
+ * of each load. A ratio above 1 means that we are better.
  *
  * npm run bench:peers -- [--seconds 3] [--rounds 3] [--only etcd|nats|umadb|postgres]… [--json]
  */

@@ -28,11 +28,11 @@ export interface Case {
   readonly system: SystemName;
   readonly load: Load;
   readonly shape: Shape;
-  /** Calls begin at half the rate that this case has reached. */
+  /** Calls start at half the rate that the given case reached. */
   readonly halfOf?: Case;
 }
 
-/** `goal`: the least ratio of the rates; for a load at half the rate, of the p99 latencies. */
+/** `goal`: the minimum ratio of the rates, or of the p99 latencies for a load at half rate. */
 export interface Comparison {
   readonly what: string;
   readonly ours: Case;

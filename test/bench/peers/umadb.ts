@@ -1,6 +1,6 @@
 /**
- * Starts one UmaDB server with default settings, which sync every append. It comes in a PyPI wheel
- * of its makers, which is installed once into the cache.
+ * Starts one UmaDB server with default settings, which sync every append. It comes in an official
+ * PyPI wheel, which is installed once into the cache.
  */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';

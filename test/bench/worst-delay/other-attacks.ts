@@ -1,4 +1,4 @@
-/** Attacks with the compatible API, health checks, reflection and changes of members. */
+/** Attacks through the compatible API, health checks, reflection and membership changes. */
 import { randomUUID } from 'node:crypto';
 import { Client, credentials, Metadata, status as Code } from '@grpc/grpc-js';
 import { ClusterService } from '../../../src/wire/gen/graveyar/v1/cluster.ts';

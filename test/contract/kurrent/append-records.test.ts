@@ -30,7 +30,7 @@ it('keeps the order of records across streams, and can be repeated', async () =>
   expect(stored).toEqual(['a0', 'b0', 'a1', 'a2', 'b1']);
 });
 
-it('takes stored records for a retry only if they are where the checks of their streams expect them', async () => {
+it('treats stored records as a retry only if they are where their stream checks expect them', async () => {
   const client = connect((await compatibleService()).address);
   await client.appendRecords(records(['a', 'b', 'other']));
   const sent = records(['a', 'b', 'a']);

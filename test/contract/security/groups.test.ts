@@ -105,7 +105,7 @@ describe('a consumer group', () => {
 describe('a consumer group that a user creates', () => {
   const ALL: Grant = { actions: ['read', 'group-admin'], streams: '*' };
 
-  it('leaves out the streams that ACLs hide from the user, and goes on', async () => {
+  it('leaves out the streams that ACLs hide from the user, and keeps delivering', async () => {
     const { admin, user } = await scene();
     const ann = await user('ann', ALL);
     const readers = { hidden: ['bob'], nobody: [], named: ['bob', 'ann'], everybody: ['$all'], operators: ['$ops'] };
@@ -122,7 +122,7 @@ describe('a consumer group that a user creates', () => {
     expect(streams).toEqual(['named', 'everybody', 'open', 'named', 'everybody', 'open']);
   });
 
-  it('does not tell whether a filter matches a hidden event', async () => {
+  it('does not reveal whether a filter matches a hidden event', async () => {
     const { admin, user } = await scene();
     const ann = await user('ann', ALL);
     await admin.setStreamMetadata('layoff-bob', { acl: { read: ['admin'] } });
@@ -149,7 +149,7 @@ describe('a consumer group that a user creates', () => {
     expect(streams).toEqual(['first', 'last']);
   });
 
-  it('does not tell by its start when a hidden event was created', async () => {
+  it('does not reveal through its start position when a hidden event was created', async () => {
     const { admin, user } = await scene();
     const ann = await user('ann', OWN);
     await admin.setStreamMetadata('own-hidden', { acl: { read: ['admin'] } });

@@ -201,7 +201,7 @@ describe('a grant that is taken back', () => {
   });
 });
 
-it('the sizes of batches do not tell whether a query matches hidden events', async () => {
+it('batch sizes do not reveal whether a query matches hidden events', async () => {
   const { admin, ann } = await scene();
   const session = admin.session();
   const secret = (n: number) => [{ type: 't', tags: ['secret'], data: 'x'.repeat(n % 200 === 0 ? 3_000_000 : 1) }];

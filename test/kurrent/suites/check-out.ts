@@ -1,11 +1,11 @@
 /**
- * Fetches the tests that a package does not contain from its repository.
+ * Fetches a project's tests from its repository, because its package does not contain them.
  */
 import { onTestFinished } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { run } from '../sdk-programs.ts';
 
-/** A directory with this commit of a repository on GitHub, until the test ends. */
+/** Checks out a commit of a GitHub repository into a directory that lasts until the test ends. */
 export async function checkOut(repository: string, commit: string): Promise<string> {
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);

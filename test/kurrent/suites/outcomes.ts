@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { expect, onTestFinished } from 'vitest';
 import { documented } from '../documented.ts';
 
-/** One test, as Jest reports it. Any other status than `passed` and `failed` counts as skipped. */
+/** One test, as Jest reports it. Any status other than `passed` and `failed` counts as skipped. */
 interface Outcome {
   readonly fullName: string;
   readonly status: string;

@@ -1,4 +1,4 @@
-// The tests of the Python SDK, unchanged from its repository. They need the ports 2110 to 2114.
+// The tests of the Python SDK, unchanged from its repository. They need ports 2110 to 2114.
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it, onTestFinished } from 'vitest';
@@ -40,7 +40,7 @@ it.each(PARTS)('Python: %s has the documented results', { timeout: BUILD_MILLIS 
     authority: file('own/node-1/ca.crt'),
   };
   cpSync(tls.authority, file('certs/ca/ca.crt'));
-  // The tests take the certificate of the single server for its authority.
+  // The tests use the single server's certificate as its own authority.
   const selfSigned = { certificate: file('own/self.crt'), key: file('own/self.key'), authority: file('own/self.crt') };
   writeFileSync(selfSigned.certificate, testTls.cert);
   writeFileSync(selfSigned.key, testTls.key, { mode: 0o600 });
@@ -54,7 +54,7 @@ it.each(PARTS)('Python: %s has the documented results', { timeout: BUILD_MILLIS 
     onTestFinished(() => killAll(servers));
   }
   const command = ['python3', '-BP', join(packages, 'run-suite.py'), file('report.json'), ...names];
-  // The SDK of this commit comes before the installed one, which only brings the dependencies.
+  // This commit's SDK shadows the installed one, which only provides the dependencies.
   await runSuite(path, command, { PYTHONPATH: `${path}:${packages}` });
   expectDocumented('Python', part, file('report.json'));
 });

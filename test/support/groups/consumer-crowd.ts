@@ -90,7 +90,7 @@ export class ConsumerCrowd {
     }
   }
 
-  /** Ends all consumers at once. Otherwise they would try to join again for ever. */
+  /** Ends all consumers at once. Otherwise they would keep trying to rejoin forever. */
   close(): void {
     for (const consumer of this.#consumers.splice(0)) {
       consumer.isDead = true;

@@ -81,7 +81,7 @@ it('stores nothing twice when the outcome of an append was unknown', async () =>
     ]);
 });
 
-it('sends the entries of a follower to the leader in parts, and none twice when an answer is lost', async () => {
+it('sends the entries of a follower to the leader in parts, and stores none twice if an answer is lost', async () => {
   const leader = await scene({});
   const sizes: number[] = [];
   const { trail, clock } = await scene({
@@ -104,7 +104,7 @@ it('sends the entries of a follower to the leader in parts, and none twice when 
   expect(Math.max(...sizes)).toBeLessThanOrEqual(PART_BYTES);
 });
 
-it('leaves the stream to the leader if it cannot send to it', async () => {
+it('stores nothing on a follower that cannot send to the leader', async () => {
   const asked: string[] = [];
   const { trail, clock, lines } = await scene({ leads: () => false }, (pipeline) => ({
     metadata: (...args) => pipeline.metadata(...args),

@@ -1,5 +1,5 @@
-// Replaces the package `docker-compose` in the tests of the Node SDK: it starts a server of ours for
-// each database service of the compose file. SERVER_MAIN and CERTIFICATES are paths.
+// Replaces the package `docker-compose` in the tests of the Node SDK: it starts one of our servers
+// for each database service of the compose file. SERVER_MAIN and CERTIFICATES are paths.
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const { cpSync, readFileSync } = require('node:fs');
@@ -12,7 +12,7 @@ const TLS = Object.entries({ certificate: 'tls.crt', key: 'tls.key', authority: 
   join(CERTIFICATES, 'node-1', file),
 ]);
 const DONE = { exitCode: 0 };
-/** By the directory of their compose file. */
+/** Keyed by the directory of their compose file. */
 const clusters = new Map();
 
 async function membersOf(cwd) {

@@ -36,14 +36,14 @@ async function start() {
   return { leader, open, append, warn };
 }
 
-it('in reads and decisions', async () => {
+it('gives database advice in reads and decisions', async () => {
   const { leader, append } = await start();
   await append();
   await expect(Array.fromAsync(leader.readAll(0, 'forwards'))).rejects.toMatchObject(DAMAGE);
   await expect(leader.loadForDecision({ streams: new Map([['s', [EVENT.id]]]) })).rejects.toMatchObject(DAMAGE);
 });
 
-it('in the log of a node that follows', async () => {
+it('gives database advice in the log of a follower', async () => {
   const { open, append, warn } = await start();
   await open(2);
   await append();
@@ -52,7 +52,7 @@ it('in the log of a node that follows', async () => {
     .toMatchObject({ reason: DAMAGE.message });
 });
 
-it('when a node cannot take over', async () => {
+it('gives database advice when a node cannot take over', async () => {
   const { leader, open, append, warn } = await start();
   await append();
   await leader.close();

@@ -29,7 +29,7 @@ async function start() {
     const decided = Array.from({ length: appends }, (_, i) => ({ ...decide(), streamNumber: streamNumberOf(i) }));
     writer.add(encodeGroup(decided), hasMore);
   };
-  /** Adds a group of about this size, which another commit follows. */
+  /** Adds a group of about this size, with another commit to follow. */
   const addLarge = (kibibytes: number): void => {
     const events = [{ ...proposed(0), data: new Uint8Array(1024 * kibibytes) }];
     writer.add(encodeGroup([decider.decide({ streamId: 's', events, createdAt: 1000 })]), true);

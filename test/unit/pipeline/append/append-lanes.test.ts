@@ -136,7 +136,7 @@ describe('a backlog of appends that are not large', () => {
     return (await commitAll(bench)).flat();
   }
 
-  it('delays a caller with few bytes in flight by a few groups only', async () => {
+  it('delays a caller with few bytes in flight by only a few groups', async () => {
     const before = (await committed()).indexOf('light-1');
     expect(before).toBeGreaterThan(0);
     expect(before * data.length).toBeLessThan(3 * LARGE_APPEND_BYTES);

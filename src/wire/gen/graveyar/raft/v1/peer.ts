@@ -166,7 +166,10 @@ export interface MemberRequest {
     /** Attests what the caller has on disk. */
     { $case: "attest"; attest: Buffer }
     | //
-    /** Asks the leader to append entries to the stream `$audit`. Answered once they are committed. */
+    /**
+     * Asks the leader to append entries to the stream `$audit`. Answered once they are committed.
+     * A leader without `--audit-retention` drops them.
+     */
     { $case: "audit"; audit: AuditEntries }
     | undefined;
 }

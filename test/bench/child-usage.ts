@@ -26,15 +26,20 @@ export function treeCpuMillis(pid: number): number {
   try {
     return childrenOf(pid).reduce((sum, child) => sum + treeCpuMillis(child), usageOf(pid).cpuMillis);
   } catch {
-    // It has ended meanwhile.
+    // The process has exited in the meantime.
     return 0;
   }
 }
 
 function childrenOf(pid: number): number[] {
-  return readdirSync(`/proc/${pid}/task`).flatMap((task) =>
-    readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').split(' ').filter(Boolean).map(Number),
-  );
+  return readdirSync(`/proc/${pid}/task`).flatMap((task) => {
+    try {
+      return readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
+    } catch {
+      // The thread has ended meanwhile.
+      return [];
+    }
+  });
 }
 
 function usageOf(pid: number): ChildUsage {

@@ -78,6 +78,8 @@ export class WorkerThread {
     const fail = (what: string, cause?: unknown): void => {
       this.#fail(new InvariantViolation(`the thread ${name} ${what}`, { cause }));
       this.#fail = () => undefined;
+      // The thread will never report them, and a stop waits for them.
+      for (const id of [...this.#connections.keys()]) receiver.connectionClosed(id);
     };
     thread.on('message', (batch: Batch) => {
       backlog.done(batch.weight);

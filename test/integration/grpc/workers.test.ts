@@ -163,7 +163,6 @@ describe('a worker that fails', () => {
     const client = service.client();
     clock.advance(UNANSWERED_PINGS_MAX * PING_MILLIS);
     await client.append('s', [{ type: 't' }]);
-    client.close();
     await fail('hang');
     clock.advance(UNANSWERED_PINGS_MAX * PING_MILLIS);
     expect(reported()).toEqual([]);

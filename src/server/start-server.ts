@@ -104,15 +104,8 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.push(() => http.stop());
 
     const audit = new MemberAudit();
-    const node = await openMember(settings, {
-      ...context,
-      audit,
-      descriptors,
-      memory,
-      accounts,
-      tls: tls.members?.forMembers ?? null,
-      observer: createClusterMetrics(registry),
-    });
+    const member = { audit, tls: tls.members?.forMembers ?? null, observer: createClusterMetrics(registry) };
+    const node = await openMember(settings, { ...context, ...member, descriptors, memory, accounts });
     started.push(() => node.close());
     registry.addSource('store_', () => node.store.gauges());
 

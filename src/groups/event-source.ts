@@ -35,7 +35,8 @@ export type ReadEvent = SourceEvent & {
 
 /** What a subscription has found. */
 export interface SourceStep {
-  readonly events: readonly ReadEvent[];
+  /** The receiver must empty it: a suspended generator keeps its last step, outside any budget. */
+  readonly events: ReadEvent[];
   /** All places up to this one were examined. Null: unchanged. */
   readonly examined: number | null;
   /** Whether later events are sent as they are appended. Null: unchanged. */
@@ -77,7 +78,7 @@ export class EventSource {
       const { end } = error.details;
       for await (const { events, examined, isLive } of this.#steps(end === 0 ? null : end - 1, signal)) {
         yield {
-          events: events.filter(({ place }) => place > after),
+          events: events.splice(0).filter(({ place }) => place > after),
           examined: Math.max(after, examined ?? after),
           isLive,
         };
@@ -89,7 +90,6 @@ export class EventSource {
     for await (const message of this.#pipeline.subscribe(this.#target(after), signal)) {
       switch (message.kind) {
         case 'events':
-          // A variable would keep the contents in memory until the next event arrives.
           yield this.#step(message.batch);
           break;
         case 'confirmed':
@@ -204,7 +204,7 @@ export class EventSource {
     return source.kind === 'stream' || visibility === null ? { ...source, start } : { ...source, start, visibility };
   }
 
-  #events({ wire }: EventBatch, filter: CompiledFilter | null = null): readonly ReadEvent[] {
+  #events({ wire }: EventBatch, filter: CompiledFilter | null = null): ReadEvent[] {
     const isStream = this.#source.kind === 'stream';
     // A consumer group that got its own checkpoints would write another one for each.
     const isWanted = (event: EventSummary): boolean =>

@@ -107,7 +107,7 @@ export class GroupFeed {
     const removed = this.#removed.next;
     removed.clear();
     await forEachArriving(source.follow(after, this.#stopped.signal), ({ events, examined, isLive }) => {
-      for (const event of events) {
+      for (const event of events.splice(0)) {
         dispatcher.read(removed.has(event.streamId) ? { ...event, content: null } : event);
       }
       if (examined !== null) dispatcher.examine(examined);

@@ -47,6 +47,7 @@ import type { MemoryPlan } from './memory-plan.ts';
 import { monitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './admin-password.ts';
 import { openOperatorToken } from './operator-token-file.ts';
+import { untilCompacted } from './compaction-wait.ts';
 import { MemberAudit } from './member-audit.ts';
 import { openAccess } from './open-access.ts';
 import { openMember, peerHostIn } from './open-member.ts';
@@ -187,6 +188,7 @@ function openPipeline(settings: Settings, { clock, logger }: ServerContext, part
       admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends },
       group: { ...group, bytesMax: node.groupBytesMax ?? group.bytesMax },
       unappliedBytesMax: memory.replication,
+      afterLarge: () => untilCompacted(node.store, clock),
     },
     subscribe: {
       observer: createSubscriptionMetrics(registry),

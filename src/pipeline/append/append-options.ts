@@ -28,6 +28,11 @@ export interface AppendOptions {
    * bytes.
    */
   readonly unappliedBytesMax: number;
+  /**
+   * Called after each large append. The next one waits until it resolves, which must be soon. It
+   * must not reject. Null: there is no wait.
+   */
+  readonly afterLarge: (() => Promise<void>) | null;
   /** How many times an append's group may lose the race for a commit before the append fails. */
   readonly racesMax: number;
   readonly clock: Clock;
@@ -55,6 +60,7 @@ export const DEFAULT_APPEND_OPTIONS: AppendOptions = {
   conditions: { searchesMax: 64, appendsMax: 4096, bytesMax: 64 * MiB, waitMillisMax: 10_000 },
   groupsInFlightMax: 2,
   unappliedBytesMax: 64 * MiB,
+  afterLarge: null,
   racesMax: 16,
   clock: systemClock,
   observer: SILENT_PIPELINE,

@@ -50,13 +50,16 @@ export class AppendPipeline {
   #epoch = 0;
   /** Set when a group failed before its commit. The in-flight state must then be rebuilt. */
   #stale = false;
+  /** Whether large appends wait for `afterLarge`. */
+  #isResting = false;
   #wake: (() => void) | null = null;
 
   constructor(store: Store, options: Partial<AppendOptions> = {}) {
     this.#store = store;
     this.#options = { ...DEFAULT_APPEND_OPTIONS, ...options };
     this.#admission = new Admission(this.#options.admission, this.#options.clock);
-    this.#groups = new GroupsInFlight(store, this.#options, () => {
+    this.#groups = new GroupsInFlight(store, this.#options, (wasLarge) => {
+      if (wasLarge) void this.#rest();
       // The groups in flight may never be applied now, so end the waits for them.
       if (this.#groups.broken) this.#over.abort();
       this.#awaken();
@@ -130,7 +133,16 @@ export class AppendPipeline {
 
   /** Only one large group is in flight, so that other appends wait for at most one. */
   get #wanted(): Wanted {
-    return this.#groups.hasLarge ? 'no-large' : 'any';
+    return this.#groups.hasLarge || (this.#isResting && !this.#stopping) ? 'no-large' : 'any';
+  }
+
+  async #rest(): Promise<void> {
+    const { afterLarge } = this.#options;
+    if (afterLarge === null) return;
+    this.#isResting = true;
+    await afterLarge();
+    this.#isResting = false;
+    this.#awaken();
   }
 
   #mayTake(): boolean {

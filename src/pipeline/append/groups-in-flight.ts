@@ -32,7 +32,7 @@ type Outcome = CommitOutcome | 'empty' | StoreError;
 export class GroupsInFlight {
   readonly #store: Store;
   readonly #context: AnswerContext;
-  readonly #onSettled: () => void;
+  readonly #onSettled: (wasLarge: boolean) => void;
   #count = 0;
   #large = 0;
   /** Settles when the newest group has settled. */
@@ -44,7 +44,7 @@ export class GroupsInFlight {
   #lost: PendingAppend[] = [];
 
   /** @param onSettled Called after each group has been answered, or has failed. */
-  constructor(store: Store, context: AnswerContext, onSettled: () => void) {
+  constructor(store: Store, context: AnswerContext, onSettled: (wasLarge: boolean) => void) {
     this.#store = store;
     this.#context = context;
     this.#onSettled = onSettled;
@@ -147,8 +147,9 @@ export class GroupsInFlight {
       for (const { pending } of decisions) pending.fail(error);
     }
     this.#count -= 1;
-    if (hasLarge(decisions)) this.#large -= 1;
-    this.#onSettled();
+    const wasLarge = hasLarge(decisions);
+    if (wasLarge) this.#large -= 1;
+    this.#onSettled(wasLarge);
   }
 }
 

@@ -39,6 +39,7 @@ const GAUGES: ReadonlyMap<string, string> = new Map([
   ['rocksdb_table_reader_bytes', 'rocksdb.estimate-table-readers-mem'],
   ['rocksdb_estimated_keys', 'rocksdb.estimate-num-keys'],
   ['rocksdb_pending_compaction_bytes', 'rocksdb.estimate-pending-compaction-bytes'],
+  ['rocksdb_level0_files', 'rocksdb.num-files-at-level0'],
   ['rocksdb_running_compactions', 'rocksdb.num-running-compactions'],
   ['rocksdb_running_flushes', 'rocksdb.num-running-flushes'],
   ['rocksdb_background_errors', 'rocksdb.background-errors'],

@@ -52,6 +52,17 @@ describe('large appends', () => {
     expect(await commitAll(bench)).toEqual([['large-0'], ['small'], ['large-1']]);
   });
 
+  it('wait while the store has no room for another one, and let others pass', async () => {
+    const room = Promise.withResolvers<undefined>();
+    const bench = new AppendBench({ group, afterLarge: () => room.promise });
+    for (const n of [0, 1]) bench.ask(large(`large-${n}`, n));
+    expect(await commitAll(bench)).toEqual([['large-0']]);
+    bench.ask(append('small', [2]));
+    expect(await commitAll(bench)).toEqual([['small']]);
+    room.resolve(undefined);
+    expect(await commitAll(bench)).toEqual([['large-1']]);
+  });
+
   it('are not overtaken by their own caller', async () => {
     const bench = new AppendBench();
     const session = new AbortController().signal;

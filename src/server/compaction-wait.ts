@@ -1,7 +1,6 @@
 /**
- * Keeps large appends from outrunning RocksDB's compaction. Each one ends up in a file of level 0,
- * and a compaction holds a whole event of each such file in memory, outside any budget. With 20
- * files, RocksDB also slows down all writes.
+ * Keeps large appends from outrunning RocksDB's compaction. They fill memtables quickly, and each
+ * memtable becomes a file of level 0. With 20 such files, RocksDB slows down all writes.
  */
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';

@@ -74,7 +74,7 @@ async function usageOf(directory: string): Promise<Usage> {
 
 function kindOf(name: string): Exclude<keyof Usage, 'total'> {
   if (name === 'reserve') return 'reserve';
-  if (name.endsWith('.sst')) return 'tables';
+  if (name.endsWith('.sst') || name.endsWith('.blob')) return 'tables';
   if (/^\d+\.log$/.test(name)) return 'journal';
   return name.includes('.segment') ? 'log' : 'other';
 }

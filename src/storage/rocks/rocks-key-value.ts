@@ -22,18 +22,27 @@ export const DEFAULT_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** RocksDB's default size of the first sorted level, which a compaction may rewrite as a whole. */
 export const FIRST_LEVEL_BYTES = 256 * 1024 * 1024;
 
+/** Values of at least this size are kept outside the tables, each in a file of its own. */
+export const BLOB_BYTES_MIN = 2 * 1024 * 1024;
+
 /** Measured; see the decisions in the README. */
 const OPTIONS: RocksOptions = {
   maxBackgroundJobs: 2,
   skipStatsUpdateOnOpen: true,
   writeBufferSize: DEFAULT_WRITE_BUFFER_BYTES,
   maxWriteBufferNumber: 3,
+  enableBlobFiles: true,
+  minBlobSize: BLOB_BYTES_MIN,
+  // One value for each file, which is then deleted with it: nothing needs to be collected.
+  blobFileSize: 0,
+  enableBlobGarbageCollection: false,
 };
 const NOTHING = new Uint8Array(0);
 
 /** RocksDB properties exported as metrics, by metric name. */
 const GAUGES: ReadonlyMap<string, string> = new Map([
   ['rocksdb_live_sst_bytes', 'rocksdb.live-sst-files-size'],
+  ['rocksdb_live_blob_bytes', 'rocksdb.live-blob-file-size'],
   ['rocksdb_memtable_bytes', 'rocksdb.cur-size-all-mem-tables'],
   ['rocksdb_block_cache_bytes', 'rocksdb.block-cache-usage'],
   ['rocksdb_table_reader_bytes', 'rocksdb.estimate-table-readers-mem'],

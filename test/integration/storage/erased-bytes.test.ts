@@ -6,6 +6,7 @@ import type { ReplicatedNode } from '../../../src/cluster/replicated-node.ts';
 import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/erasure.ts';
 import type { RevisionRange } from '../../../src/domain/erasure.ts';
 import { delay, systemClock } from '../../../src/lib/clock.ts';
+import { BLOB_BYTES_MIN } from '../../../src/storage/rocks/rocks-key-value.ts';
 import { filesWith } from '../../support/files-with.ts';
 import { StoreWriter } from '../../support/store/store-writer.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -32,7 +33,7 @@ async function untilErased({ store }: ReplicatedNode): Promise<void> {
 }
 
 describe('erased content', () => {
-  it('is gone from every file, and other content is not', async () => {
+  it.each([96_000, BLOB_BYTES_MIN])('is gone from every file, and other content is not: %i bytes', async (size) => {
     node = await openReplicatedStore(directory.path, { segmentBytes: 1 << 20 });
     let writer = new StoreWriter(node.store);
     const [erased, kept] = [[marker(), marker(), marker(), marker()], marker()];
@@ -46,7 +47,8 @@ describe('erased content', () => {
       { streamId: 'person', events: [secret, { data: Buffer.from(kept), tags: ['kept'] }, secret] },
       { streamId: 'other', events: [{ data: Buffer.from(kept) }] },
     );
-    await writer.write({ streamId: 'person', events: [{ data: Buffer.from(large.repeat(4000)), tags: [tag] }] });
+    await writer.write({ streamId: 'person', events: [{ data: Buffer.alloc(size, large), tags: [tag] }] });
+    await writer.write({ streamId: 'other', events: [{ data: Buffer.alloc(size, kept) }] });
     // Some of it reaches the engine's files, and some only its journal.
     await node.close();
     node = await openReplicatedStore(directory.path, { segmentBytes: 1 << 20 });

@@ -46,7 +46,10 @@ export async function repeatCall(
   };
   const pace = async (rate: number): Promise<void> => {
     const [started, calls] = [performance.now(), [] as Promise<void>[]];
-    for (; !isOver; await pause(1)) while (made < ((performance.now() - started) * rate) / 1000) calls.push(once());
+    while (!isOver) {
+      while (made < ((performance.now() - started) * rate) / 1000) calls.push(once());
+      await pause(1);
+    }
     await Promise.all(calls);
   };
   const time = async (): Promise<void> => {

@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto';
 import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { isDamage } from '../../../src/storage/corruption.ts';
 import { BLOB_BYTES_MIN, RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';
 import { filesWith } from '../../support/files-with.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -72,6 +71,6 @@ it.each([
         await again.close();
       }
     });
-    await expect(reading).rejects.toSatisfy(isDamage);
+    await expect(reading).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
   }
 });

@@ -39,10 +39,25 @@ export async function writeObject<T extends KubernetesObject>(
   }
   // Fails if the object was replaced meanwhile.
   const metadata = { ...object.metadata, uid: existing.metadata?.uid };
-  const applied = await api.apply(kind, { ...object, metadata }, limits);
-  const edits = editsOfOthers(applied, FIELD_MANAGER);
-  if (edits.length === 0) return applied;
-  return api.patch(kind, refOf(object), removalOf(applied, FIELD_MANAGER, edits), { ...limits, type: 'merge' });
+  const apply = (): Promise<T> => api.apply(kind, { ...object, metadata }, limits);
+  const applied = await apply().catch(async (error: unknown) => {
+    // Another manager's field may conflict with ours, such as `maxUnavailable` in a budget.
+    if (!isApiError(error, 'INVALID') || (await removeEdits(api, kind, existing, limits)) === existing) throw error;
+    return apply();
+  });
+  return removeEdits(api, kind, applied, limits);
+}
+
+/** Resolves with `object` itself if nobody else has edited its spec. */
+async function removeEdits<T extends KubernetesObject>(
+  api: KubernetesApi,
+  kind: Kind<T>,
+  object: T,
+  limits: CallLimits,
+): Promise<T> {
+  const edits = editsOfOthers(object, FIELD_MANAGER);
+  if (edits.length === 0) return object;
+  return api.patch(kind, refOf(object), removalOf(object, FIELD_MANAGER, edits), { ...limits, type: 'merge' });
 }
 
 /** The current object; null: there is none. */

@@ -4,6 +4,10 @@
  * This includes the only member of a cluster: a budget of zero would block every drain of its node
  * forever. Pods that are not ready can only be evicted while the budget is met (IfHealthyBudget),
  * as they still have a vote. Servers over a database have none.
+ *
+ * Members need `minAvailable`. For `maxUnavailable`, Kubernetes counts the replicas of the owners
+ * of existing pods. Each member has its own StatefulSet, so a member without a pod would not count
+ * as unavailable, and a second one could be evicted.
  */
 import type { V1PodDisruptionBudget } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
@@ -14,14 +18,18 @@ import { clusterSelector } from './names.ts';
 /** The budget, with the name of the cluster. */
 export function disruptionBudget(cluster: GraveyarCluster): Built<V1PodDisruptionBudget> {
   const { name } = cluster.metadata;
+  // Learners have ready pods too. A replacement has the name of the member that it replaces.
+  const names = new Set(cluster.status?.members?.map((member) => member.name));
+  const pods = Math.max(cluster.spec.replicas, names.size);
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
     metadata: ownedMetadata(cluster.metadata, name),
     spec: {
-      maxUnavailable: 1,
       selector: { matchLabels: clusterSelector(name) },
-      unhealthyPodEvictionPolicy: cluster.spec.storage.cql === undefined ? 'IfHealthyBudget' : 'AlwaysAllow',
+      ...(cluster.spec.storage.cql === undefined
+        ? { minAvailable: pods - 1, unhealthyPodEvictionPolicy: 'IfHealthyBudget' }
+        : { maxUnavailable: 1, unhealthyPodEvictionPolicy: 'AlwaysAllow' }),
     },
   };
 }

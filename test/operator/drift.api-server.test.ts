@@ -67,7 +67,8 @@ describe('a manual edit', () => {
     ['the selector of a Service', `${SERVICES}/foo-rw`, { selector: { foo: 'bar' } }],
     ['the ports of a Service', `${SERVICES}/foo-r`, { ports: [{ port: 80, protocol: 'TCP', name: 'web' }] }],
     ['a field that the operator does not set', `${SERVICES}/foo-r`, { sessionAffinity: 'ClientIP' }],
-    ['the disruption budget', BUDGET, { maxUnavailable: 0 }],
+    ['the disruption budget', BUDGET, { minAvailable: 1 }],
+    ['the kind of disruption budget', BUDGET, { minAvailable: null, maxUnavailable: 0 }],
     ['the update strategy', STATEFUL_SET, { updateStrategy: { type: 'RollingUpdate' } }],
     ['the pod template', STATEFUL_SET, { template: { spec: { hostNetwork: true, dnsPolicy: 'Default' } } }],
   ])('of %s is reverted', { timeout: TEST_MILLIS }, async (_, path, spec) => {

@@ -24,6 +24,29 @@ function selects(selector: Record<string, string> | undefined, labels: Record<st
   return Object.entries(there(selector)).every(([key, value]) => labels?.[key] === value);
 }
 
+describe('the disruption budget', () => {
+  it.each([
+    { wanted: 1, pods: [1], minAvailable: 0 },
+    { wanted: 3, pods: [1, 2, 3], minAvailable: 2 },
+    { wanted: 3, pods: [1, 2, 3, 3], minAvailable: 2 },
+    { wanted: 5, pods: [1, 2, 3], minAvailable: 4 },
+    { wanted: 3, pods: [1, 2, 3, 4, 5], minAvailable: 4 },
+  ] as const)(
+    'needs $minAvailable pods for $wanted replicas and members in $pods',
+    ({ wanted, pods, minAvailable }) => {
+      const members = pods.map((pod, id) => ({
+        name: `orders-${pod}`,
+        id: String(id),
+        role: 'voter' as const,
+        healthy: true,
+      }));
+      const { spec } = disruptionBudget({ ...clusterWith({ replicas: wanted }), status: { members } });
+      expect(spec?.minAvailable).toBe(minAvailable);
+      expect(spec?.maxUnavailable).toBeUndefined();
+    },
+  );
+});
+
 describe('selectors', () => {
   it('match the labels of the pods', () => {
     forEveryCluster((cluster, member) => {

@@ -2,8 +2,8 @@
  * Decodes stored events by hand. The generated code converts every number through a bigint and a
  * string and copies all data, which would cost more than the rest of a read. A test compares both.
  */
-import { BinaryReader } from '@bufbuild/protobuf/wire';
 import type { RecordedEvent as RecordedEventFields } from '../domain/event.ts';
+import { RequestReader } from '../wire/request-reader.ts';
 
 const noBytes = new Uint8Array(0);
 const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -67,12 +67,12 @@ export class RecordedEvent implements RecordedEventFields {
 
 /** Decodes the events of a serialized ReadResponse (field 1, repeated). */
 export function decodeEvents(message: Uint8Array): RecordedEvent[] {
-  const reader = new BinaryReader(message);
+  const reader = new RequestReader(message);
   return readEvents(reader, reader.len);
 }
 
 /** Likewise for a nested message that ends at `end`. */
-export function readEvents(reader: BinaryReader, end: number): RecordedEvent[] {
+export function readEvents(reader: RequestReader, end: number): RecordedEvent[] {
   const events: RecordedEvent[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
@@ -84,34 +84,25 @@ export function readEvents(reader: BinaryReader, end: number): RecordedEvent[] {
 }
 
 /** Decodes one event that ends at `end`. */
-export function readEvent(reader: BinaryReader, end: number): RecordedEvent {
+export function readEvent(reader: RequestReader, end: number): RecordedEvent {
   const event = new RecordedEvent();
   let tags: string[] | null = null;
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) event.id = reader.string();
-    else if (tag === 18) event.type = reader.string();
+    else if (tag === 18) event.type = reader.name();
     else if (tag === 26) event.data = reader.bytes();
-    else if (tag === 34) event.contentType = reader.string();
+    else if (tag === 34) event.contentType = reader.name();
     else if (tag === 42) event.metadata = reader.bytes();
-    else if (tag === 50) (tags ??= []).push(reader.string());
-    else if (tag === 58) event.streamId = reader.string();
-    else if (tag === 64) event.revision = readNumber(reader);
-    else if (tag === 72) event.position = readNumber(reader);
-    else if (tag === 80) event.createdAt = readNumber(reader);
+    else if (tag === 50) (tags ??= []).push(reader.name());
+    else if (tag === 58) event.streamId = reader.name();
+    else if (tag === 64) event.revision = reader.safeInteger();
+    else if (tag === 72) event.position = reader.safeInteger();
+    else if (tag === 80) event.createdAt = reader.safeInteger();
     else if (tag === 88) event.erased = reader.bool();
     // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
     else reader.skip(tag & 7, tag >>> 3);
   }
   if (tags !== null) event.tags = tags;
   return event;
-}
-
-/** Reads a small number as 32 bits, which is fast, and a larger one as 64 bits. */
-export function readNumber(reader: BinaryReader): number {
-  const start = reader.pos;
-  const low = reader.uint32();
-  if (reader.pos - start < 5) return low;
-  reader.pos = start;
-  return Number(reader.uint64());
 }

@@ -1,7 +1,7 @@
 /**
  * The messages of subscriptions. A request can resume a subscription.
  */
-import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { RequestReader } from '../wire/request-reader.ts';
 import type { Filter } from '../domain/filter.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../wire/gen/graveyar/v1/event_store.ts';
@@ -103,7 +103,7 @@ const EVENTS_TAG = 18;
 /** Decodes a SubscribeResponse. Null for a message kind of a later protocol version. */
 export function decodeSubscriptionMessage(message: Uint8Array): SubscriptionMessage | null {
   if (message[0] === EVENTS_TAG) {
-    const reader = new BinaryReader(message);
+    const reader = new RequestReader(message);
     reader.uint32();
     return { kind: 'events', events: readEvents(reader, reader.uint32() + reader.pos) };
   }

@@ -9,6 +9,7 @@
 import { status as Code, Metadata } from '@grpc/grpc-js';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { AppendResult } from '../domain/append.ts';
+import { ChurningMap } from '../lib/churning-map.ts';
 import { oncePerTurn } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { decodeAnswers } from '../wire/append-lists.ts';
@@ -50,7 +51,7 @@ export class UnorderedCall {
   /**
    * By correlation id. Ids increase by one from append to append, and appends are sent in order.
    */
-  readonly #appends = new Map<number, SharedAppend>();
+  readonly #appends = new ChurningMap<number, SharedAppend>();
   #lastId = 0;
   #lastSent = 0;
   #inFlight = 0;
@@ -116,7 +117,7 @@ export class UnorderedCall {
 
   /** Whether the server has sent nothing for {@link SILENCE_MILLIS}, although it owes an answer. */
   get #isSilent(): boolean {
-    const [oldest] = this.#appends.values();
+    const oldest = this.#appends.first;
     if (oldest === undefined || oldest.correlationId > this.#lastSent) return false;
     const since = Math.max(oldest.startedAt, this.#heardAt ?? -Infinity);
     return this.#clock.monotonicMillis() - since >= SILENCE_MILLIS;
@@ -197,7 +198,7 @@ export class UnorderedCall {
   /** The call has ended. */
   #ended(error: Error): void {
     this.#open = false;
-    for (const append of [...this.#appends.values()]) this.#abandon(append, error);
+    for (const append of this.#appends.values()) this.#abandon(append, error);
     this.#finish();
   }
 
@@ -216,7 +217,7 @@ export class UnorderedCall {
   #check(): void {
     const now = this.#clock.monotonicMillis();
     let next = Infinity;
-    for (const append of [...this.#appends.values()]) {
+    for (const append of this.#appends.values()) {
       if (append.abandoned) continue;
       if (append.deadline > now) {
         next = Math.min(next, append.deadline);

@@ -50,7 +50,7 @@ export function readStreamAppend(
   const events: ProposedEvent[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) streamId = reader.string();
+    if (tag === 10) streamId = reader.name();
     else if (tag === 18) events.push(prepared.take(reader) ?? readEvent(reader, reader.nestedEnd(end)));
     else if (tag === 26) expectedVersion = readExpectedVersion(reader, reader.nestedEnd(end), prefix);
     else if (tag === 32) createdAt = reader.safeInteger();

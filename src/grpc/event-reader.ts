@@ -21,11 +21,11 @@ export function readEvent(reader: RequestReader, end: number): ProposedEvent {
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) id = reader.string();
-    else if (tag === 18) type = reader.string();
+    else if (tag === 18) type = reader.name();
     else if (tag === 26) data = reader.bytes();
-    else if (tag === 34) contentType = reader.string();
+    else if (tag === 34) contentType = reader.name();
     else if (tag === 42) metadata = reader.bytes();
-    else if (tag === 50) (tags ??= []).push(reader.string());
+    else if (tag === 50) (tags ??= []).push(reader.name());
     else skip(reader, tag);
   }
   reader.expectEnd(end);

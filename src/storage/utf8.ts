@@ -6,6 +6,7 @@
  * into native code.
  */
 import { Buffer } from 'node:buffer';
+import { readRepeatedText } from '../lib/repeated-text.ts';
 
 const SHORT = 64;
 
@@ -30,7 +31,7 @@ export function writeUtf8(target: Buffer, at: number, text: string, length: numb
 
 /** Decodes the bytes from `start` to `end` as UTF-8. Invalid bytes read as U+FFFD. */
 export function readUtf8(bytes: Uint8Array, start: number, end: number): string {
-  return asBuffer(bytes).toString('utf8', start, end);
+  return readRepeatedText(bytes, start, end) ?? asBuffer(bytes).toString('utf8', start, end);
 }
 
 /** The same memory as a Buffer. */

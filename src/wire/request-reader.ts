@@ -7,9 +7,8 @@ import { isUtf8 } from 'node:buffer';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { StoreError } from '../domain/errors.ts';
 import { countText, invalidArgument } from '../domain/validate-text.ts';
+import { readRepeatedText } from '../lib/repeated-text.ts';
 
-/** Up to this length, decoding text byte by byte is faster than a call into the runtime. */
-const SHORT_TEXT_BYTES = 24;
 const VARINT_BYTES_MAX = 10;
 const LARGEST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER);
 
@@ -27,12 +26,14 @@ export class RequestReader extends BinaryReader {
 
   /** Text. Throws when it is not valid UTF-8. */
   override string(): string {
-    const length = this.uint32();
-    const start = this.pos;
-    const end = start + length;
-    if (end > this.len) throw new RangeError('a text field is truncated');
-    this.pos = end;
-    return length <= SHORT_TEXT_BYTES ? this.#shortString(start, end) : this.#longString(start, end);
+    const start = this.#skipText();
+    return this.#text(start, this.pos);
+  }
+
+  /** Like {@link string}, but faster for text that many requests repeat. Not for secrets. */
+  name(): string {
+    const start = this.#skipText();
+    return readRepeatedText(this.#bytes, start, this.pos) ?? this.#text(start, this.pos);
   }
 
   /**
@@ -78,17 +79,16 @@ export class RequestReader extends BinaryReader {
     if (this.pos !== end) throw new RangeError('a field extends beyond its message');
   }
 
-  #shortString(start: number, end: number): string {
-    let text = '';
-    for (let at = start; at < end; at++) {
-      const byte = this.#bytes[at] ?? 0;
-      if (byte > 0x7f) return this.#longString(start, end);
-      text += String.fromCharCode(byte);
-    }
-    return text;
+  /** Skips a string field, and returns where its bytes begin. */
+  #skipText(): number {
+    const length = this.uint32();
+    const start = this.pos;
+    if (start + length > this.len) throw new RangeError('a text field is truncated');
+    this.pos = start + length;
+    return start;
   }
 
-  #longString(start: number, end: number): string {
+  #text(start: number, end: number): string {
     const text = this.#bytes.toString('utf8', start, end);
     // The decoder replaces invalid bytes with U+FFFD, but valid text may contain that character
     // too.

@@ -9,7 +9,7 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
     name: 'answers-taken-in-order',
     mistake: 'an answer of a shared call settles the oldest append, not the one with its correlation id',
     find: 'const append = this.#appends.get(correlationId);',
-    replace: 'const [append] = this.#appends.values();',
+    replace: 'const append = this.#appends.first;',
     caughtBy: { scenario: 'appends that share a call are independent' },
   },
   {

@@ -1,11 +1,11 @@
 /**
  * An event that a consumer group has delivered, and the messages that deliver it.
  */
-import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { RequestReader } from '../../wire/request-reader.ts';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkObject, checkWord, invalid } from '../arguments.ts';
-import { RecordedEvent, readEvent, readNumber } from '../recorded-event.ts';
+import { RecordedEvent, readEvent } from '../recorded-event.ts';
 
 /** What happens to an event that was not handled. */
 export type Refusal =
@@ -81,7 +81,7 @@ const DELIVERIES_TAG = 18;
 /** Decodes the deliveries of a ConsumeResponse; null for any other message. */
 export function decodeDeliveries(message: Uint8Array, settler: Settler): Delivery[] | null {
   if (message[0] !== DELIVERIES_TAG) return null;
-  const reader = new BinaryReader(message);
+  const reader = new RequestReader(message);
   reader.uint32();
   const end = reader.uint32() + reader.pos;
   const deliveries: Delivery[] = [];
@@ -94,14 +94,14 @@ export function decodeDeliveries(message: Uint8Array, settler: Settler): Deliver
   return deliveries;
 }
 
-function readDelivery(reader: BinaryReader, end: number, settler: Settler): Delivery {
+function readDelivery(reader: RequestReader, end: number, settler: Settler): Delivery {
   let event: RecordedEvent | null = null;
   let id = 0;
   let attempt = 0;
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) event = readEvent(reader, reader.uint32() + reader.pos);
-    else if (tag === 16) id = readNumber(reader);
+    else if (tag === 16) id = reader.safeInteger();
     else if (tag === 24) attempt = reader.uint32();
     // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
     else reader.skip(tag & 7, tag >>> 3);

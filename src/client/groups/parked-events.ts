@@ -6,7 +6,7 @@ import type {
   ParkedSelection as SelectionMessage,
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { RecordedEvent as RecordedMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { RequestReader } from '../../wire/request-reader.ts';
 import { checkKeys, checkList, checkWhole, invalid } from '../arguments.ts';
 import { timeMessage } from '../read-requests.ts';
 import type { ReadTime } from '../read-requests.ts';
@@ -54,5 +54,5 @@ export function selectionMessage(selection: ParkedSelection): SelectionMessage {
 
 function eventOf(message: RecordedMessage): RecordedEvent {
   const bytes = RecordedMessage.encode(message).finish();
-  return readEvent(new BinaryReader(bytes), bytes.length);
+  return readEvent(new RequestReader(bytes), bytes.length);
 }

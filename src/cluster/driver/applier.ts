@@ -233,6 +233,8 @@ export class Applier {
     const { index, term, type, data } = entry;
     if (type !== EntryType.Normal) return { index, term, group: null, confState: configure(entry) };
     const group = data.length === 0 ? null : (this.#groups.get(data) ?? decodeGroup(data));
+    // The log keeps the bytes in its cache, which must not keep the records alive.
+    this.#groups.delete(data);
     return { index, term, group };
   }
 }

@@ -2,6 +2,7 @@
  * Watches the deadlines of the appends of one BatchAppend call. One timer serves all of them,
  * because a timer for each append would be a large part of its cost.
  */
+import { ChurningMap } from '../../lib/churning-map.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { BatchOptions } from './batch-request.ts';
 
@@ -22,7 +23,7 @@ export function dueAtOf({ deadlineMillis, isRelative }: BatchOptions, clock: Clo
 export class BatchDeadlines<Append extends Due> {
   readonly #clock: Clock;
   readonly #onLate: (append: Append) => void;
-  readonly #waiting = new Set<Append>();
+  readonly #waiting = new ChurningMap<Append, Append>();
   #isSweeping = false;
 
   /** `onLate` is called up to {@link SWEEP_MILLIS} after a deadline. */
@@ -38,7 +39,7 @@ export class BatchDeadlines<Append extends Due> {
 
   /** Begins to watch an append. */
   add(append: Append): void {
-    this.#waiting.add(append);
+    this.#waiting.set(append, append);
     if (this.#isSweeping) return;
     this.#isSweeping = true;
     this.#clock.setTimer(SWEEP_MILLIS, this.#sweep);
@@ -50,7 +51,7 @@ export class BatchDeadlines<Append extends Due> {
   }
 
   readonly #sweep = (): void => {
-    for (const append of this.#waiting) if (this.isLate(append) && this.settle(append)) this.#onLate(append);
+    for (const append of this.#waiting.values()) if (this.isLate(append) && this.settle(append)) this.#onLate(append);
     this.#isSweeping = this.#waiting.size > 0;
     if (this.#isSweeping) this.#clock.setTimer(SWEEP_MILLIS, this.#sweep);
   };

@@ -139,8 +139,8 @@ function readEntry(reader: RequestReader, end: number, metadata: Record<string, 
   let [key, value] = ['', ''];
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) key = reader.string();
-    else if (tag === 18) value = reader.string();
+    if (tag === 10) key = reader.name();
+    else if (tag === 18) value = reader.name();
     else skip(reader, tag);
   }
   reader.expectEnd(end);

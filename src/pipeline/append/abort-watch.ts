@@ -3,10 +3,11 @@
  * listener: a session passes the same signal with thousands of appends, and removing one of
  * thousands of listeners is a linear search.
  */
+import { ChurningMap } from '../../lib/churning-map.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 export class AbortWatch {
-  readonly #watched = new WeakMap<AbortSignal, Set<PendingAppend>>();
+  readonly #watched = new WeakMap<AbortSignal, ChurningMap<PendingAppend, PendingAppend>>();
 
   /**
    * Abandons the append if the signal is aborted before the append is answered; at once if the
@@ -18,18 +19,17 @@ export class AbortWatch {
       return;
     }
     const appends = this.#watched.get(signal) ?? this.#listen(signal);
-    appends.add(pending);
+    appends.set(pending, pending);
     pending.watchedIn = appends;
   }
 
-  #listen(signal: AbortSignal): Set<PendingAppend> {
-    const appends = new Set<PendingAppend>();
+  #listen(signal: AbortSignal): ChurningMap<PendingAppend, PendingAppend> {
+    const appends = new ChurningMap<PendingAppend, PendingAppend>();
     this.#watched.set(signal, appends);
     signal.addEventListener(
       'abort',
       () => {
-        // Answering removes the append from the set, so iterate over a copy.
-        for (const pending of [...appends]) pending.abandon(signal.reason);
+        for (const pending of appends.values()) pending.abandon(signal.reason);
       },
       { once: true },
     );

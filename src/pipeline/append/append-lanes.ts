@@ -26,7 +26,7 @@ export class AppendLanes {
   readonly #ordinary = new LinkedQueue<PendingAppend>();
   readonly #large = new LinkedQueue<PendingAppend>();
   /** The newest large append of each caller, by the caller's unanswered appends. */
-  readonly #newestLarge = new WeakMap<ReadonlySet<PendingAppend>, PendingAppend>();
+  readonly #newestLarge = new WeakMap<object, PendingAppend>();
   /** For each append in the large lane, the last ordinary one of its caller before it. */
   readonly #ordinaryBefore = new WeakMap<PendingAppend, PendingAppend>();
   #lastTurn: LinkedQueue<PendingAppend> = this.#large;
@@ -125,6 +125,6 @@ export class AppendLanes {
 
   #lastOrdinaryOf({ watchedIn }: PendingAppend): PendingAppend | undefined {
     // Callers rarely change lanes, so this search is cheaper than a note for each append.
-    return [...(watchedIn ?? [])].findLast((one) => this.#ordinary.has(one));
+    return watchedIn?.values().findLast((one) => this.#ordinary.has(one));
   }
 }

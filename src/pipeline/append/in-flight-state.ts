@@ -13,6 +13,7 @@ import type { ProposedEvent } from '../../domain/event.ts';
 import { ERASURES_STREAM } from '../../domain/erasure.ts';
 import { metadataStreamOf, subjectOf } from '../../domain/stream-metadata.ts';
 import { assert } from '../../lib/assert.ts';
+import { ChurningMap } from '../../lib/churning-map.ts';
 import type { StoreTail } from '../../storage/store.ts';
 import { InFlightStream } from './in-flight-stream.ts';
 import { RecentEvents } from './recent-events.ts';
@@ -26,7 +27,7 @@ interface InFlightGroup {
 export class InFlightState {
   /** Types and tags of the newest events, including applied ones, for append conditions. */
   readonly recent = new RecentEvents();
-  readonly #streams = new Map<string, InFlightStream>();
+  readonly #streams = new ChurningMap<string, InFlightStream>();
   readonly #groups: InFlightGroup[] = [];
   #appends: DecidedAppend[] = [];
   #nextPosition: number;

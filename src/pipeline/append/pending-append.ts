@@ -5,6 +5,7 @@
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { appendEvents, appendMemory } from '../../domain/append-size.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import type { ChurningMap } from '../../lib/churning-map.ts';
 import type { LinkedQueue, QueueItem } from '../../lib/linked-queue.ts';
 import type { AppendOutcome, PipelineObserver } from '../../telemetry/pipeline-observer.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -36,8 +37,8 @@ export class PendingAppend implements QueueItem<PendingAppend> {
   readonly condition: ConditionProgress | null;
   /** How many times its group has lost the race for a commit. */
   races = 0;
-  /** The set that {@link AbortWatch} keeps it in until it is answered. */
-  watchedIn: Set<PendingAppend> | null = null;
+  /** Where {@link AbortWatch} keeps it until it is answered. */
+  watchedIn: ChurningMap<PendingAppend, PendingAppend> | null = null;
 
   previous: PendingAppend | null = null;
   next: PendingAppend | null = null;

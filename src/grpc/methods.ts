@@ -170,6 +170,7 @@ function eventStore(
       filter: (target) => (target.kind === 'all' ? target.filter : null),
       run: (request, signal, call) => pipelineOf(call).subscribe(request, signal),
       encode: (message) => encodeSubscriptionMessage(message, pipeline.identity),
+      framed: true,
       endless: true,
     }),
     ...metadataMethods(pipelineOf, forwarder),

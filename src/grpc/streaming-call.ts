@@ -24,6 +24,8 @@ export interface StreamingMethod<Request, Message> {
   /** The filter of a request, which the call keeps. Omit it if requests have no filter. */
   readonly filter?: (request: Request) => Filter | null;
   readonly encode: (message: Message) => Uint8Array;
+  /** Whether `encode` adds the gRPC prefix, which saves a copy. Default: false. */
+  readonly framed?: boolean;
   /** Whether the stream has no end of its own. The server then ends the call when it stops. */
   readonly endless: boolean;
 }
@@ -74,7 +76,8 @@ export class StreamingCall<Request, Message> extends ServerCall {
   /** Never rejects. */
   async #pump(request: Request): Promise<void> {
     try {
-      await this.sendAll(this.#definition.run(request, this.signal, this), this.#definition.encode);
+      const { run, encode, framed } = this.#definition;
+      await this.sendAll(run(request, this.signal, this), encode, framed);
     } catch (error) {
       this.fail(error);
     }

@@ -5,6 +5,8 @@
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { validateStreamId } from '../domain/validate-text.ts';
 import { invalidArgument } from '../domain/validate-text.ts';
+import { TurnMemo } from '../lib/turn-memo.ts';
+import { varintLength, writeVarint } from '../lib/varint.ts';
 import type { SubscriptionMessage, SubscriptionStart, SubscriptionTarget } from '../pipeline/event-pipeline.ts';
 import { toFilter } from './filter-request.ts';
 import { toStoreIdentity } from './store-identity.ts';
@@ -54,13 +56,14 @@ function startOf(start: { $case: 'end' } | undefined): SubscriptionStart {
 }
 
 /**
- * The SubscribeResponse message for one message of a subscription. `identity` is that of the store.
+ * The SubscribeResponse message for one message of a subscription, with its gRPC prefix. `identity`
+ * is that of the store. Subscribers of the same events may get the same bytes.
  */
 export function encodeSubscriptionMessage(message: SubscriptionMessage, identity: StoreIdentity | null): Uint8Array {
   const store = identity ?? undefined;
   switch (message.kind) {
     case 'events':
-      return eventsResponse(message.batch.wire);
+      return eventsResponses.get(message.batch.wire);
     case 'confirmed':
       return encode({
         $case: 'confirmed',
@@ -76,23 +79,27 @@ export function encodeSubscriptionMessage(message: SubscriptionMessage, identity
 }
 
 function encode(kind: SubscribeResponse['kind']): Uint8Array {
-  return SubscribeResponse.encode({ kind }).finish();
+  return framed([], SubscribeResponse.encode({ kind }).finish());
 }
 
 /** Field 2, length-delimited. */
 const EVENTS_TAG = 18;
+const PREFIX_BYTES = 5;
 
-/** A SubscribeResponse with the ReadResponse message `wire` as its field `events`. */
-function eventsResponse(wire: Uint8Array): Uint8Array {
-  let prefix = 2;
-  for (let rest = wire.length >>> 7; rest > 0; rest >>>= 7) prefix++;
-  const bytes = Buffer.allocUnsafe(prefix + wire.length);
-  bytes[0] = EVENTS_TAG;
-  let rest = wire.length;
-  for (let at = 1; at < prefix; at++) {
-    bytes[at] = at === prefix - 1 ? rest : (rest & 0x7f) | 0x80;
-    rest >>>= 7;
-  }
-  bytes.set(wire, prefix);
+/** For a ReadResponse message, the SubscribeResponse that has it as its field `events`. */
+const eventsResponses = new TurnMemo((wire: Uint8Array) => {
+  const head = new Uint8Array(1 + varintLength(wire.length));
+  head[0] = EVENTS_TAG;
+  writeVarint(head, 1, wire.length);
+  return framed(head, wire);
+});
+
+/** Source: gRPC over HTTP/2, "Length-Prefixed-Message". */
+function framed(head: ArrayLike<number>, rest: Uint8Array): Uint8Array {
+  const bytes = Buffer.allocUnsafe(PREFIX_BYTES + head.length + rest.length);
+  bytes[0] = 0;
+  bytes.writeUInt32BE(head.length + rest.length, 1);
+  bytes.set(head, PREFIX_BYTES);
+  bytes.set(rest, PREFIX_BYTES + head.length);
   return bytes;
 }

@@ -4,19 +4,37 @@
  * append is passed on without a copy.
  */
 import { defined } from '../../lib/assert.ts';
+import { TurnMemo } from '../../lib/turn-memo.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 import type { EventBatch } from '../event-pipeline.ts';
 
+/** The events of an append with ordinals from <= n < to. */
+interface Piece {
+  readonly append: StoredAppend;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Lets builders that take the same events in the same turn of the event loop share their bytes. */
+export type SharedBatches = TurnMemo<readonly Piece[], Uint8Array>;
+
+/** Creates what builders need to share batches. */
+export function sharedBatches(): SharedBatches {
+  return new TurnMemo(joined, areSame);
+}
+
 export class BatchBuilder {
   readonly #bytesMax: number;
-  #pieces: Uint8Array[] = [];
+  readonly #shared: SharedBatches | null;
+  #pieces: Piece[] = [];
   #bytes = 0;
   #count = 0;
   #lastRevision = 0;
   #lastPosition = 0;
   #full = false;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, shared: SharedBatches | null = null) {
+    this.#shared = shared;
     this.#bytesMax = bytesMax;
   }
 
@@ -38,7 +56,7 @@ export class BatchBuilder {
   add(append: StoredAppend, from: number, to: number): number {
     const end = this.#fitting(append, from, to);
     if (end > from) {
-      this.#pieces.push(append.wire(from, end));
+      this.#pieces.push({ append, from, to: end });
       this.#bytes += append.wireLength(from, end);
       this.#count += end - from;
       this.#lastRevision = append.firstRevision + end - 1;
@@ -72,7 +90,7 @@ export class BatchBuilder {
   take(): EventBatch | null {
     if (this.#count === 0) return null;
     const batch: EventBatch = {
-      wire: joined(this.#pieces, this.#bytes),
+      wire: this.#shared?.get(this.#pieces) ?? joined(this.#pieces),
       count: this.#count,
       lastRevision: this.#lastRevision,
       lastPosition: this.#lastPosition,
@@ -98,13 +116,24 @@ export class BatchBuilder {
   }
 }
 
-function joined(pieces: readonly Uint8Array[], bytes: number): Uint8Array {
-  if (pieces.length === 1) return defined(pieces[0], 'the piece');
-  const whole = new Uint8Array(bytes);
+function joined(pieces: readonly Piece[]): Uint8Array {
+  const views = pieces.map(({ append, from, to }) => append.wire(from, to));
+  if (views.length === 1) return defined(views[0], 'the piece');
+  const whole = new Uint8Array(views.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
+  for (const view of views) {
+    whole.set(view, at);
+    at += view.length;
   }
   return whole;
+}
+
+function areSame(pieces: readonly Piece[], others: readonly Piece[]): boolean {
+  return (
+    pieces.length === others.length &&
+    pieces.every(({ append, from, to }, i) => {
+      const other = others[i];
+      return other?.append === append && other.from === from && other.to === to;
+    })
+  );
 }

@@ -1,6 +1,7 @@
 /**
  * Makes live subscriptions wait for memory before they hand out a large batch. The queued events
- * are shared, but each consumer copies its batch, so an event takes memory once per subscriber.
+ * are shared, but consumers share a batch only if they take it together. So an event may take
+ * memory once per subscriber.
  *
  * A reservation lasts until the next turn of the event loop. By then, the consumer has dropped its
  * copy or counts it itself.

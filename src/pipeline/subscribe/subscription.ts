@@ -16,6 +16,7 @@ import type { StoredAppend } from '../../storage/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { EventBatch, SubscriptionMessage, SubscriptionTarget, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from '../read/batch-builder.ts';
+import type { SharedBatches } from '../read/batch-builder.ts';
 import { CatchUpPass } from './catch-up-pass.ts';
 import type { LiveConsumer, LiveEvents } from './live-consumer.ts';
 import type { LiveHub } from './live-hub.ts';
@@ -32,6 +33,7 @@ export interface SubscriptionContext {
   readonly settings: SubscriptionSettings;
   readonly observer: SubscriptionObserver;
   readonly slices: WorkSlices;
+  readonly batches: SharedBatches;
   /** Null: live batches are not counted. */
   readonly memory: LiveMemory | null;
 }
@@ -81,7 +83,7 @@ export class Subscription implements LiveConsumer {
     this.#filter = filter;
     this.#progress = new Progress(target, hub.end);
     this.#queue = new LiveQueue({ appends: settings.queueAppendsMax, bytes: settings.queueBytesMax });
-    this.#builder = new BatchBuilder(settings.batchBytesMax);
+    this.#builder = new BatchBuilder(settings.batchBytesMax, context.batches);
     this.#leave = hub.join(this);
   }
 

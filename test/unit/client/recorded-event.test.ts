@@ -30,6 +30,8 @@ const plain = (event: { data: Uint8Array; metadata: Uint8Array }): object => ({
   metadata: Buffer.from(event.metadata).toString('hex'),
 });
 
+const PREFIX_BYTES = 5;
+
 describe('recorded events', () => {
   it('are decoded like by the generated code', () => {
     fc.assert(
@@ -49,7 +51,7 @@ describe('recorded events', () => {
       const event = { ...text, data, metadata: none, revision: 0, position: 9, createdAt: 0, erased: false };
       const wire = ReadResponse.encode({ events: [event] }).finish();
       const batch = { wire, count: 1, lastRevision: 0, lastPosition: 9 };
-      const message = encodeSubscriptionMessage({ kind: 'events', batch }, null);
+      const message = encodeSubscriptionMessage({ kind: 'events', batch }, null).subarray(PREFIX_BYTES);
       const { kind } = SubscribeResponse.decode(message);
       expect(kind?.$case === 'events' && kind.events.events.map(({ data }) => data.length)).toEqual([size]);
       const read = decodeSubscriptionMessage(message);
@@ -83,8 +85,14 @@ describe('messages of a subscription', () => {
     { kind: 'checkpoint', position: 7 },
   ] as const)('$kind arrive as they were sent', (message) => {
     const store = { clusterId: 'c', lineage: 'l' };
-    expect(decodeSubscriptionMessage(encodeSubscriptionMessage(message, store))).toEqual({ ...message, store });
-    expect(decodeSubscriptionMessage(encodeSubscriptionMessage(message, null))).toEqual({ ...message, store: null });
+    expect(decodeSubscriptionMessage(encodeSubscriptionMessage(message, store).subarray(PREFIX_BYTES))).toEqual({
+      ...message,
+      store,
+    });
+    expect(decodeSubscriptionMessage(encodeSubscriptionMessage(message, null).subarray(PREFIX_BYTES))).toEqual({
+      ...message,
+      store: null,
+    });
   });
 
   it('of a later version are ignored', () => {

@@ -2,7 +2,7 @@
 // events.
 import { describe, expect, it } from 'vitest';
 import fc from 'fast-check';
-import { BatchBuilder } from '../../../../src/pipeline/read/batch-builder.ts';
+import { BatchBuilder, sharedBatches } from '../../../../src/pipeline/read/batch-builder.ts';
 import { extendRuns, selectRuns } from '../../../../src/pipeline/read/selection.ts';
 import { compileFilter, matchesFilter } from '../../../../src/domain/compiled-filter.ts';
 import type { EventBatch } from '../../../../src/pipeline/event-pipeline.ts';
@@ -106,6 +106,23 @@ describe('BatchBuilder', () => {
     expect(joined?.wire.buffer).not.toBe(first.bytes.buffer);
     expect(joined?.count).toBe(2);
     expect(builder.take()).toBeNull();
+  });
+
+  it('shares its bytes with builders that take the same events, and with no others', () => {
+    const shared = sharedBatches();
+    const [appends, others] = [stored([[10, 20], [30]]), stored([[11, 21], [31]])];
+    const take = (from: readonly StoredAppend[], first: number, end: number): Uint8Array | undefined => {
+      const builder = new BatchBuilder(10_000, shared);
+      builder.add(nth(from, 0), first, end);
+      builder.add(nth(from, 1), 0, 1);
+      return builder.take()?.wire;
+    };
+    const variants = [() => take(others, 0, 2), () => take(appends, 1, 2), () => take(appends, 0, 1)];
+    for (const variant of variants) {
+      const wire = take(appends, 0, 2);
+      expect(take(appends, 0, 2)).toBe(wire);
+      expect(variant()).not.toEqual(wire);
+    }
   });
 
   it('fills a batch to its last byte, and not beyond', () => {

@@ -114,9 +114,14 @@ const unavailable: ReadonlySet<number> = new Set([
   Code.CANCELLED,
 ]);
 
+/** What grpc-js says when an overloaded server has reset the call. */
+const ENHANCE_YOUR_CALM = 'Bandwidth exhausted';
+
 /** A status without details comes from the transport of either side. */
 function errorFromCode(code: number, message: string, options?: ErrorOptions): Error {
-  const cut = code === INTERNAL && message.startsWith('Received RST_STREAM');
+  const cut =
+    (code === INTERNAL && message.startsWith('Received RST_STREAM')) ||
+    (code === RESOURCE_EXHAUSTED && message.startsWith(ENHANCE_YOUR_CALM));
   if (cut || unavailable.has(code)) return new UnavailableError('UNAVAILABLE', message, options);
   if (code === DEADLINE_EXCEEDED) return new DeadlineExceededError(message, false, options);
   // Without details, this means that the message exceeds the transport's size limit.

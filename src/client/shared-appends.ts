@@ -16,6 +16,8 @@ import { IDLE_MILLIS, SILENCE_MILLIS, UnorderedCall } from './unordered-call.ts'
 
 /** How long appends are unary calls after the shared call did not work. */
 const UNARY_MILLIS = 60_000;
+/** The same after the server had no place for it. */
+const REFUSED_MILLIS = 1_000;
 /** Appends that got no answer in the time that their callers allowed end with these codes. */
 const GIVEN_UP: ReadonlySet<unknown> = new Set([Code.DEADLINE_EXCEEDED, Code.CANCELLED]);
 
@@ -73,7 +75,10 @@ export class SharedAppends {
       if (isUnknown || (isStuck && GIVEN_UP.has(codeOf(error)))) {
         line.unaryUntil = failedAt + UNARY_MILLIS;
       }
-      if (isUnknown) return this.#unary(client, attempt);
+      // A server that has no place for another streaming call still has some for unary calls.
+      const isRefused = !shared.isAnswered && codeOf(error) === Code.RESOURCE_EXHAUSTED;
+      if (isRefused) line.unaryUntil = failedAt + REFUSED_MILLIS;
+      if (isUnknown || isRefused) return this.#unary(client, attempt);
       throw error;
     }
   }

@@ -4,6 +4,7 @@
  * Invariant: a call is live from its arrival to its end; an idle server has no live calls.
  */
 import type { ByteBudget } from '../lib/byte-budget.ts';
+import { ChurningMap } from '../lib/churning-map.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { CancelTimer } from '../lib/clock.ts';
 import type { CallObserver } from '../telemetry/call-observer.ts';
@@ -12,6 +13,7 @@ import { CallPlaces } from './admission/call-places.ts';
 import { CallTurns } from './admission/call-turns.ts';
 import { ExpendableStreams } from './admission/expendable-streams.ts';
 import type { KeptRequests } from './admission/kept-requests.ts';
+import { StalledCalls } from './admission/stalled-calls.ts';
 import type { CallStream } from './call-stream.ts';
 import type { FailureReporter } from './failure-reporter.ts';
 import type { IntakeCall } from './request-intake.ts';
@@ -75,8 +77,9 @@ export class CallContext {
   readonly places: CallPlaces;
   /** Streams that any client can keep open for free. Limited to a quarter of `places`. */
   readonly expendable: ExpendableStreams;
+  readonly stalled: StalledCalls;
   /** In the order of arrival. */
-  readonly #live = new Set<LiveCall>();
+  readonly #live = new ChurningMap<LiveCall, LiveCall>();
   #cancelSweep: CancelTimer | null = null;
   #draining = false;
 
@@ -97,6 +100,7 @@ export class CallContext {
     const callsMax = parts.memory?.callsMax ?? Infinity;
     this.places = new CallPlaces(callsMax);
     this.expendable = new ExpendableStreams(Math.ceil(callsMax / 4));
+    this.stalled = new StalledCalls(parts.clock);
     this.turns = new CallTurns(parts.clock, callsMax);
     this.messageTurns = new CallTurns(parts.clock, Infinity, Infinity);
   }
@@ -108,7 +112,7 @@ export class CallContext {
 
   /** Records that a call has arrived. */
   add(call: LiveCall): void {
-    this.#live.add(call);
+    this.#live.set(call, call);
     if (call.expiresAt !== null) this.#cancelSweep ??= this.#sweepLater();
   }
 
@@ -125,7 +129,7 @@ export class CallContext {
   /** Tells every call that the server is stopping. */
   drain(): void {
     this.#draining = true;
-    for (const call of [...this.#live]) call.drain();
+    for (const call of this.#live.values()) call.drain();
   }
 
   /** One timer for all calls: one per call would cost more than the call's own work. */
@@ -134,7 +138,7 @@ export class CallContext {
       this.#cancelSweep = null;
       const now = this.clock.monotonicMillis();
       let bounded = false;
-      for (const call of [...this.#live]) {
+      for (const call of this.#live.values()) {
         if (call.expiresAt === null) continue;
         if (call.expiresAt <= now) call.expire();
         bounded ||= this.#live.has(call);

@@ -5,11 +5,12 @@
 import { ServerInterceptingCall } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
 import { StoreError } from '../domain/errors.ts';
+import { TurnMemo } from '../lib/turn-memo.ts';
 import { callStatus, failureOf } from '../wire/status.ts';
 import type { CallStatus } from '../wire/status.ts';
 import { PacedListener } from './admission/paced-listener.ts';
 import type { CallContext } from './call-context.ts';
-import { callerOf, streamOf } from './call-stream.ts';
+import { callerOf, isKeptOpen, streamOf } from './call-stream.ts';
 import type { CallSession } from './call-stream.ts';
 import type { MethodShape } from './call-transport.ts';
 import type { ServerCall } from './server-call.ts';
@@ -30,25 +31,25 @@ export interface InterceptorOptions {
 /** An intercepted call. Our call gets its events instead of the library's listener. */
 class DirectCall extends ServerInterceptingCall {
   readonly #base: ServerInterceptingCallInterface;
-  readonly #create: DirectMethod['create'];
+  readonly #method: DirectMethod;
   readonly #context: CallContext;
 
-  constructor(base: ServerInterceptingCallInterface, create: DirectMethod['create'], context: CallContext) {
+  constructor(base: ServerInterceptingCallInterface, method: DirectMethod, context: CallContext) {
     super(base);
     this.#base = base;
-    this.#create = create;
+    this.#method = method;
     this.#context = context;
   }
 
   override start(): void {
-    startCall(this.#base, this.#create, this.#context);
+    startCall(this.#base, this.#method, this.#context);
   }
 }
 
 /** Gives a new call a place and begins it, or refuses it. */
 export function startCall(
   base: ServerInterceptingCallInterface,
-  create: DirectMethod['create'],
+  { create, responseStream }: DirectMethod,
   context: CallContext,
 ): void {
   const stream = streamOf(base);
@@ -57,8 +58,10 @@ export function startCall(
   if (stream.destroyed || stream.closed) return;
   const { memory, places, messageTurns } = context;
   const caller = callerOf(base);
-  if (places.isFullFor(caller)) {
-    base.sendStatus(tooManyCalls(places.max));
+  while (places.isFullFor(caller, responseStream ? 'streaming' : 'single')) {
+    if (!responseStream && places.areShort && context.stalled.freeOne()) continue;
+    base.sendStatus(refusals.get(places.max));
+    if (isKeptOpen(stream)) context.expendable.add(stream);
     return;
   }
   const call = create(base);
@@ -67,6 +70,9 @@ export function startCall(
   // It waited for its turn while the server began to stop. An endless call would delay the stop.
   if (context.draining) call.drain();
 }
+
+/** Thousands of calls may be refused at once, and a stack trace for each would be slow. */
+const refusals = new TurnMemo(tooManyCalls);
 
 function tooManyCalls(limit: number): CallStatus {
   const message = `the server takes ${limit} calls at once, and fewer from one connection; nothing was done, try again later`;
@@ -78,12 +84,12 @@ export function directInterceptor(
   methods: readonly DirectMethod[],
   { context, called }: InterceptorOptions,
 ): ServerInterceptor {
-  const byPath = new Map(methods.map((method) => [method.path, method.create]));
+  const byPath = new Map(methods.map((method) => [method.path, method]));
   return (definition, base) => {
     const { session } = streamOf(base);
     // A call has no session after its connection is closed.
     if (session !== undefined) called?.(session);
-    const create = byPath.get(definition.path);
-    return create === undefined ? new ServerInterceptingCall(base) : new DirectCall(base, create, context);
+    const method = byPath.get(definition.path);
+    return method === undefined ? new ServerInterceptingCall(base) : new DirectCall(base, method, context);
   };
 }

@@ -146,12 +146,22 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     streamOf(this.#base).close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 
+  /** See `StalledCall`. */
+  giveWay(): void {
+    const stream = streamOf(this.#base);
+    stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    // Without this, it would wait for a client that reads nothing.
+    stream.destroy();
+    this.#close();
+  }
+
   /**
    * Counts the memory of a request until {@link letGo} or the end of the call. To be called with
    * each received message.
    */
   protected hold(message: Uint8Array): void {
-    const { memory } = this.context;
+    const { memory, stalled } = this.context;
+    if (!this.#ended) stalled.remove(this);
     if (memory === null) return;
     if (message.length > UNCOUNTED_BYTES && !this.#ended) {
       const bytes = COPIES * message.length;
@@ -257,6 +267,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   protected readMore(): void {
+    this.#awaitClient();
     this.#base.startRead();
   }
 
@@ -340,11 +351,16 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#ended = true;
     this.admitted?.ended(code, this.target);
     this.context.remove(this);
+    this.#awaitClient();
     this.context.observer.callFinished(this.method, code, this.context.clock.monotonicMillis() - this.#startedAt);
     this.#release?.();
     this.stopKeeping();
     if (this.#held > 0) this.context.memory?.requests.release(this.#held);
     this.#held = 0;
+  }
+
+  #awaitClient(): void {
+    if (this.expiresAt !== null && !this.#closed) this.context.stalled.add(this);
   }
 
   /** Counts the memory of a response. Returns the bytes to release when the client has it. */
@@ -366,6 +382,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     if (this.#closed) return;
     this.#closed = true;
     this.context.places.leave(this.#caller);
+    this.context.stalled.remove(this);
     this.#taken(this.#untaken);
     const stream = streamOf(this.#base);
     if (isKeptOpen(stream)) this.context.expendable.add(stream);

@@ -25,7 +25,11 @@ for (let first = true; ;) {
   began = performance.now();
   for (let done = false; !done;) {
     try {
-      await client.append('honest', [{ id, type: 'ticked', data: {} }]);
+      const events = [{ id, type: 'ticked', data: {} }];
+      // Appends share a call that stays open. A transaction needs a new one, like other clients.
+      await (appends % 2 === 0
+        ? client.append('honest', events)
+        : client.transaction([{ streamId: 'honest', events }]));
       done = true;
     } catch (error) {
       refusals += 1;

@@ -16,7 +16,7 @@ ${cases.map(({ name }) => name).join('\n')}`);
 }
 
 const chosen = cases.filter(({ name }) => values.only?.includes(name) ?? true);
-const cell = (text: string): string => text.replaceAll(/\s+/g, ' ').replaceAll('|', '/').slice(0, 300);
+const cell = (text: string): string => text.replaceAll(/\s+/g, ' ').replaceAll('|', '/').slice(0, 1_000);
 console.log('| case | limit | measured | verdict |\n| --- | --- | --- | --- |');
 let held = 0;
 for (const abuse of chosen) {

@@ -3,11 +3,22 @@
  * and one connection never gets all of them. The rule is the one by which addresses share the
  * places for connections (`src/net/connection-places.ts`). It does not apply to addresses here,
  * because many clients may share one.
+ *
+ * A few connections could still take all places together, and streaming calls may keep them
+ * forever. So the last places are reserved for calls with a single response, and for connections
+ * that have hardly any calls.
  */
 import { SHARE_OF_FREE } from '../../net/connection-places.ts';
 
 /** Whose calls they are: the HTTP/2 session of a connection, or the address of a new one. */
 export type Caller = object | string;
+
+/** The share of all places that a call must leave free, by how many calls its connection has. */
+const RESERVED = { streaming: { many: 1 / 8, few: 1 / 16 }, single: { many: 1 / 32, few: 0 } };
+const MANY_CALLS = 4;
+
+/** Whether a call has one response or a stream of them. */
+export type CallKind = keyof typeof RESERVED;
 
 export class CallPlaces {
   readonly max: number;
@@ -24,9 +35,16 @@ export class CallPlaces {
     return this.#count;
   }
 
-  /** Whether there is no place for another call of this caller. */
-  isFullFor(caller: Caller): boolean {
-    return (this.#byCaller.get(caller) ?? 0) >= SHARE_OF_FREE * (this.max - this.#count);
+  /** Whether only the places are left that streaming calls never get. */
+  get areShort(): boolean {
+    return this.#count >= this.max * (1 - RESERVED.streaming.few);
+  }
+
+  /** Whether this caller has no place for another call. Without `kind`, none is reserved. */
+  isFullFor(caller: Caller, kind?: CallKind): boolean {
+    const held = this.#byCaller.get(caller) ?? 0;
+    const reserved = kind === undefined ? 0 : RESERVED[kind][held < MANY_CALLS ? 'few' : 'many'];
+    return held >= SHARE_OF_FREE * (Math.ceil(this.max * (1 - reserved)) - this.#count);
   }
 
   /** Counts a call. Each needs one {@link leave}. */

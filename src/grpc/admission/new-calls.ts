@@ -3,7 +3,6 @@
  * call is the library's own work. The library has no hook for this: its interceptors see a call
  * only after that work. Must not know methods.
  */
-import { constants } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
@@ -11,6 +10,7 @@ import type { CallStream } from '../call-stream.ts';
 import type { CallTurns } from './call-turns.ts';
 import { dropLongTimeout } from '../long-timeouts.ts';
 import type { Headers } from '../long-timeouts.ts';
+import { RefusedStreams } from './refused-streams.ts';
 import { cleanHeaders, HEADER_BYTES_MAX } from './request-headers.ts';
 
 type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: Headers) => void;
@@ -28,6 +28,7 @@ const HEADERS_TOO_LARGE = {
  */
 export function receiveCalls(server: Server, turns: CallTurns): void {
   const handler = Reflect.get(server, '_streamHandler') as StreamHandler;
+  const refused = new RefusedStreams();
   const receive: StreamHandler = function (this: Server, interceptors, stream, headers) {
     // The library listens only to calls that begin. An error without a listener ends the process.
     stream.on('error', () => undefined);
@@ -39,16 +40,17 @@ export function receiveCalls(server: Server, turns: CallTurns): void {
     };
     if (!cleanHeaders(headers)) {
       if (!stream.destroyed && !stream.closed) stream.respond(HEADERS_TOO_LARGE, { endStream: true });
-    } else {
-      beginInTurn(stream, turns, begin);
+    } else if (!beginInTurn(stream, turns, begin)) {
+      refused.refuse(stream);
     }
   };
   Reflect.set(server, '_streamHandler', receive);
 }
 
-/** Runs `begin` in the turn of the stream's connection, or resets the stream if too many wait. */
-export function beginInTurn(stream: CallStream, turns: CallTurns, begin: () => void): void {
+/** Runs `begin` in the turn of the stream's connection. False: too many calls are waiting. */
+export function beginInTurn(stream: CallStream, turns: CallTurns, begin: () => void): boolean {
   const caller = stream.session ?? stream;
-  if (turns.isFullFor(caller)) stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-  else turns.run(caller, begin);
+  if (turns.isFullFor(caller)) return false;
+  turns.run(caller, begin);
+  return true;
 }

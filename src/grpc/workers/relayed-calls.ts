@@ -3,6 +3,7 @@
  * arrived on the core's own thread, so all limits on calls hold for all workers together.
  */
 import { EventEmitter } from 'node:events';
+import { constants } from 'node:http2';
 import { Metadata } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
 import { defined } from '../../lib/assert.ts';
@@ -53,11 +54,12 @@ export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [C
       const session = defined(sessions.get(sessionId), 'the session of a new call');
       const call = new RelayedCall(id, session, deadline, origin);
       calls.set(id, call);
-      beginInTurn(call, context.turns, () => {
+      const isTaken = beginInTurn(call, context.turns, () => {
         if (call.isFinished) return;
         called?.(session);
-        startCall(call, defined(methods[method], 'the method of a new call').create, context);
+        startCall(call, defined(methods[method], 'the method of a new call'), context);
       });
+      if (!isTaken) call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     },
     message: (id, message, isLast, taken) => {
       const call = calls.get(id);

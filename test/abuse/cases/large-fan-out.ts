@@ -26,7 +26,8 @@ export const fanOut: Attack = async (context, address, millis) => {
   const open = (method: string, request: Fields): Promise<unknown> => {
     const { stream: call, status } = new RawStream(session, method);
     call.on('data', (chunk: Buffer) => (bytes += chunk.length)).write(framed(encodeFields(request)));
-    return Promise.race([status, new Promise((resolve) => call.once('data', resolve))]);
+    // A refused call does not close, because this side stays open.
+    return Promise.race([status, new Promise((resolve) => call.once('data', resolve).once('end', resolve))]);
   };
   const subscribe = async (_: unknown, at: number): Promise<void> => {
     await writer.groups.create(`${stream}-${at}`, { stream });

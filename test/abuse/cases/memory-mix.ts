@@ -24,6 +24,7 @@ const ATTACKS = [
 ] as const satisfies readonly (readonly [string, Attack])[];
 const LANES = 3;
 const TURN_MILLIS = 3_000;
+const LATE_MILLIS = 20_000;
 
 /** Runs random attacks in several lanes, one after the other in each. */
 export const mix: Attack = async (context, address, millis) => {
@@ -33,7 +34,10 @@ export const mix: Attack = async (context, address, millis) => {
   await repeat(LANES, millis, async () => {
     const [name, attack] = nth(ATTACKS, random.below(ATTACKS.length));
     done.set(name, (done.get(name) ?? 0) + 1);
+    const late = setInterval(() => console.error(`memory-mix: still waiting for ${name} (seed ${seed})`), LATE_MILLIS);
+    context.defer(() => clearInterval(late));
     await attack(context, address, TURN_MILLIS);
+    clearInterval(late);
   });
   return `${[...done].map(([name, times]) => `${times} x ${name}`).join(', ')} (seed ${seed})`;
 };

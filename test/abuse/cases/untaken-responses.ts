@@ -22,7 +22,9 @@ export const leaveResponses: Attack = async (context, address, millis) => {
   const writer = new GraveyarClient(address, { deadlineMillis: 60_000 });
   context.defer(() => writer.close());
   const event = { type: 'large', data: Buffer.alloc(15 * MiB), contentType: 'application/octet-stream' };
-  for (let count = 0; count < EVENTS; count++) await writer.append('large', [event]);
+  // Other attacks at the same time may leave no memory for them.
+  const append = (): Promise<unknown> => writer.append('large', [event]).catch(() => undefined);
+  await Promise.all(Array.from({ length: EVENTS }, append));
   const session = await connectRaw(address, { initialWindowSize: 0 });
   context.defer(() => session.destroy());
   const end = performance.now() + millis;

@@ -126,6 +126,7 @@ describe('a status without details', () => {
     [14, 'UnavailableError', 'UNAVAILABLE', 'no connection'],
     [1, 'UnavailableError', 'UNAVAILABLE', 'cut'],
     [13, 'UnavailableError', 'UNAVAILABLE', 'Received RST_STREAM with code 2'],
+    [8, 'UnavailableError', 'UNAVAILABLE', 'Bandwidth exhausted or memory limit exceeded'],
     [13, 'GraveyarError', 'INTERNAL', 'something else'],
     [4, 'DeadlineExceededError', 'DEADLINE_EXCEEDED', 'late'],
     [8, 'InvalidArgumentError', 'INVALID_ARGUMENT', 'too large'],

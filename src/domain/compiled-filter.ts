@@ -68,12 +68,16 @@ export function matchesFilter(filter: CompiledFilter, event: EventFacts): boolea
   return filter.test(filter.scope === 'stream' ? event.streamId : event.type);
 }
 
+function keyOf({ kind, showsTombstones }: Filter, text: string): string {
+  return `${kind}${showsTombstones === true ? '+tombstones' : ''} ${text}`;
+}
+
 function prefixFilter(filter: Filter, scope: TextFilter['scope'], prefix: string): TextFilter {
-  return { filter, key: `${filter.kind} ${prefix}`, cost: 0, scope, test: (text) => text.startsWith(prefix) };
+  return { filter, key: keyOf(filter, prefix), cost: 0, scope, test: (text) => text.startsWith(prefix) };
 }
 
 function patternFilter(filter: Filter, scope: TextFilter['scope'], text: string, field: string): TextFilter {
   const pattern = compilePattern(text, field);
   const memo = new BoundedMemo(MEMO_CAPACITY, (input: string) => pattern.test(input));
-  return { filter, key: `${filter.kind} ${text}`, cost: pattern.cost, scope, test: (input) => memo.get(input) };
+  return { filter, key: keyOf(filter, text), cost: pattern.cost, scope, test: (input) => memo.get(input) };
 }

@@ -9,9 +9,19 @@ import type { Query } from './query.ts';
  * unless they are anchored. One look-ahead is possible, at the start: `^(?!A)B` matches text that
  * begins with B but not with A.
  */
-export type Filter =
+export type Filter = (
   | { readonly kind: 'stream-prefix'; readonly prefix: string }
   | { readonly kind: 'type-prefix'; readonly prefix: string }
   | { readonly kind: 'type-regex'; readonly pattern: string }
   | { readonly kind: 'stream-regex'; readonly pattern: string }
-  | { readonly kind: 'query'; readonly query: Query };
+  | { readonly kind: 'query'; readonly query: Query }
+) & {
+  /**
+   * Tests a tombstone as the event `$streamDeleted` of its stream, and not as it is stored. Ignored
+   * for queries. Consumer groups do not keep it.
+   */
+  readonly showsTombstones?: true;
+};
+
+/** The type of a tombstone for a filter that shows them. */
+export const TOMBSTONE_TYPE = '$streamDeleted';

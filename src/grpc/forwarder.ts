@@ -146,7 +146,8 @@ function mayPassOn({ requiresLeader, forwarded, isBoundToConnection }: CallFacts
   return !requiresLeader && !forwarded && !isBoundToConnection;
 }
 
-function isServiceError(error: unknown): error is ServiceError {
+/** Whether `error` comes from a client call of grpc-js. */
+export function isServiceError(error: unknown): error is ServiceError {
   return error instanceof Error && 'metadata' in error && 'details' in error;
 }
 

@@ -17,6 +17,7 @@ import { ServerCall } from './server-call.ts';
 
 /** One relayed session. */
 export class SessionRelay extends ServerCall {
+  override readonly expiresAt: number | null;
   readonly #forwarder: Forwarder;
   readonly #path: string;
   #upstream: RawDuplex | null = null;
@@ -31,8 +32,11 @@ export class SessionRelay extends ServerCall {
     method: string,
     path: string,
     forwarder: Forwarder,
+    hasOneResponse = false,
   ) {
-    super(base, context, method, context.clock.monotonicMillis());
+    const now = context.clock.monotonicMillis();
+    super(base, context, method, now);
+    this.expiresAt = hasOneResponse ? now + context.unaryMillisMax : null;
     this.#path = path;
     this.#forwarder = forwarder;
     context.add(this);
@@ -56,12 +60,13 @@ export class SessionRelay extends ServerCall {
     this.hold(message);
     upstream.write(asBuffer(message), () => {
       this.letGo(message.length);
-      if (!this.ended) this.readMore();
+      if (!this.ended && !this.#halfClosed) this.readMore();
     });
   }
 
   onReceiveHalfClose(): void {
     this.#halfClosed = true;
+    if (!this.ended) this.context.stalled.remove(this);
     this.#upstream?.end();
   }
 
@@ -72,9 +77,16 @@ export class SessionRelay extends ServerCall {
   }
 
   drain(): void {
+    // A call with one response finishes within its time limit.
+    if (this.expiresAt !== null) return;
     this.#draining = true;
     if (this.#upstream === null) this.#endDrained();
     else this.#upstream.end();
+  }
+
+  /** The error for the client when the call to the leader has failed with `error`. */
+  protected failureOf(error: unknown): unknown {
+    return asFailure(error);
   }
 
   #begin(upstream: RawDuplex): void {
@@ -95,9 +107,13 @@ export class SessionRelay extends ServerCall {
   /** Relays the leader's responses. Never rejects. */
   async #answer(upstream: RawDuplex): Promise<void> {
     try {
-      await forEachArriving<Buffer>(upstream, (message) => this.sendFlushed(message));
+      await forEachArriving<Buffer>(upstream, (message) => {
+        const flushed = this.sendFlushed(message);
+        // With one response, the call ends at once, and then gives way if its client stalls.
+        return this.expiresAt === null ? flushed : Promise.resolve();
+      });
     } catch (error) {
-      this.fail(asFailure(error));
+      this.fail(this.failureOf(error));
       return;
     }
     if (this.#draining) this.#endDrained();

@@ -4,6 +4,7 @@
  * Invariant: the requests that a call keeps are counted, and have at most `limits.requestBytes`.
  */
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import { notServing } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { countText, invalidArgument } from '../domain/validate-text.ts';
 import type { ServedCall } from '../grpc/access/identified-call.ts';
@@ -13,6 +14,12 @@ import type { CallFactory } from '../grpc/unary-call.ts';
 
 /** The memory overhead of a decoded event, as an equivalent message length. */
 export const DECODED_EVENT_BYTES = 384;
+
+/**
+ * The last message of a forwarded call. A half-close does not prove that the call is complete:
+ * grpc-js also sends one when the follower cancels the call.
+ */
+export const END_OF_REQUESTS = new Uint8Array(0);
 
 /** Collects the requests of one call. */
 export interface Collector {
@@ -37,6 +44,7 @@ class CollectingCall extends ServerCall {
   /** Whether a request was taken, and the next one was not asked for. */
   #wantsMore = false;
   #reading = false;
+  #hasEndOfRequests = false;
 
   constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, collector: Collector) {
     const now = context.clock.monotonicMillis();
@@ -50,14 +58,9 @@ class CollectingCall extends ServerCall {
     this.collect(message);
     if (this.ended) return;
     try {
-      this.#bytes += message.length;
-      this.#count += 1;
-      if (this.#bytes > limits.requestBytes) {
-        throw invalidArgument('request', 'is too large', `${countText(limits.requestBytes)} bytes in all messages`);
-      }
-      this.collectDecoded(DECODED_EVENT_BYTES * this.#collector.add(message));
-      this.checkMemory();
-      this.keep(message);
+      if (this.#hasEndOfRequests) throw invalidArgument('request', 'must not follow the end marker');
+      if (message.length === 0 && this.forwarded) this.#hasEndOfRequests = true;
+      else this.#take(message);
       this.#wantsMore = true;
       this.#readOn();
     } catch (error) {
@@ -73,7 +76,9 @@ class CollectingCall extends ServerCall {
     // The library reports a half-close too when the client has cancelled the call.
     if (this.ended || this.isCallerGone) return;
     this.stopKeeping();
+    this.context.stalled.remove(this);
     try {
+      if (this.forwarded && !this.#hasEndOfRequests) throw notServing('the forwarded call is incomplete');
       this.#collector.run(this.signal, this).then(this.#answer, this.#refuse);
     } catch (error) {
       this.fail(error);
@@ -82,6 +87,17 @@ class CollectingCall extends ServerCall {
 
   drain(): void {
     // The call finishes within its time limit.
+  }
+
+  #take(message: Uint8Array): void {
+    this.#bytes += message.length;
+    this.#count += 1;
+    if (this.#bytes > limits.requestBytes) {
+      throw invalidArgument('request', 'is too large', `${countText(limits.requestBytes)} bytes in all messages`);
+    }
+    this.collectDecoded(DECODED_EVENT_BYTES * this.#collector.add(message));
+    this.checkMemory();
+    this.keep(message);
   }
 
   /** A loop, because the library delivers buffered messages synchronously. */

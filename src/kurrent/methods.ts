@@ -28,6 +28,7 @@ import { appendRecordsMethod } from './session/append-records.ts';
 import { appendSessionMethod } from './session/append-session.ts';
 import { sessionErrorStatus } from './session/session-errors.ts';
 import { userMethods } from './users.ts';
+import { leaderWrites, withLeaderStatus } from './write-relay.ts';
 
 const identity = (message: Uint8Array): Uint8Array => message;
 const nothing = (): null => null;
@@ -37,12 +38,13 @@ export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster, access 
   const { clock } = context;
   const admin = cluster?.admin ?? null;
   const parts: StoreParts = { pipeline, pipelineOf: pipelineForCalls(pipeline, context), cluster: admin, clock };
+  const forwarder = cluster?.forwarder ?? null;
   const streams = {
     read: readMethod(parts),
-    append: appendMethod(parts),
-    batchAppend: batchAppendMethod(parts),
-    delete: deletionMethod(parts, false),
-    tombstone: deletionMethod(parts, true),
+    append: leaderWrites(appendMethod(parts), StreamsService.append, forwarder),
+    batchAppend: leaderWrites(batchAppendMethod(parts), StreamsService.batchAppend, forwarder),
+    delete: leaderWrites(deletionMethod(parts, false), StreamsService.delete, forwarder),
+    tombstone: leaderWrites(deletionMethod(parts, true), StreamsService.tombstone, forwarder),
   };
   const getSupportedMethods = unary({ read: nothing, run: () => Promise.resolve(supportedMethods), encode: identity });
   const gossip = unary({
@@ -54,13 +56,16 @@ export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster, access 
     groups === null
       ? []
       : bindMethods(PersistentSubscriptionsService, groupMethods(parts, groups), RULES.groups, context, errorStatus);
-  const session = { appendSession: appendSessionMethod(parts), appendRecords: appendRecordsMethod(parts) };
+  const session = {
+    appendSession: leaderWrites(appendSessionMethod(parts), SessionService.appendSession, forwarder),
+    appendRecords: leaderWrites(appendRecordsMethod(parts), SessionService.appendRecords, forwarder),
+  };
   return [
-    ...bindMethods(StreamsService, streams, RULES.streams, context, errorStatus),
+    ...bindMethods(StreamsService, streams, RULES.streams, context, withLeaderStatus(errorStatus)),
     ...ofGroups,
     ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
     ...bindMethods(OperationsService, operationMethods(admin), RULES.operations, context, errorStatus),
-    ...bindMethods(SessionService, session, RULES.sessions, context, sessionErrorStatus),
+    ...bindMethods(SessionService, session, RULES.sessions, context, withLeaderStatus(sessionErrorStatus)),
     ...bindMethods(ServerFeaturesService, { getSupportedMethods }, RULES.serverFeatures, context, errorStatus),
     ...bindMethods(GossipService, { read: gossip }, RULES.gossip, context, errorStatus),
   ];

@@ -18,12 +18,14 @@ export interface StoreParts {
   readonly clock: Clock;
 }
 
-/** `true`: only the leader may answer. */
-const REQUIRES_LEADER = 'requires-leader';
+/** Whether the client wants only the leader to answer. */
+export function requiresLeader(call: Pick<ServedCall, 'header'>): boolean {
+  return call.header('requires-leader')?.toLowerCase() === 'true';
+}
 
 /** Throws NOT_LEADER when the client wants the leader and this member does not lead. */
 export function checkLeader({ cluster }: StoreParts, call: ServedCall): void {
-  if (cluster === null || call.header(REQUIRES_LEADER)?.toLowerCase() !== 'true') return;
+  if (cluster === null || !requiresLeader(call)) return;
   const leader = cluster.leader();
   if (!leader.self) throw notLeader(leader);
 }

@@ -5,6 +5,9 @@
  * That SDK is slower than the server, which then commits smaller groups, at a higher cost for each
  * append. So our SDK is also measured at the same rate, and BatchAppend with a faster client.
  *
+ * A round is long enough to fill a write buffer of RocksDB, and ends when the server is idle.
+ * Otherwise the slowest load would pay for the flushes and compactions of the others.
+ *
  * Usage: npm run bench:kurrent -- [appends in a round] [rounds]
  */
 import { GraveyarClient } from '../../src/client/index.ts';
@@ -18,9 +21,12 @@ import { loadBatchAppend } from './batch-append-load.ts';
 import { childUsage, totalCpuMillis } from './child-usage.ts';
 import { median } from './median.ts';
 
-const [appends = 50_000, rounds = 5] = process.argv.slice(2).map(Number);
+const [appends = 150_000, rounds = 3] = process.argv.slice(2).map(Number);
 const IN_FLIGHT = 1024;
-const READ_EVENTS = 2 * appends;
+const READ_EVENTS = appends;
+/** A server that uses at most a tick of processor time in this time is idle. */
+const IDLE_MILLIS = 300;
+const TICK_MILLIS = 10;
 const EVENT = { type: 'Counted', data: { text: 'x'.repeat(200) } };
 
 const sdk = (await loadNodePackage('@kurrent/kurrentdb-client')) as Sdk;
@@ -60,6 +66,15 @@ async function appendAtSameRate(): Promise<number> {
   return (await Promise.all(sent)).length;
 }
 
+/** The processor time of the server so far, once it is idle. */
+async function settledCpuMillis(): Promise<number> {
+  for (;;) {
+    const before = totalCpuMillis(childUsage());
+    await pause(IDLE_MILLIS);
+    if (totalCpuMillis(childUsage()) - before <= TICK_MILLIS) return before;
+  }
+}
+
 const count = async (events: AsyncIterable<unknown>): Promise<number> =>
   (await Array.fromAsync(events, () => 0)).length;
 
@@ -80,9 +95,11 @@ for (let round = 0; round <= rounds; round++) {
   for (const { load, micros, rates } of loads) {
     const [before, started] = [totalCpuMillis(childUsage()), performance.now()];
     const done = await load();
+    const rate = (1000 * done) / (performance.now() - started);
+    const after = await settledCpuMillis();
     if (round === 0) continue;
-    rates.push((1000 * done) / (performance.now() - started));
-    micros.push((1000 * (totalCpuMillis(childUsage()) - before)) / done);
+    rates.push(rate);
+    micros.push((1000 * (after - before)) / done);
   }
 }
 for (const { name, micros, rates } of loads) {

@@ -22,7 +22,7 @@ afterEach(async () => {
   await directory.remove();
 }, 60_000);
 
-it('finds the leader, keeps appending when it is killed, and is redirected by a follower', async () => {
+it('finds the leader, keeps appending when it is killed, and writes through a follower', async () => {
   const sdk = await loadSdk('@kurrent/kurrentdb-client');
   const event = (number: number): unknown => sdk.jsonEvent({ type: 'Counted', data: { number } });
   const addresses = cluster.nodes.map(({ address }) => address).join(',');
@@ -44,8 +44,6 @@ it('finds the leader, keeps appending when it is killed, and is redirected by a 
   );
   const direct = sdkClient(sdk, follower.address);
   const last = event(2);
-  const refused = await direct.appendToStream('s', last).catch((error: unknown) => error);
-  expect(refused).toMatchObject({ type: 'not-leader' });
   expect(await direct.appendToStream('s', last)).toMatchObject({ nextExpectedRevision: 2n });
   // Reads have a connection of their own, and want the leader too.
   const events = (): Promise<readonly unknown[]> => eventsOf(direct.readStream('s')).catch(() => []);

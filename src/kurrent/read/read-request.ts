@@ -126,7 +126,7 @@ function startAfter(place: number | 'start' | 'end'): SubscriptionStart {
 }
 
 function filterOf({ filterOption }: Options): Filter | null {
-  return filterOption?.$case === 'filter' ? readFilter(filterOption.filter.filter) : null;
+  return filterOption?.$case === 'filter' ? { ...readFilter(filterOption.filter.filter), showsTombstones: true } : null;
 }
 
 /** Null without a filter: each event has its position. */

@@ -5,6 +5,7 @@
  * as the last event of its stream.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
+import { TOMBSTONE_TYPE } from '../../domain/filter.ts';
 import { decodeRetention } from '../../domain/retention.ts';
 import { subjectOf } from '../../domain/stream-metadata.ts';
 import type { ReadResp_ReadEvent_RecordedEvent as EventMessage } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
@@ -17,7 +18,6 @@ import { writeUuid } from '../uuid.ts';
 export const JSON_TYPE = 'application/json';
 /** Clients know only these two content types. */
 export const BINARY_TYPE = 'application/octet-stream';
-export const TOMBSTONE_TYPE = '$streamDeleted';
 /** The revision of a tombstone: no event can follow. */
 const LAST_REVISION = 2n ** 63n - 1n;
 const NO_BYTES = Buffer.alloc(0);

@@ -88,7 +88,9 @@ export function openAll(
   if (filter?.scope === 'query') {
     return { open: (from) => store.readQuery(filter.query, from, direction), isIndexed: true, store };
   }
-  const streamPrefix = filter?.filter.kind === 'stream-prefix' ? filter.filter.prefix : '';
+  // The index of a stream does not contain its tombstone.
+  const wanted = filter?.filter;
+  const streamPrefix = wanted?.kind === 'stream-prefix' && wanted.showsTombstones !== true ? wanted.prefix : '';
   return { open: (from) => store.readAll(from, direction, streamPrefix), isIndexed: streamPrefix !== '', store };
 }
 

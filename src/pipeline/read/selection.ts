@@ -3,6 +3,9 @@
  * from < to, ascending, never adjacent. It is flat because filters create one for every append.
  */
 import type { CompiledFilter } from '../../domain/compiled-filter.ts';
+import { TOMBSTONE_TYPE } from '../../domain/filter.ts';
+import { decodeRetention } from '../../domain/retention.ts';
+import { subjectOf } from '../../domain/stream-metadata.ts';
 import { unreachable } from '../../lib/assert.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 
@@ -14,6 +17,10 @@ const NONE: Runs = [];
 export function selectRuns(append: StoredAppend, from: number, to: number, filter: CompiledFilter | null): Runs {
   if (from >= to) return NONE;
   if (filter === null) return [from, to];
+  const tombstoned = filter.filter.showsTombstones === true ? tombstonedStream(append) : null;
+  if (tombstoned !== null && filter.scope !== 'query') {
+    return filter.test(filter.scope === 'stream' ? tombstoned : TOMBSTONE_TYPE) ? [from, to] : NONE;
+  }
   switch (filter.scope) {
     case 'stream':
       return filter.test(append.streamId) ? [from, to] : NONE;
@@ -24,6 +31,12 @@ export function selectRuns(append: StoredAppend, from: number, to: number, filte
     default:
       return unreachable(filter, 'filter');
   }
+}
+
+/** The stream that the append tombstones; null if it is not a tombstone. */
+export function tombstonedStream(append: StoredAppend): string | null {
+  const subject = append.isSystem ? subjectOf(append.streamId) : null;
+  return subject !== null && decodeRetention(append.event(0).metadata).state === 'tombstoned' ? subject : null;
 }
 
 function collectRuns(from: number, to: number, wanted: (ordinal: number) => boolean): Runs {

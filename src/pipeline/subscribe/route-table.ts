@@ -5,9 +5,10 @@
  * cached.
  */
 import type { CompiledFilter, TextFilter } from '../../domain/compiled-filter.ts';
+import { TOMBSTONE_TYPE } from '../../domain/filter.ts';
 import { BoundedMemo } from '../../lib/bounded-memo.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
-import { extendRuns } from '../read/selection.ts';
+import { extendRuns, tombstonedStream } from '../read/selection.ts';
 import type { Runs } from '../read/selection.ts';
 import type { LiveConsumer, LiveEvents, LiveRoute } from './live-consumer.ts';
 import { PrefixIndex } from './prefix-index.ts';
@@ -23,6 +24,9 @@ export class RouteTable {
   readonly #streams = new Map<string, Route>();
   readonly #byStream = new TextIndex();
   readonly #byType = new TextIndex();
+  /** The same for filters that show tombstones. */
+  readonly #byShownStream = new TextIndex();
+  readonly #byShownType = new TextIndex();
   readonly #queries = new QueryIndex();
   #everything: Route | null = null;
   #consumers = 0;
@@ -68,18 +72,26 @@ export class RouteTable {
     const stream = this.#streams.get(append.streamId);
     if (stream !== undefined) offer(stream, all);
     for (const route of this.#byStream.matching(append.streamId)) offer(route, all);
-    if (this.#byType.size > 0 || this.#queries.size > 0) this.#routeEvents(append, age);
+    const tombstoned = this.#byShownStream.size + this.#byShownType.size > 0 ? tombstonedStream(append) : null;
+    for (const route of this.#byShownStream.matching(tombstoned ?? append.streamId)) offer(route, all);
+    if (this.#byType.size + this.#byShownType.size + this.#queries.size > 0) {
+      this.#routeEvents(append, age, tombstoned !== null);
+    }
   }
 
   /** Serves the routes that match single events: by type, or by query. */
-  #routeEvents(append: StoredAppend, age: number): void {
+  #routeEvents(append: StoredAppend, age: number, isTombstone: boolean): void {
     const touched: Route[] = [];
-    for (let ordinal = 0; ordinal < append.count; ordinal++) {
-      const facts = append.facts(ordinal);
-      for (const route of this.#byType.matching(facts.type)) {
+    const add = (routes: readonly Route[], ordinal: number): void => {
+      for (const route of routes) {
         route.touch(this.#turn, touched);
         extendRuns(route.runs, ordinal);
       }
+    };
+    for (let ordinal = 0; ordinal < append.count; ordinal++) {
+      const facts = append.facts(ordinal);
+      add(this.#byType.matching(facts.type), ordinal);
+      add(this.#byShownType.matching(isTombstone ? TOMBSTONE_TYPE : facts.type), ordinal);
       this.#queries.matching(facts, (route, filter) => {
         route.touch(this.#turn, touched);
         if (route.lookedAt === ordinal) return;
@@ -107,6 +119,8 @@ export class RouteTable {
   }
 
   #textIndex(filter: TextFilter): TextIndex {
+    if (filter.filter.showsTombstones === true)
+      return filter.scope === 'stream' ? this.#byShownStream : this.#byShownType;
     return filter.scope === 'stream' ? this.#byStream : this.#byType;
   }
 }

@@ -239,6 +239,31 @@ describe.each(packages)('%s', (name) => {
     for (const subscription of subscriptions) await subscription.unsubscribe();
   });
 
+  it.each([
+    ['streamNameFilter', { prefixes: ['order-'] }, ['order-1', 'order-end']],
+    ['streamNameFilter', { regex: '^[^$]' }, ['order-1', 'other', 'order-end']],
+    ['streamNameFilter', { regex: '^[$]|end' }, ['$$order-2', 'order-end']],
+    ['eventTypeFilter', { prefixes: ['$streamDeleted', 'End'] }, ['order-1', 'other', 'order-end']],
+    ['eventTypeFilter', { regex: 'metadata|End' }, ['$$order-2', 'order-end']],
+  ] as const)('finds tombstones by their stream and type with the %s %j', async (kind, options, expected) => {
+    const client = await connect();
+    const filter = sdk[kind](options);
+    const live = client.subscribeToAll({ filter, fromPosition: 'start' });
+    await new Promise((resolve) => live.on('confirmation', resolve));
+    await client.setStreamMetadata('order-2', { owner: 'Zoë' });
+    for (const stream of ['order-1', 'other']) await client.tombstoneStream(stream);
+    await client.appendToStream('order-end', sdk.jsonEvent({ type: 'End', data: {} }));
+    for (const subscription of [live, client.subscribeToAll({ filter, fromPosition: 'start' })]) {
+      const streams: unknown[] = [];
+      for await (const resolved of subscription) {
+        streams.push(resolved.event?.streamId);
+        if (resolved.event?.type === 'End') break;
+      }
+      await subscription.unsubscribe();
+      expect(streams).toEqual(expected);
+    }
+  });
+
   it('gets a checkpoint after each interval, even within one append', async () => {
     const client = await connect();
     await client.appendToStream(

@@ -5,9 +5,9 @@
  */
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
+import { TOMBSTONE_TYPE } from '../../../domain/filter.ts';
 import { readDocument } from '../../../domain/metadata-document.ts';
 import { isSystemStream, readMetadataRules, subjectOf } from '../../../domain/stream-metadata.ts';
-import { TOMBSTONE_TYPE } from '../../../kurrent/read/recorded-event.ts';
 
 /** One stream. */
 export interface LedgerEntry {

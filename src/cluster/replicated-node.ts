@@ -86,6 +86,8 @@ export interface OpenReplicatedStoreOptions {
   readonly diskReserve?: number | null;
   /** Ends the wait for free space of a start on a full disk. Default: it waits without limit. */
   readonly interrupted?: AbortSignal | undefined;
+  /** Called when that wait begins, and with null when it is over. */
+  readonly waitsFor?: (what: string | null) => void;
   /** Resource limits of the storage engine. Default: those of the engine. */
   readonly engine?: EngineLimits;
 }

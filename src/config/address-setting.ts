@@ -28,9 +28,9 @@ export function optionalAddressSetting(description: string): Setting<string | nu
   return { description, placeholder: '<host:port>', fallback: null, schema, print: (value) => value ?? '' };
 }
 
-/** An optional comma-separated list of `host:port`. */
-export function addressListSetting(description: string): Setting<readonly string[] | null> {
-  const rule = 'must be addresses like "10.0.0.1:4002,10.0.0.2:4002"';
+/** An optional comma-separated list of `host:port`. `port`: the usual one, for errors. */
+export function addressListSetting(description: string, port: number): Setting<readonly string[] | null> {
+  const rule = `must be addresses with ports, like "10.0.0.1:${port},10.0.0.2:${port}"`;
   const schema = z
     .string({ error: rule })
     .transform((text, context) => {

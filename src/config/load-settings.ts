@@ -186,7 +186,8 @@ function checkStorage(settings: Settings, problems: string[]): void {
   }
   if (storage !== 'cql') {
     // Each server would silently create its own store on its local disk.
-    if (cqlContactPoints !== null) problems.push('--cql-contact-points: needs --storage cql');
+    if (cqlContactPoints !== null)
+      problems.push(`--cql-contact-points or ${variableOf('cqlContactPoints')}: needs --storage cql`);
     return;
   }
   if (cqlContactPoints === null || cqlKeyspace === null || cqlDatacenter === null) {

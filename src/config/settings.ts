@@ -49,7 +49,7 @@ export const settings = {
     ['rocksdb', 'cql'],
     'rocksdb',
   ),
-  cqlContactPoints: addressListSetting('with --storage cql, some servers of the database: host:port,…'),
+  cqlContactPoints: addressListSetting('with --storage cql, some servers of the database: host:port,…', 9042),
   cqlKeyspace: optionalTextSetting('the keyspace with the tables (graveyar cql init)', '<name>'),
   cqlDatacenter: optionalTextSetting('the data centre of the database that is near this server', '<name>'),
   cqlConsistency: wordSetting(
@@ -70,7 +70,7 @@ export const settings = {
   ),
   cqlTimeout: durationSetting('timeout for requests to a database server', { min: 100, max: 60 * SECOND }, '5s'),
   initialMembers: memberListSetting('initial members of a new cluster, including this one: a=host:port,b=host:port,…'),
-  join: addressListSetting('addresses of members whose cluster to join: host:port,…'),
+  join: addressListSetting('addresses of members whose cluster to join: host:port,…', 4002),
   joinToken: {
     ...optionalTextSetting('token that lets one new member join that cluster (graveyar cluster invite)', '<token>'),
     secret: true,

@@ -35,6 +35,8 @@ interface NodeContext {
 /** Rejects with a CommandFailure if the database cannot be reached, or is not fit for a store. */
 export async function openCqlMember(settings: Settings, context: NodeContext): Promise<ReplicatedNode> {
   const { clock, logger, memory } = context;
+  // The driver keeps trying for four timeouts, even if a setting is wrong.
+  logger.info('connecting to the database', { contactPoints: settings.cqlContactPoints });
   const session = await connectDatabase(settings);
   try {
     // One failing database node must not prevent startup.

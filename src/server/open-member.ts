@@ -20,6 +20,7 @@ import { CommandFailure, listenFailure } from '../exit/failure.ts';
 import type { DescriptorPlan } from './descriptor-plan.ts';
 import type { MemberAudit } from './member-audit.ts';
 import type { MemoryAccounts } from './memory-accounts.ts';
+import type { Readiness } from './readiness.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 import { readSecretFile } from './secret-file.ts';
 
@@ -30,6 +31,7 @@ export interface MemberContext {
   readonly observer: ClusterObserver;
   readonly audit: MemberAudit;
   readonly onFatal: (error: unknown) => void;
+  readonly readiness: Pick<Readiness, 'startWaitsFor'>;
   readonly descriptors: DescriptorPlan;
   readonly memory: MemoryPlan;
   readonly accounts: MemoryAccounts;
@@ -71,6 +73,9 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       idFilterBytes: context.memory.idFilters,
       diskReserve: settings.diskReserve,
       interrupted: context.interrupted,
+      waitsFor: (what) => {
+        context.readiness.startWaitsFor(what);
+      },
       engine: { maxOpenFiles: context.descriptors.tables, writeBufferSize: context.memory.writeBuffer },
       settings: {
         inflightBytesMax: context.memory.replication,

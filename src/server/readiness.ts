@@ -72,6 +72,11 @@ export class Readiness {
     }
   }
 
+  /** Reports what startup is waiting for; null: nothing. Call it before {@link follow}. */
+  startWaitsFor(what: string | null): void {
+    this.#set(what === null ? 'starting' : `waiting for ${what}`);
+  }
+
   /** Makes the member unready for good, for this reason. */
   stop(reason: string): void {
     this.#stop.abort(new Error(reason));

@@ -106,7 +106,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
 
     const audit = new MemberAudit();
     const member = { audit, tls: tls.members?.forMembers ?? null, observer: createClusterMetrics(registry) };
-    const node = await openMember(settings, { ...context, ...member, descriptors, memory, accounts });
+    const node = await openMember(settings, { ...context, ...member, descriptors, memory, accounts, readiness });
     started.push(() => node.close());
     registry.addSource('store_', () => node.store.gauges());
 

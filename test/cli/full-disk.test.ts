@@ -8,7 +8,8 @@ import { appendWhenThereIsRoom, fillStore, idsIn } from '../support/disk/fill-st
 import { mountSmallDisk } from '../support/disk/small-disk.ts';
 import type { SmallDisk } from '../support/disk/small-disk.ts';
 import { eventually } from '../support/eventually.ts';
-import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { runGraveyar, spawnServer, startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 
 const MiB = 1024 * 1024;
@@ -89,6 +90,24 @@ describe('a server that fills its disk', { timeout: 180_000 }, () => {
     const next = await appendWhenThereIsRoom(client, 's');
     expect(await idsIn(client, 's')).toEqual([id, ...refused.ids, next]);
     expect(await server.stop()).toEqual({ code: 0, signal: null });
+  });
+
+  it('says in its readiness that it waits for space, and starts when there is some', async () => {
+    const disk = smallDisk();
+    if (disk === null) return;
+    await (await start(disk)).server.stop();
+    disk.occupy();
+    const port = await freePorts(1);
+    const flags = [...FLAGS, '--metrics-port', String(port)];
+    const server = spawnServer({ dataDirectory: join(disk.path, 'data'), flags });
+    endings.push(() => {
+      server.kill('SIGKILL');
+      return server.exited;
+    });
+    const readiness = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/readyz`)).text();
+    await expect.poll(readiness).toContain('waiting for free disk space');
+    disk.vacate();
+    await server.serving;
   });
 
   it('waits for space when the reserve file is used up, and can be stopped meanwhile', async () => {

@@ -40,7 +40,9 @@ export async function openDisk(path: string, options: OpenReplicatedStoreOptions
     logger: options.logger ?? silentLogger,
   });
   try {
+    if (disk.level === 'exhausted') options.waitsFor?.('free disk space');
     await disk.untilUsable(options.interrupted);
+    options.waitsFor?.(null);
   } catch (error) {
     await disk.stop();
     throw error;

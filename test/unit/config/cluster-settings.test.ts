@@ -82,7 +82,7 @@ describe('settings of a cluster', () => {
       { peerPort: '1', tlsCertificate: 'c', tlsKey: 'k' },
       '--tls-authority: required',
     ],
-    ['an address has no port', { join: '10.0.0.1' }, 'must be addresses like'],
+    ['an address has no port', { join: '10.0.0.1' }, 'must be addresses with ports'],
     ['an advertised address is invalid', { advertisePeer: 'x' }, 'must be an address like'],
   ])('are refused when %s', (_, flags, problem) => {
     expect(problemsOf(flags)).toEqual([expect.stringContaining(problem) as string]);

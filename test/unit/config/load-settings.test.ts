@@ -42,7 +42,7 @@ describe('settings', () => {
 
   it('refuse a CQL database without its engine, so that no server creates a local store', () => {
     const flags = { cqlContactPoints: 'db:9042', cqlKeyspace: 'shop', cqlDatacenter: 'dc1' };
-    expect(problemsOf({ flags })).toEqual(['--cql-contact-points: needs --storage cql']);
+    expect(problemsOf({ flags })).toEqual(['--cql-contact-points or GRAVEYAR_CQL_CONTACT_POINTS: needs --storage cql']);
     expect(load({ flags: { ...flags, storage: 'cql' } }).storage).toBe('cql');
   });
 

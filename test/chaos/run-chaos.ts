@@ -17,7 +17,8 @@ import { runChaos } from './run.ts';
 import type { RunReport } from './run.ts';
 
 const USAGE = `usage: npm run chaos -- [--minutes <number>] [--seed <number>] [--nodes 1|3|5] [--clients <count>]
-                        [--directory <path>] [--network namespaces|proxy|loopback] [--only <part of a fault's name>]`;
+                        [--directory <path>] [--network namespaces|proxy|loopback] [--only <part of a fault's name>]
+                        [--peer-tls]`;
 /** Time besides the faults: start, last recovery, reading all logs, checking. */
 const EXTRA_MILLIS = 10 * 60_000;
 const NETWORKS = ['namespaces', 'proxy', 'loopback'] as const;
@@ -31,6 +32,7 @@ const { values } = parseArgs({
     directory: { type: 'string' },
     network: { type: 'string', default: 'namespaces' },
     only: { type: 'string', default: '' },
+    'peer-tls': { type: 'boolean', default: false },
     within: { type: 'string' },
   },
 });
@@ -58,6 +60,7 @@ function outside(kind: NetworkKind): Promise<number> {
   console.log(JSON.stringify({ seed, minutes, nodes, directory }));
   const command = [fileURLToPath(import.meta.url), '--minutes', values.minutes, '--seed', String(seed)];
   command.push('--nodes', values.nodes, '--clients', values.clients, '--directory', directory, '--only', values.only);
+  if (values['peer-tls']) command.push('--peer-tls');
   return enterNetwork({ kind, hosts: nodes, command, millis: minutes * 60_000 + EXTRA_MILLIS });
 }
 
@@ -78,6 +81,7 @@ async function inside(name: string): Promise<number> {
       seed,
       clients,
       only: values.only,
+      peerTls: values['peer-tls'],
       onEvent,
     });
     printTable(report);

@@ -32,6 +32,8 @@ export interface RunOptions {
   readonly clients: number;
   /** Only faults whose name contains this; empty: all. */
   readonly only: string;
+  /** Whether members talk over mutual TLS. Default: false. */
+  readonly peerTls?: boolean;
   readonly onEvent: (text: string) => void;
   /** Servers without data directories, to use instead of a Raft cluster. */
   readonly store?: StoreUnderTest;
@@ -75,7 +77,8 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
   const { directory, network, nodes, millis, seed, onEvent } = options;
   const random = new SeededRandom(seed);
   const smallDiskBytes = (192 + Math.ceil(millis / 60_000) * 64) * MiB;
-  const store = options.store ?? new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags: FLAGS });
+  const flags = options.peerTls === true ? [...FLAGS, ...(await peerTlsFlags(options))] : FLAGS;
+  const store = options.store ?? new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags });
   const recorder = new Recorder(join(directory, 'history.jsonl'));
   const connect = (): GraveyarClient => new GraveyarClient(store.addresses);
   const crowd = new ConsumerCrowd(GROUP, connect, new SeededRandom(seed, 'consumers'));
@@ -112,6 +115,16 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     store.unmount();
     await recorder.close();
   }
+}
+
+/** Creates one certificate for all members. */
+async function peerTlsFlags({ directory, network }: RunOptions): Promise<string[]> {
+  const hosts = new Set(network.hosts.map(({ address }) => address));
+  const certs = join(directory, 'certs');
+  const { code, stderr } = await runGraveyar(['certs', 'create', certs, '--member', `all=${[...hosts].join(',')}`]);
+  if (code !== 0) throw new Error(stderr);
+  const files = Object.entries({ certificate: 'tls.crt', key: 'tls.key', authority: 'ca.crt' });
+  return files.flatMap(([flag, file]) => [`--peer-tls-${flag}`, join(certs, 'all', file)]);
 }
 
 /** Runs everything between the first operation and the last. */
@@ -184,11 +197,11 @@ async function catchUp(store: StoreUnderTest, subscribers: readonly SdkSubscribe
 async function checkDirectories(store: StoreUnderTest): Promise<string[]> {
   const found: string[] = [];
   for (const { name, options } of store.members) {
-    const { code, stdout, stderr } = await runGraveyar(['check', options.dataDirectory, '--json'], {
+    const { code, signal, stdout, stderr } = await runGraveyar(['check', options.dataDirectory, '--json'], {
       timeoutMillis: 120_000,
     });
     if (code !== 0)
-      found.push(`graveyar check of ${name} ended with ${String(code)}: ${stdout.trim()} ${stderr.trim()}`);
+      found.push(`graveyar check of ${name} ended with ${String(code ?? signal)}: ${stdout.trim()} ${stderr.trim()}`);
   }
   return found;
 }

@@ -18,6 +18,7 @@ import type { LogLine, ServerProcess } from '../../support/processes/server-proc
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { childUsage } from '../child-usage.ts';
 import { median, medianRatio } from '../median.ts';
+import { limitProcessor } from './cpu-quota.ts';
 import {
   appendToStore,
   createBaselineTables,
@@ -33,6 +34,8 @@ import type { Load } from './loads.ts';
 const STREAMS = 10_000;
 const BATCH_EVENTS = 100;
 const BATCHES_IN_FLIGHT = 32;
+/** So little that three servers together cannot keep the database busy. */
+const SMALL_SERVER_CORES = 0.05;
 
 const { values } = parseArgs({
   options: {
@@ -59,6 +62,7 @@ try {
   await createBaselineTables(session);
   const leader = await grow(flags);
   await compareReads(leader, flags, session);
+  await compareSmallServers(flags);
   await compareAppends(leader, session);
   await session.close();
 } finally {
@@ -176,6 +180,30 @@ async function compareReads(leader: Server, flags: readonly string[], session: C
     'the driver alone': () => readByDriver(session, 3, limit),
   });
   await Promise.all(others.map(kill));
+}
+
+/** On one machine, more servers can read faster only if each of them is the bottleneck. */
+async function compareSmallServers(flags: readonly string[]): Promise<void> {
+  const load = `3 readers of $all, ${SMALL_SERVER_CORES} cores for each server`;
+  if (!only.test(load)) return;
+  const small = [await start(flags), await start(flags), await start(flags)] as const;
+  const clients = small.map(({ client }) => client);
+  // Compiling would take most of the quota.
+  await readFromStore(clients, events);
+  const releases = small.map(({ pid }) => limitProcessor(pid, SMALL_SERVER_CORES));
+  const limit = Math.min(events, 100_000);
+  try {
+    if (releases.includes(null)) report({ load, skipped: 'this process may not create cgroups' });
+    else {
+      await compare(load, {
+        '3 servers': () => readFromStore(clients, limit),
+        '1 server': () => readFromStore(Array<GraveyarClient>(3).fill(small[0].client), limit),
+      });
+    }
+  } finally {
+    await Promise.all(small.map(kill));
+    for (const release of releases) release?.();
+  }
 }
 
 async function compareAppends({ client }: Server, session: CqlSession): Promise<void> {

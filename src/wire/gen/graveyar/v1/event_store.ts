@@ -32,8 +32,8 @@ export const protobufFileName = "graveyar/v1/event_store.proto";
  * The public API of graveyar_db: append events to streams, read them, and subscribe to new ones.
  *
  * A *position* is an event's place in the whole store, a *revision* its place in its stream. Both
- * start at 0 and have no gaps. Text is UTF-8. The limits given here are those of a server with
- * default settings.
+ * start at 0 and have no gaps, but reads leave out removed events. Text is UTF-8. The limits given
+ * here are those of a server with default settings.
  */
 
 /** The direction of a read. */

@@ -21,6 +21,7 @@ import type { ConsistencyParts } from '../read/consistency.ts';
 import { Operations } from '../read/operation.ts';
 import { FilterRegistry } from './filter-registry.ts';
 import { sharedBatches } from '../read/batch-builder.ts';
+import { DeliveryTurns } from './delivery-turns.ts';
 import { LiveHub } from './live-hub.ts';
 import { LiveMemory } from './live-memory.ts';
 import { Subscription } from './subscription.ts';
@@ -84,7 +85,8 @@ export function createSubscriptions(store: Store, options: SubscriptionOptions =
   const slices = options.slices ?? new WorkSlices(clock);
   const hub = new LiveHub(store, settings, clock, observer);
   const memory = options.memory === undefined ? null : new LiveMemory(options.memory, clock);
-  const context = { store, hub, settings, observer, slices, memory, batches: sharedBatches() };
+  const [batches, deliveries] = [sharedBatches(), new DeliveryTurns()];
+  const context = { store, hub, settings, observer, slices, memory, batches, deliveries };
   const parts = { store, clock, contact, waitMillis: settings.endWaitMillis };
   const operations = new Operations('subscriptions', settings.subscriptionsMax);
   const filters = new FilterRegistry(settings.regexInstructionsMax);

@@ -18,6 +18,7 @@ import type { EventBatch, SubscriptionMessage, SubscriptionTarget, Visibility } 
 import { BatchBuilder } from '../read/batch-builder.ts';
 import type { SharedBatches } from '../read/batch-builder.ts';
 import { CatchUpPass } from './catch-up-pass.ts';
+import type { DeliveryTurns } from './delivery-turns.ts';
 import type { LiveConsumer, LiveEvents } from './live-consumer.ts';
 import type { LiveHub } from './live-hub.ts';
 import { UNCOUNTED_BATCH_BYTES } from './live-memory.ts';
@@ -34,6 +35,7 @@ export interface SubscriptionContext {
   readonly observer: SubscriptionObserver;
   readonly slices: WorkSlices;
   readonly batches: SharedBatches;
+  readonly deliveries: DeliveryTurns;
   /** Null: live batches are not counted. */
   readonly memory: LiveMemory | null;
 }
@@ -172,6 +174,11 @@ export class Subscription implements LiveConsumer {
 
   #step(): SubscriptionMessage | null | Promise<SubscriptionMessage | null> {
     if (this.#phase === 'catching-up') return this.#catchUp();
+    const turn = this.#phase === 'live' && this.#queue.length > 0 ? this.#context.deliveries.take() : null;
+    return turn === null ? this.#takeWithinMemory() : turn.then(() => this.#takeWithinMemory());
+  }
+
+  #takeWithinMemory(): SubscriptionMessage | null | Promise<SubscriptionMessage | null> {
     const { memory } = this.#context;
     const isLarge = memory !== null && this.#phase === 'live' && this.#batchBytes > UNCOUNTED_BATCH_BYTES;
     return isLarge ? this.#takeLarge(memory) : this.#take();

@@ -8,6 +8,7 @@ import { appendWhenThereIsRoom, fillStore, idsIn } from '../support/disk/fill-st
 import { mountSmallDisk } from '../support/disk/small-disk.ts';
 import type { SmallDisk } from '../support/disk/small-disk.ts';
 import { eventually } from '../support/eventually.ts';
+import { nth } from '../support/nth.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { runGraveyar, spawnServer, startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
@@ -97,7 +98,7 @@ describe('a server that fills its disk', { timeout: 180_000 }, () => {
     if (disk === null) return;
     await (await start(disk)).server.stop();
     disk.occupy();
-    const port = await freePorts(1);
+    const port = nth(await freePorts(1), 0);
     const flags = [...FLAGS, '--metrics-port', String(port)];
     const server = spawnServer({ dataDirectory: join(disk.path, 'data'), flags });
     endings.push(() => {

@@ -2,6 +2,7 @@
  * The parts of a call for which grpc-js has no public interface. Only this file knows where the
  * library keeps them.
  */
+import { constants } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import { Metadata } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
@@ -39,6 +40,12 @@ export function isCallerGone({ closed, destroyed, aborted }: CallStream): boolea
 /** Whether the client has not closed its side of the stream. */
 export function isKeptOpen(stream: CallStream): boolean {
   return !stream.readableEnded && stream.state.remoteClose === 0;
+}
+
+/** Resets the stream because of overload, and frees it even if its client reads nothing. */
+export function dropStream(stream: CallStream): void {
+  stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  stream.destroy();
 }
 
 /** The whole stream, for code that runs on the thread of the connection. */

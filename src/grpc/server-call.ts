@@ -17,7 +17,7 @@ import { deadlineFromGrpc } from '../wire/call-deadline.ts';
 import { IdentifiedCall } from './access/identified-call.ts';
 import type { KeepingCall } from './admission/kept-requests.ts';
 import type { CallContext, LiveCall } from './call-context.ts';
-import { callerOf, decodeWith, isCallerGone, isKeptOpen, streamOf, writeFramed } from './call-stream.ts';
+import { callerOf, decodeWith, dropStream, isCallerGone, isKeptOpen, streamOf, writeFramed } from './call-stream.ts';
 import type { MessageDecoder } from './call-stream.ts';
 import { COPIES } from './request-intake.ts';
 import type { IntakeCall } from './request-intake.ts';
@@ -148,10 +148,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
 
   /** See `StalledCall`. */
   giveWay(): void {
-    const stream = streamOf(this.#base);
-    stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-    // Without this, it would wait for a client that reads nothing.
-    stream.destroy();
+    dropStream(streamOf(this.#base));
     this.#close();
   }
 

@@ -35,7 +35,7 @@ export class CallPlaces {
     return this.#count;
   }
 
-  /** Whether only the places are left that streaming calls never get. */
+  /** Whether all free places are reserved for calls with a single response. */
   get areShort(): boolean {
     return this.#count >= this.max * (1 - RESERVED.streaming.few);
   }

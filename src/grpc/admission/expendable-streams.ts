@@ -3,7 +3,7 @@
  * and calls that have ended while the client keeps its side open. The oldest one is reset to make
  * room, so that a health check always gets its answer.
  */
-import { constants } from 'node:http2';
+import { dropStream } from '../call-stream.ts';
 import type { CallStream } from '../call-stream.ts';
 
 export class ExpendableStreams {
@@ -24,9 +24,7 @@ export class ExpendableStreams {
     for (const oldest of this.#open) {
       if (this.#open.size <= this.#max) return;
       this.#open.delete(oldest);
-      oldest.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-      // Without this, it would wait for a client that reads nothing.
-      oldest.destroy();
+      dropStream(oldest);
     }
   }
 }

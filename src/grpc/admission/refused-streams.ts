@@ -3,13 +3,13 @@
  * it reads in one turn of the event loop, 5 KiB for 15 bytes of headers, and frees none of them
  * before that turn is over. Closing a connection is the only way to stop it.
  */
-import { constants } from 'node:http2';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { yieldToEventLoop } from '../../lib/clock.ts';
+import { dropStream } from '../call-stream.ts';
 
-/** While more streams than this are refused and not yet freed ... */
-export const REFUSED_MAX = 2_000;
-/** ... a connection that has more than this many of them is closed. */
+/** While this many streams are refused and not yet freed ... */
+const REFUSED_MAX = 2_000;
+/** ... a connection that has this many of them is closed at its next refusal. */
 const REFUSED_EACH_MAX = 4;
 
 export class RefusedStreams {
@@ -33,8 +33,6 @@ export class RefusedStreams {
       own.count -= 1;
     };
     stream.once('close', () => void yieldToEventLoop().then(freed));
-    stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-    // Without this, it would wait for a client that reads nothing.
-    stream.destroy();
+    dropStream(stream);
   }
 }

@@ -10,6 +10,7 @@ import { StoreError } from '../domain/errors.ts';
 import type { Query } from '../domain/query.ts';
 import { ByteBudget } from '../lib/byte-budget.ts';
 import type { Clock } from '../lib/clock.ts';
+import { WorkSlices } from '../lib/work-slices.ts';
 import type { ReadDirection, Store } from './store.ts';
 import type { StoredAppend } from './stored-append.ts';
 
@@ -67,6 +68,7 @@ class ReadMeter {
   readonly #fetchMillis: number | null;
   /** Fetches in progress. A ByteBudget, because its queue is useful here. */
   readonly #fetches = new ByteBudget('fetches', FETCHES_MAX);
+  readonly #slices: WorkSlices;
   /** Approximate size of the largest recent chunk. */
   #chunkBytes = CHUNK_BYTES_MIN;
 
@@ -75,6 +77,7 @@ class ReadMeter {
     this.#budget = budget;
     this.#clock = clock;
     this.#fetchMillis = fetchMillis;
+    this.#slices = new WorkSlices(clock);
   }
 
   /** Reserves memory for a chunk and a slot to fetch it. Resolves with the reserved bytes. */
@@ -88,6 +91,9 @@ class ReadMeter {
         this.#budget.release(expected);
         throw error;
       }
+      // A chunk that was fetched ahead needs no disk, so hundreds of readers that have waited would
+      // all go on in one turn of the event loop.
+      if (this.#slices.over) await this.#slices.next();
       // Chunks fetched meanwhile may have raised the estimate.
       if (COPIES * this.#chunkBytes <= 2 * expected) return expected;
       this.#fetches.release(1);

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { meterReads } from '../../../src/storage/metered-store.ts';
 import type { Store } from '../../../src/storage/store.ts';
@@ -60,6 +61,27 @@ describe('a metered store', () => {
     clock.advance(1);
     await expect(refused).rejects.toMatchObject({ code: 'OVERLOADED' });
     expect(budget.waiting).toBe(0);
+  });
+
+  it('lets other work run between readers that get their memory at the same moment', async () => {
+    const clock = new ManualClock();
+    const budget = new ByteBudget('responses', 100 * FIRST);
+    let fetched = 0;
+    // A chunk that was fetched ahead, and takes a millisecond to decode.
+    const next = (): Promise<IteratorResult<readonly StoredAppend[]>> => {
+      fetched += 1;
+      clock.advance(1);
+      return Promise.resolve({ done: false, value: [] });
+    };
+    const readAll = (): unknown => ({ [Symbol.asyncIterator]: () => ({ next }) });
+    const store = meterReads(Object.assign(Object.create(plain) as Store, { readAll }), budget, clock);
+    budget.charge(budget.limit);
+    const readers = Array.from({ length: 100 }, () => read(store).next());
+    budget.release(budget.limit);
+    await yieldToEventLoop();
+    expect(fetched).toBeLessThan(20);
+    await Promise.all(readers);
+    expect(fetched).toBe(100);
   });
 
   it('counts whole bytes, because sums of fractions may end below zero', async () => {

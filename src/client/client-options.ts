@@ -73,6 +73,7 @@ export interface ClientOptions {
   readonly firstBackoffMillis?: number;
   /**
    * The longest pause before a retry, in milliseconds. Default 500, because elections are short.
+   * A subscription that an overloaded server refuses may pause ten times as long.
    */
   readonly longestBackoffMillis?: number;
   /**

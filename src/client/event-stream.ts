@@ -7,6 +7,7 @@ import { checkMillis, checkOptions } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import { decodeEvents } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
+import { requestedPause } from './retries.ts';
 import { ReadTimer } from './read-limits.ts';
 import type { ReadLimits } from './read-limits.ts';
 import { pause } from './pause.ts';
@@ -68,7 +69,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
           }
           return;
         } catch (error) {
-          const millis = backoff.next();
+          const millis = Math.max(requestedPause(error), backoff.next());
           if (!this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis)) throw error;
           await pause(settings.clock, millis, signal);
         }

@@ -21,6 +21,11 @@ export function isRedirect(error: unknown): boolean {
   return error instanceof NotLeaderError && error.endpoint !== null;
 }
 
+/** How long the server has asked the client to wait after this error, in milliseconds, or 0. */
+export function requestedPause(error: unknown): number {
+  return error instanceof OverloadedError ? (error.retryAfterMillis ?? 0) : 0;
+}
+
 /** The failed attempts of one call. */
 export class Retries {
   readonly #settings: ClientSettings;
@@ -60,8 +65,7 @@ export class Retries {
       return;
     }
     this.#redirected = false;
-    const hint = failure instanceof OverloadedError ? (failure.retryAfterMillis ?? 0) : 0;
-    const millis = Math.max(hint, this.#backoff.next());
+    const millis = Math.max(requestedPause(failure), this.#backoff.next());
     if (clock.monotonicMillis() + millis >= this.#deadline) throw afterDoubt(failure, this.#doubt);
     await pause(clock, millis, signal);
   }

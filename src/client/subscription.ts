@@ -6,14 +6,23 @@
  * The server's part of the guarantee is in src/pipeline/subscribe/subscription.ts.
  */
 import type { StoreIdentity } from '../domain/store-identity.ts';
-import { Backoff } from '../lib/backoff.ts';
+import { backoffMillis } from '../lib/backoff.ts';
+import { randomFraction } from '../lib/random.ts';
 import { checkObject, checkOptions } from './arguments.ts';
 import type { Caller } from './caller.ts';
+import { OverloadedError } from './errors.ts';
 import { pause } from './pause.ts';
 import { checkStore } from './read-requests.ts';
 import type { RecordedEvent } from './recorded-event.ts';
+import { requestedPause } from './retries.ts';
 import { decodeSubscriptionMessage, encodeSubscribe } from './subscription-requests.ts';
 import type { SubscriptionMessage, SubscriptionTarget } from './subscription-requests.ts';
+
+/**
+ * Pauses grow this many times as long while a server is overloaded. A subscription may have to wait
+ * until another one ends, and thousands that keep asking would take the server's time.
+ */
+const OVERLOADED_FACTOR = 10;
 
 /** Options of a subscription. */
 export interface SubscribeOptions {
@@ -86,8 +95,10 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
     const options = signal === undefined ? {} : { signal };
     checkObject(this.#target, 'target');
     checkStore(this.#store ?? undefined);
-    const backoff = new Backoff(this.#caller.settings.backoff);
-    for (;;) {
+    const { clock, backoff: usual } = this.#caller.settings;
+    const overloaded = { ...usual, longest: usual.longest * OVERLOADED_FACTOR };
+    for (let failures = 1; ; failures++) {
+      let failure: unknown = null;
       try {
         await this.#resolveEnd();
         const request = encodeSubscribe(this.#target, this.#store);
@@ -97,12 +108,14 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
           if (message.kind === 'confirmed') this.#store ??= message.store;
           yield message;
           this.#advance(message);
-          backoff.reset();
+          if (message.kind !== 'confirmed') failures = 1;
         }
       } catch (error) {
         if (!this.#caller.mayTryAgain(error)) throw error;
+        failure = error;
       }
-      await pause(this.#caller.settings.clock, backoff.next(), signal);
+      const millis = backoffMillis(failure instanceof OverloadedError ? overloaded : usual, failures, randomFraction());
+      await pause(clock, Math.max(requestedPause(failure), millis), signal);
     }
   }
 

@@ -3,7 +3,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { DeadlineExceededError, GraveyarClient, OverloadedError, UnavailableError } from '../../../src/client/index.ts';
 import type { GraveyarError } from '../../../src/client/index.ts';
-import { StoreError, unauthenticated } from '../../../src/domain/errors.ts';
+import { notServing, StoreError, unauthenticated } from '../../../src/domain/errors.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
+import type { Clock } from '../../../src/lib/clock.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
@@ -12,6 +14,20 @@ import { holdingPipeline, resultAt, scriptedPipeline } from '../../support/pipel
 
 const nobody = { leaderId: null, endpoint: null };
 const quick = { firstBackoffMillis: 5, longestBackoffMillis: 50 };
+
+function overloaded(more: { readonly retryAfterMillis?: number }): StoreError {
+  return new StoreError('OVERLOADED', 'full', { queue: 'calls', limit: 1, ...more });
+}
+
+/** The system's clock. It records timers of up to 50 ms, which only pauses before retries are. */
+function recordingClock(): { readonly clock: Clock; readonly pauses: number[] } {
+  const pauses: number[] = [];
+  const setTimer: Clock['setTimer'] = (millis, callback) => {
+    if (millis <= 50) pauses.push(millis);
+    return systemClock.setTimer(millis, callback);
+  };
+  return { clock: { ...systemClock, setTimer }, pauses };
+}
 
 describe('a client with several members', () => {
   const stop: (() => unknown)[] = [];
@@ -46,6 +62,38 @@ describe('a client with several members', () => {
     expect(await session.append('s', [{ type: 't' }])).toMatchObject({ firstPosition: 7 });
     await session.close();
     expect(await client.append('s', [{ type: 't' }])).toMatchObject({ firstPosition: 7 });
+  });
+
+  it.each([
+    ['NOT_SERVING', notServing('gone'), 0, 4],
+    ['OVERLOADED', overloaded({}), 20, 40],
+    ['OVERLOADED with a time', overloaded({ retryAfterMillis: 45 }), 45, 45],
+  ])('lets the pauses of a subscription grow as far as %s justifies', async (_, refusal, least, most) => {
+    let attempts = 0;
+    const { client } = await member({
+      async *subscribe() {
+        if (++attempts <= 8) throw refusal;
+        yield await Promise.resolve({ kind: 'caught-up', position: 0 } as const);
+      },
+    });
+    const { clock, pauses } = recordingClock();
+    const options = { firstBackoffMillis: 1, longestBackoffMillis: 4, discover: false, clock };
+    for await (const { kind } of client(options).subscribe({}).messages()) if (kind === 'caught-up') break;
+    expect(pauses).toHaveLength(8);
+    expect(Math.max(...pauses)).toBeGreaterThanOrEqual(least);
+    expect(Math.max(...pauses)).toBeLessThanOrEqual(most);
+  });
+
+  it('pauses a read for as long as the server asks', async () => {
+    let attempts = 0;
+    const { client } = await member({
+      async *readAll() {
+        if (++attempts === 1) await Promise.reject(overloaded({ retryAfterMillis: 45 }));
+      },
+    });
+    const { clock, pauses } = recordingClock();
+    for await (const event of client({ ...quick, discover: false, clock }).readAll()) expect(event).toBeUndefined();
+    expect(pauses).toEqual([45]);
   });
 
   it.each([

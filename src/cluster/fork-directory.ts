@@ -129,8 +129,7 @@ export async function summariseDirectory(path: string): Promise<DirectorySummary
       const content = { events: state.appliedEnd, complete: state.consistentFrom <= lastIndex };
       return { memberId, clusterId, lineage, owner, generation, damage, ...log, ...content };
     } finally {
-      // Closing flushes first, which a read-only database rejects. It is closed nevertheless.
-      await keyValue.close().catch(() => undefined);
+      await keyValue.close();
     }
   } finally {
     await directory.close();

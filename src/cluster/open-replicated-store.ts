@@ -17,7 +17,7 @@ import { silentLogger } from '../telemetry/logger.ts';
 import type { MemberStart } from './attestation/attestation.ts';
 import { ENDLESS_DISK } from './disk/member-disk.ts';
 import type { MemberDisk } from './disk/member-disk.ts';
-import { openDisk } from './disk/open-disk.ts';
+import { openDisk, waitForSpace } from './disk/open-disk.ts';
 import type { OpenDisk } from './disk/open-disk.ts';
 import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
 import { newClusterKey } from './membership/cluster-secrets.ts';
@@ -25,6 +25,7 @@ import { decodeConfiguration, NO_CONFIGURATION } from './membership/configuratio
 import type { MemberInfo } from './membership/member.ts';
 import { openMemberData } from './open-member-data.ts';
 import type { DataPlaces } from './open-member-data.ts';
+import { openReadOnly } from './read-only/open-read-only.ts';
 import { ReplicatedMember } from './replicated-member.ts';
 import type { OpenReplicatedStoreOptions, ReplicatedNode } from './replicated-node.ts';
 import { decodeRejoining, encodeRejoining, REJOIN_FILE } from './self-repair.ts';
@@ -54,12 +55,15 @@ export interface MemberPlaces extends Omit<DataPlaces, 'segmentBytes'> {
  * append. Rejects with STORAGE_LOCKED when another process has the directory open, with
  * STORAGE_CORRUPT when durable data is missing or the log does not match the state, with
  * STORAGE_FORMAT_TOO_NEW, or with STORAGE_IO.
+ *
+ * On an exhausted disk a sole voter is read-only (see `ReplicatedNode.writable`), and any other
+ * member waits for space.
  */
 export async function openReplicatedStore(
   path: string,
   options: OpenReplicatedStoreOptions = {},
 ): Promise<ReplicatedNode> {
-  const { logger = silentLogger, beginning = { kind: 'alone' } } = options;
+  const { owner = null, beginning = { kind: 'alone' } } = options;
   const directory = await DataDirectory.open({
     path,
     initialise: (paths) => createLog(paths, options),
@@ -68,13 +72,38 @@ export async function openReplicatedStore(
   let opened: OpenDisk | null = null;
   try {
     opened = await openDisk(path, options);
-    await directory.beginStart(options.owner ?? null);
+    await directory.checkOwner(owner);
+    const readOnly = opened.disk.level === 'exhausted' ? await openForReads(directory, opened, options) : null;
+    if (readOnly !== null) return readOnly;
+    await waitForSpace(opened.disk, options);
+    await directory.beginStart(owner);
   } catch (error) {
     await opened?.disk.stop();
     await directory.close();
     throw error;
   }
-  const { disk, engine } = opened;
+  return openStarted(directory, opened, options);
+}
+
+function openForReads(
+  directory: DataDirectory,
+  opened: OpenDisk,
+  options: OpenReplicatedStoreOptions,
+): Promise<ReplicatedNode | null> {
+  const { clock = systemClock, logger = silentLogger, transport = null, idFilterBytes } = options;
+  const { unappliedBytesMax: tailBytesMax } = { ...DEFAULT_DRIVER_SETTINGS, ...options.settings };
+  const self = selfOf(directory.identity, options);
+  return openReadOnly({ ...opened, directory, transport, self, tailBytesMax, idFilterBytes, clock, logger });
+}
+
+/** Opens the member in a directory whose start has begun. */
+async function openStarted(
+  directory: DataDirectory,
+  { disk, engine }: OpenDisk,
+  options: OpenReplicatedStoreOptions,
+): Promise<ReplicatedNode> {
+  const { logger = silentLogger } = options;
+  const { path } = directory;
   const { memberId, logId, clusterId, generation, damage } = directory.identity;
   const fields = { path, memberId, clusterId, generation };
   logger.info(directory.fresh ? 'data directory created' : 'data directory opened', fields);
@@ -187,7 +216,7 @@ export async function openMemberAt(
   }
 }
 
-function selfOf({ memberId }: MemberPlaces, options: OpenReplicatedStoreOptions): MemberInfo {
+function selfOf({ memberId }: Pick<MemberPlaces, 'memberId'>, options: OpenReplicatedStoreOptions): MemberInfo {
   const { name = 'node-1', peerAddress = '', clientAddress = '' } = options;
   return { id: memberId, name, peerAddress, clientAddress };
 }

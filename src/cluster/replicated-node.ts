@@ -102,6 +102,11 @@ export interface ReplicatedNode {
    * member and open it again.
    */
   readonly discarded: Promise<void>;
+  /**
+   * Set if this member is read-only because its disk had no space for a start. Resolves when it
+   * has. The process should then close the member and open it again.
+   */
+  readonly writable?: Promise<void>;
   /** Resolves when this member was removed from its cluster. The process should then end. */
   readonly removed: Promise<void>;
   /**

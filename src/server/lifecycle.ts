@@ -22,6 +22,7 @@ const HANG_MILLIS = 5000;
 /** Reasons for a stop that is followed by a restart. */
 const DISCARDED = 'the data of this member is discarded';
 const DAMAGED = 'the data of this member is damaged';
+const WRITABLE = 'the disk has space again: this member restarts to accept writes';
 
 export interface LifecycleOptions {
   readonly logger: Logger;
@@ -41,6 +42,8 @@ export interface Stoppable {
   readonly removed: Promise<void>;
   /** Resolves when the member has discarded its data and must be restarted. */
   readonly discarded: Promise<void>;
+  /** Resolves when a read-only member has disk space again and must be restarted. */
+  readonly writable?: Promise<void> | undefined;
   /** Whether other voters have the data of this member. */
   readonly hasOtherVoters: () => boolean;
   /** Reads the TLS files again. Never rejects. */
@@ -74,9 +77,9 @@ export type Next =
   | { readonly kind: 'again'; readonly fatalDamage: StoreError | null };
 
 /**
- * Runs the server until `interrupted`, until its member was removed from the cluster or has
- * discarded its data, or until it finds damage that other members can repair. Then stops it. Any
- * other failure of the server ends the process instead.
+ * Runs the server until `interrupted`, until its member was removed from the cluster, has discarded
+ * its data or need no longer be read-only, or until it finds damage that other members can repair.
+ * Then stops it. Any other failure of the server ends the process instead.
  */
 export async function runUntilSignal(server: Stoppable, options: LifecycleOptions): Promise<Next> {
   const { logger, clock, graceMillis, interrupted } = options;
@@ -91,8 +94,9 @@ export async function runUntilSignal(server: Stoppable, options: LifecycleOption
   const removed = server.removed.then(() => 'removed from the cluster');
   const discarded = server.discarded.then(() => DISCARDED);
   const signal = aborted(interrupted).then(() => String(interrupted.reason));
-  const reason = await Promise.race([signal, removed, discarded, damaged]);
-  const isOver = reason !== DISCARDED && reason !== DAMAGED;
+  const writable = server.writable === undefined ? [] : [server.writable.then(() => WRITABLE)];
+  const reason = await Promise.race([signal, removed, discarded, damaged, ...writable]);
+  const isOver = ![DISCARDED, DAMAGED, WRITABLE].includes(reason);
   if (isOver) {
     process.on('SIGTERM', () => force(logger, 'SIGTERM'));
     process.on('SIGINT', () => force(logger, 'SIGINT'));

@@ -132,6 +132,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
       failed: node.store.failed,
       removed: node.removed,
       discarded: node.discarded,
+      writable: node.writable,
       hasOtherVoters: () => hasOtherVoters(settings, node),
       reload: () => tls.reload(),
       stop: () => {

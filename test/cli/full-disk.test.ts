@@ -1,6 +1,6 @@
 // A real server on a small disk: it refuses events before a write fails, goes on with everything
 // else, and also starts when another process has filled the disk.
-import { statSync } from 'node:fs';
+import { cpSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
@@ -9,9 +9,11 @@ import { mountSmallDisk } from '../support/disk/small-disk.ts';
 import type { SmallDisk } from '../support/disk/small-disk.ts';
 import { eventually } from '../support/eventually.ts';
 import { nth } from '../support/nth.ts';
+import { startCluster } from '../support/processes/cluster-processes.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { runGraveyar, spawnServer, startServerProcess } from '../support/processes/server-process.ts';
-import type { ServerProcess } from '../support/processes/server-process.ts';
+import type { CommandResult, ServerProcess } from '../support/processes/server-process.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const MiB = 1024 * 1024;
 const FLAGS = ['--segment-size', '1MiB', '--log-size', '1MiB'];
@@ -27,8 +29,11 @@ function smallDisk(): SmallDisk | null {
   return disk;
 }
 
-async function start(disk: SmallDisk): Promise<{ server: ServerProcess; client: GraveyarClient }> {
-  const server = await startServerProcess({ dataDirectory: join(disk.path, 'data'), flags: FLAGS });
+async function start(
+  disk: SmallDisk,
+  more: readonly string[] = [],
+): Promise<{ server: ServerProcess; client: GraveyarClient }> {
+  const server = await startServerProcess({ dataDirectory: join(disk.path, 'data'), flags: [...FLAGS, ...more] });
   const client = new GraveyarClient(server.address, { deadlineMillis: 20_000 });
   endings.push(() => {
     client.close();
@@ -36,6 +41,18 @@ async function start(disk: SmallDisk): Promise<{ server: ServerProcess; client: 
     return server.exited;
   });
   return { server, client };
+}
+
+/** Runs a server until it logs `stopWhen`, or ends by itself. */
+function serve(disk: SmallDisk, more: readonly string[], stopWhen: RegExp): Promise<CommandResult> {
+  const flags = [...FLAGS, '--port', '0', '--metrics-port', '0', '--log-format', 'json', ...more];
+  return runGraveyar(['serve', '--data-directory', join(disk.path, 'data'), ...flags], { stopWhen });
+}
+
+/** Takes all free space, including that of the reserve file. */
+function occupyAll(disk: SmallDisk): void {
+  rmSync(join(disk.path, 'data', 'reserve'), { force: true });
+  disk.occupy();
 }
 
 async function get(server: ServerProcess, path: string): Promise<string> {
@@ -93,38 +110,80 @@ describe('a server that fills its disk', { timeout: 180_000 }, () => {
     expect(await server.stop()).toEqual({ code: 0, signal: null });
   });
 
-  it('says in its readiness that it waits for space, and starts when there is some', async () => {
+  it('serves every acknowledged event without any free space or reserve file', async () => {
     const disk = smallDisk();
     if (disk === null) return;
-    await (await start(disk)).server.stop();
-    disk.occupy();
-    const port = nth(await freePorts(1), 0);
-    const flags = [...FLAGS, '--metrics-port', String(port)];
-    const server = spawnServer({ dataDirectory: join(disk.path, 'data'), flags });
+    const [state, older] = [join(disk.path, 'data', 'state'), join(disk.path, 'older')];
+    const first = await start(disk);
+    const ids = [await appendWhenThereIsRoom(first.client, 's')];
+    await first.server.stop();
+    cpSync(state, older, { recursive: true });
+    const second = await start(disk);
+    ids.push(await appendWhenThereIsRoom(second.client, 's'), await appendWhenThereIsRoom(second.client, 's'));
+    await second.client.setStreamMetadata('s', { truncateBefore: 1 });
+    second.server.kill('SIGKILL');
+    await second.server.exited;
+    // As after a power loss: the newest events are only in the log.
+    rmSync(state, { recursive: true });
+    renameSync(older, state);
+    occupyAll(disk);
+
+    const { server, client } = await start(disk, ['--port', String(nth(await freePorts(1), 0))]);
+    expect(await idsIn(client, 's')).toEqual(ids.slice(1));
+    expect(await get(server, '/readyz')).toMatch(/^ok; the disk of this member is full/);
+    expect((await fillStore(client, 's')).ids).toEqual([]);
+    await expect(client.setStreamMetadata('s', { maxCount: 1 })).rejects.toMatchObject({ code: 'DISK_FULL' });
+    await expect(client.cluster.invite()).rejects.toMatchObject({ code: 'MEMBERSHIP_REFUSED' });
+    expect(await client.append('s', [{ id: nth(ids, 2), type: 't' }])).toMatchObject({ firstRevision: 2 });
+
+    const subscription = client.subscribe({ stream: 's', after: 1 })[Symbol.asyncIterator]();
+    expect((await subscription.next()).value).toMatchObject({ id: ids[2] });
+    disk.vacate();
+    ids.push(await appendWhenThereIsRoom(client, 's'));
+    expect((await subscription.next()).value).toMatchObject({ id: ids[3] });
+    await subscription.return();
+    expect(await idsIn(client, 's')).toEqual(ids.slice(1));
+    expect(await server.stop()).toEqual({ code: 0, signal: null });
+  });
+
+  it('can be stopped while it is read-only, and serves no directory of another owner', async () => {
+    const disk = smallDisk();
+    if (disk === null) return;
+    await (await start(disk, ['--owner', 'production'])).server.stop();
+    occupyAll(disk);
+    const copy = await serve(disk, ['--owner', 'staging'], /read-only/);
+    expect(copy.stderr).toContain('belongs to owner production');
+    const { server } = await start(disk, ['--owner', 'production']);
+    expect(await server.stop()).toEqual({ code: 0, signal: null });
+  });
+});
+
+describe('a member of a larger cluster without any free space or reserve file', { timeout: 180_000 }, () => {
+  it('serves nothing, says that it waits, can be stopped, and starts when there is space', async () => {
+    const disk = smallDisk();
+    if (disk === null) return;
+    const directory = await temporaryDirectory();
+    endings.push(() => directory.remove());
+    mkdirSync(join(disk.path, 'data'));
+    symlinkSync(join(disk.path, 'data'), join(directory.path, 'node-1'));
+    const cluster = await startCluster(directory.path, 3, { flags: FLAGS });
+    await appendWhenThereIsRoom(cluster.client(), 's').finally(() => cluster.stop());
+    occupyAll(disk);
+
+    const [port = 0, peerPort = 0, metricsPort = 0] = await freePorts(3);
+    const own = ['--port', String(port), '--peer-port', String(peerPort), '--metrics-port', String(metricsPort)];
+    const stopped = await serve(disk, own, /waits for free disk space/);
+    expect([stopped.code, stopped.signal]).toEqual([0, null]);
+    expect(stopped.stderr).toContain('other members may have newer events');
+
+    const server = spawnServer({ dataDirectory: join(disk.path, 'data'), flags: [...FLAGS, ...own] });
     endings.push(() => {
       server.kill('SIGKILL');
       return server.exited;
     });
-    const readiness = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/readyz`)).text();
+    const readiness = async (): Promise<string> => (await fetch(`http://127.0.0.1:${metricsPort}/readyz`)).text();
     await expect.poll(readiness).toContain('waiting for free disk space');
     disk.vacate();
     await server.serving;
-  });
-
-  it('waits for space when the reserve file is used up, and can be stopped meanwhile', async () => {
-    const disk = smallDisk();
-    if (disk === null) return;
-    const first = await start(disk);
-    await first.server.stop();
-    disk.occupy();
-    const flags = [...FLAGS, '--port', '0', '--metrics-port', '0', '--log-format', 'json'];
-    const stopped = await runGraveyar(['serve', '--data-directory', join(disk.path, 'data'), ...flags], {
-      timeoutMillis: 60_000,
-      stopWhen: /waits for free disk space/,
-    });
-    expect([stopped.code, stopped.signal]).toEqual([0, null]);
-    disk.vacate();
-    const { client } = await start(disk);
-    await appendWhenThereIsRoom(client, 's');
   });
 });

@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { MemoryKeyValue } from '../../src/storage/key-value/memory-key-value.ts';
+import { OverlayKeyValue } from '../../src/storage/key-value/overlay-key-value.ts';
 import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { keyValueContract } from './key-value.contract.ts';
@@ -11,6 +12,15 @@ keyValueContract(
   'memory',
   () => {
     const keyValue = new MemoryKeyValue();
+    return Promise.resolve({ keyValue, dispose: () => keyValue.close() });
+  },
+  false,
+);
+
+keyValueContract(
+  'overlay',
+  () => {
+    const keyValue = new OverlayKeyValue(new MemoryKeyValue());
     return Promise.resolve({ keyValue, dispose: () => keyValue.close() });
   },
   false,

@@ -94,8 +94,7 @@ async function inspectState(path: string, onProgress: CheckProgress): Promise<St
     try {
       return { report: await checkState(keyValue, { onProgress }) };
     } finally {
-      // Closing flushes first, which a read-only database rejects. The database is closed anyway.
-      await keyValue.close().catch(() => undefined);
+      await keyValue.close();
     }
   } catch (error) {
     if (error instanceof StoreError && error.code === 'STORAGE_CORRUPT') return { damage: error.message };

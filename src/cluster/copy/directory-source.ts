@@ -24,8 +24,7 @@ export async function openDirectorySource(path: string): Promise<CopySource> {
   const directory = await DataDirectory.open({ path });
   let keyValue: KeyValue | null = null;
   const close = async (): Promise<void> => {
-    // Closing flushes first, which a read-only database rejects. It is closed nevertheless.
-    await keyValue?.close().catch(() => undefined);
+    await keyValue?.close();
     await directory.close();
   };
   try {

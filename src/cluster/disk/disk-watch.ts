@@ -81,14 +81,12 @@ export class DiskWatch implements MemberDisk {
   }
 
   /**
-   * Resolves when the member has enough space to start. Rejects with the signal's reason.
+   * Resolves when the member has enough space to start, or after {@link stop}. Rejects with the
+   * signal's reason.
    */
-  async untilUsable(signal: AbortSignal | undefined): Promise<void> {
-    const { clock, logger, path } = this.#parts;
+  async untilUsable(signal?: AbortSignal): Promise<void> {
     const isExhausted = (): boolean => this.level === 'exhausted';
-    if (!isExhausted()) return;
-    logger.error('the member waits for free disk space before it starts', { path });
-    while (isExhausted()) await delay(clock, INTERVAL_MILLIS, signal);
+    while (isExhausted() && !this.#stopped) await delay(this.#parts.clock, INTERVAL_MILLIS, signal);
   }
 
   async stop(): Promise<void> {

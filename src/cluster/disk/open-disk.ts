@@ -19,10 +19,7 @@ export interface OpenDisk {
   readonly engine: EngineLimits;
 }
 
-/**
- * Opens the disk that holds the data directory `path`. Waits while it is exhausted. Rejects with
- * STORAGE_IO, or with the reason of `options.interrupted`.
- */
+/** Opens the disk that holds the data directory `path`. Rejects with STORAGE_IO. */
 export async function openDisk(path: string, options: OpenReplicatedStoreOptions): Promise<OpenDisk> {
   const { segmentBytes = DEFAULT_SEGMENT_BYTES, engine = {} } = options;
   const { totalBytes } = await measureSpace(path);
@@ -39,13 +36,14 @@ export async function openDisk(path: string, options: OpenReplicatedStoreOptions
     observer: options.observer ?? SILENT_CLUSTER,
     logger: options.logger ?? silentLogger,
   });
-  try {
-    if (disk.level === 'exhausted') options.waitsFor?.('free disk space');
-    await disk.untilUsable(options.interrupted);
-    options.waitsFor?.(null);
-  } catch (error) {
-    await disk.stop();
-    throw error;
-  }
   return { disk, engine: { ...engine, writeBufferSize } };
+}
+
+/** Waits while the disk is exhausted. Rejects with the reason of `options.interrupted`. */
+export async function waitForSpace(disk: DiskWatch, options: OpenReplicatedStoreOptions): Promise<void> {
+  if (disk.level !== 'exhausted') return;
+  options.logger?.error('the member waits for free disk space before it starts', { path: disk.report.path });
+  options.waitsFor?.('free disk space');
+  await disk.untilUsable(options.interrupted);
+  options.waitsFor?.(null);
 }

@@ -78,7 +78,7 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
 }
 
 /** In whole mebibytes, so that the status of an idle cluster rarely changes. */
-function shownDisk({ level, freeBytes, reserveBytes }: DiskReport): MemberStatus['disk'] {
+export function shownDisk({ level, freeBytes, reserveBytes }: DiskReport): MemberStatus['disk'] {
   return { level, freeBytes: freeBytes - (freeBytes % MiB), reserveBytes };
 }
 
@@ -158,6 +158,7 @@ function nextChange(leadership: Pick<Leadership, 'onChange'>, clock: Clock, sign
   });
 }
 
-function byName(a: MemberName, b: MemberName): number {
+/** Orders members by name, then by id. */
+export function byName(a: MemberName, b: MemberName): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : a.id - b.id;
 }

@@ -77,14 +77,22 @@ export class DataDirectory implements DataDirectoryPaths {
 
   /**
    * Begins a start of the member; call it before the member connects to others. Raises the
-   * generation durably and stores the first owner. Throws IDENTITY_CONFLICT if the directory
-   * belongs to another owner or is an incomplete fork or copy.
+   * generation durably and stores the first owner. Rejects as {@link checkOwner} does.
    *
    * @param owner Who runs the member (`--owner`), or null.
    */
   async beginStart(owner: string | null): Promise<void> {
+    await this.checkOwner(owner);
+    await this.#change({ generation: this.#identity.generation + 1, owner });
+  }
+
+  /**
+   * Rejects with IDENTITY_CONFLICT if the directory belongs to another owner, or is an incomplete
+   * fork or copy. Writes nothing.
+   */
+  async checkOwner(owner: string | null): Promise<void> {
     const { path } = this;
-    const { forking, generation, owner: known } = this.#identity;
+    const { forking, owner: known } = this.#identity;
     if (forking && (await this.#fileSystem.exists(`${path}/${COPY_FILE}`))) {
       throw conflict(path, `${path} is an incomplete copy`, 'complete it with "graveyar copy"');
     }
@@ -99,7 +107,6 @@ export class DataDirectory implements DataDirectoryPaths {
         `if the member has moved permanently, start it with --owner ${known}`;
       throw conflict(path, reason, advice);
     }
-    await this.#change({ generation: generation + 1, owner });
   }
 
   /** Durably records the cluster that the member has joined. A member never changes its cluster. */

@@ -4,13 +4,11 @@
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { FileSystem } from '../file-system.ts';
-import { corrupt } from '../segment-log/damage.ts';
 import type { SegmentLogInspection } from '../segment-log/inspect.ts';
 import { inspectSegmentLog } from '../segment-log/inspect.ts';
-import { segmentName } from '../segment-log/segment-file.ts';
 import { checkAgainstState } from './check-against-state.ts';
 import { LogReplay } from './log-replay.ts';
-import { decodePayload } from './payload-codec.ts';
+import { replayFrame } from './replay-frame.ts';
 import type { AppliedState } from './types.ts';
 
 export interface RaftLogInspection extends SegmentLogInspection {
@@ -31,10 +29,8 @@ export async function inspectRaftLog(
   applied: AppliedState,
 ): Promise<RaftLogInspection> {
   const replay = new LogReplay();
-  const found = await inspectSegmentLog(fileSystem, directory, logId, (payload, number, { segment, offset }) => {
-    const decoded = decodePayload(payload);
-    const problem = decoded === null ? 'the payload has an unknown kind' : replay.apply(decoded, segment, offset);
-    if (problem !== null) throw corrupt(`${directory}/${segmentName(segment)}`, offset, number, problem);
+  const found = await inspectSegmentLog(fileSystem, directory, logId, (payload, number, location) => {
+    replayFrame(replay, directory, payload, number, location);
   });
   const problems = [...found.problems];
   try {

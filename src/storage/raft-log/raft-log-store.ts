@@ -26,6 +26,7 @@ import { LogReplay } from './log-replay.ts';
 import type { LogBase, RaftPayload } from './payload-codec.ts';
 import { decodePayload, encodeBase, encodeCheckpoint } from './payload-codec.ts';
 import type { Piece } from './split-batch.ts';
+import { replayFrame } from './replay-frame.ts';
 import { splitBatch } from './split-batch.ts';
 import type { AppliedState, PersistBatch, RaftLogOptions, RaftLogStatus } from './types.ts';
 
@@ -68,11 +69,7 @@ export class RaftLogStore implements RaftStorage {
     const replay = new LogReplay();
     const log = await SegmentLog.open({
       ...options,
-      visit: (payload, number, { segment, offset }) => {
-        const decoded = decodePayload(payload);
-        const problem = decoded === null ? 'the payload has an unknown kind' : replay.apply(decoded, segment, offset);
-        if (problem !== null) throw corrupt(`${directory}/${segmentName(segment)}`, offset, number, problem);
-      },
+      visit: (payload, number, location) => void replayFrame(replay, directory, payload, number, location),
     });
     try {
       checkAgainstState(directory, replay, applied);

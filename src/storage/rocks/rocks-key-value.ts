@@ -189,7 +189,7 @@ export class RocksKeyValue implements KeyValue {
   close(): Promise<void> {
     this.#closing ??= this.#guard(async () => {
       try {
-        await this.#database.flush();
+        if (this.#options.readOnly !== true) await this.#database.flush();
       } finally {
         await this.#database.close();
       }

@@ -1,0 +1,100 @@
+/**
+ * The cluster port of a sole voter that has no disk space to start. It reports, and refuses every
+ * change. The member counts as the leader, because no other member can be elected.
+ */
+import { beyondEnd } from '../../domain/beyond-end.ts';
+import { membershipRefused } from '../../domain/errors.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { EventState } from '../../storage/event-state/event-state.ts';
+import type { ClusterAdmin, ClusterStatus, ErasureStatus, MemberStatus } from '../cluster-admin.ts';
+import type { DiskWatch } from '../disk/disk-watch.ts';
+import { byName, shownDisk, watchStatus } from '../membership/cluster-status.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import type { MemberInfo } from '../membership/member.ts';
+
+export interface ReadOnlyAdminParts {
+  readonly self: MemberInfo;
+  readonly configuration: Configuration;
+  readonly state: EventState;
+  readonly disk: DiskWatch;
+  readonly clock: Clock;
+}
+
+const UNCHANGING = { onChange: () => () => undefined };
+
+/** Creates the port. Every change rejects with MEMBERSHIP_REFUSED. */
+export function readOnlyAdmin(parts: ReadOnlyAdminParts): ClusterAdmin {
+  const { self, clock } = parts;
+  const leader = { leaderId: self.id, endpoint: self.clientAddress === '' ? null : self.clientAddress, self: true };
+  const refuse = (): Promise<never> =>
+    Promise.reject(membershipRefused(`member ${self.name} is read-only until its disk has free space`));
+  const status = (): ClusterStatus => statusOf(parts);
+  return {
+    status,
+    leader: () => leader,
+    waitForLeader: () => Promise.resolve(leader),
+    watch: (signal) => watchStatus({ status }, UNCHANGING, clock, signal),
+    erasure: (position) => erasureOf(parts, position),
+    bootstrap: refuse,
+    addLearner: refuse,
+    discard: refuse,
+    heal: refuse,
+    invite: refuse,
+    rotateKey: refuse,
+    promote: refuse,
+    remove: refuse,
+    replace: refuse,
+    transferLeadership: refuse,
+  };
+}
+
+function statusOf(parts: ReadOnlyAdminParts): ClusterStatus {
+  const { self, configuration, state } = parts;
+  const { appliedIndex, appliedEnd } = state;
+  return {
+    clusterId: configuration.clusterId,
+    lineage: configuration.lineage,
+    memberId: self.id,
+    role: 'leader',
+    term: state.appliedTerm,
+    leaderId: self.id,
+    lastIndex: appliedIndex,
+    commitIndex: appliedIndex,
+    appliedIndex,
+    appliedEnd,
+    newestEventAt: appliedEnd === 0 ? null : state.tail().lastCreatedAt,
+    changing: false,
+    quarantine: null,
+    members: membersOf(parts),
+  };
+}
+
+/** Learners get no answer from this process, so they are inactive. */
+function membersOf({ self, configuration, state, disk }: ReadOnlyAdminParts): MemberStatus[] {
+  const members = configuration.members.map((member): MemberStatus => {
+    const isSelf = member.id === self.id;
+    return {
+      ...(isSelf ? self : member),
+      role: isSelf ? 'leader' : 'learner',
+      outgoing: false,
+      active: isSelf,
+      matchIndex: isSelf ? state.appliedIndex : null,
+      snapshotting: false,
+      caughtUp: isSelf,
+      healthy: isSelf,
+      quarantine: null,
+      disk: isSelf ? shownDisk(disk.report) : null,
+    };
+  });
+  return members.sort(byName);
+}
+
+function erasureOf(parts: ReadOnlyAdminParts, position: number): Promise<ErasureStatus> {
+  const { self, state } = parts;
+  if (position >= state.appliedEnd) return Promise.reject(beyondEnd(null, position, state.appliedEnd));
+  const members = membersOf(parts).map(({ id, name }) => {
+    const active = id === self.id;
+    return { id, name, active, done: active && state.erasedThrough > position };
+  });
+  return Promise.resolve({ position, done: members.every(({ done }) => done), members });
+}

@@ -52,13 +52,24 @@ export function meterReads(store: Store, budget: ByteBudget, clock: Clock): Stor
     readQuery: (query: Query, from: number, direction: ReadDirection) =>
       metered(store.readQuery(query, from, direction), searches),
   };
-  return new Proxy(store, {
-    get: (target, name) => {
-      if (name in methods) return methods[name as keyof typeof methods];
-      const value: unknown = Reflect.get(target, name, target);
-      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
-    },
-  });
+  return Object.assign(forwardingTo(store), methods);
+}
+
+/**
+ * An object with the members of `store`. Not a proxy, whose traps would run several times for each
+ * append.
+ */
+function forwardingTo(store: Store): Store {
+  const copy = {};
+  for (let owner: unknown = store; owner !== Object.prototype; owner = Object.getPrototypeOf(owner)) {
+    for (const name of Object.getOwnPropertyNames(owner).filter((one) => !Object.hasOwn(copy, one))) {
+      const { value } = Object.getOwnPropertyDescriptor(owner, name) as { readonly value?: unknown };
+      const get = (): unknown => Reflect.get(store, name);
+      const member = typeof value === 'function' ? { value: value.bind(store) as unknown, writable: true } : { get };
+      Object.defineProperty(copy, name, member);
+    }
+  }
+  return copy as Store;
 }
 
 /** State shared by all iterations of one kind: the budget and the expected size of chunks. */

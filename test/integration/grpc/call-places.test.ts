@@ -1,5 +1,4 @@
 // A client that opens as many calls as it can leaves places for others at the same address.
-import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 import { STALLED_MILLIS } from '../../../src/grpc/admission/stalled-calls.ts';
 import { ByteBudget } from '../../../src/lib/byte-budget.ts';
@@ -36,9 +35,18 @@ async function takePlaces(service: Awaited<ReturnType<typeof start>>, method: st
     if (method === 'Subscribe') call.stream.end(framed(Buffer.of(0x12, 0)));
     return call;
   });
-  const [headers] = (await once(nth(calls, CALLS_MAX - 1).stream, 'response')) as [Record<string, string>];
-  expect(Number(headers['grpc-status'])).toBe(RESOURCE_EXHAUSTED);
-  expect(decodeURI(headers['grpc-message'] ?? '')).toContain('fewer from one connection');
+  const refusals: string[] = [];
+  for (const { stream } of calls) {
+    stream.once('response', (headers) => {
+      if (Number(headers['grpc-status']) === RESOURCE_EXHAUSTED) refusals.push(String(headers['grpc-message']));
+    });
+  }
+  // The calls of a connection begin in order, and this one is answered with or without a place.
+  const last = new RawStream(greedy, 'grpc.health.v1.Health/Check');
+  last.stream.end(framed(Buffer.alloc(0)));
+  await last.status;
+  await eventually('a refusal', () => refusals.length > 0);
+  expect(decodeURI(nth(refusals, 0))).toContain('fewer from one connection');
   return calls;
 }
 

@@ -191,6 +191,10 @@ export class ReplicatedStore extends StateReads implements Store {
     return this.#driver.applier.onApplied(listener);
   }
 
+  keepCurrent(): () => void {
+    return this.#driver.applier.keepCurrent();
+  }
+
   refusalAtLevel(level: number): StoreError | null {
     return refusalAtLevel(this.#parts, level);
   }

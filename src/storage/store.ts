@@ -151,6 +151,12 @@ export interface Store {
   onApplied(listener: AppliedListener): () => void;
 
   /**
+   * Makes committed appends visible without delay, until the returned function is called, once.
+   * Otherwise a follower may gather them for a few milliseconds. Absent if the store never does.
+   */
+  keepCurrent?(): () => void;
+
+  /**
    * The stream. Null if it does not exist: it has no events or is deleted. Rejects with
    * STREAM_TOMBSTONED.
    */

@@ -4,7 +4,8 @@
  * forms the next batch.
  *
  * Appends are answered when they are committed. An idle applier waits before it begins, so that
- * these answers leave first.
+ * these answers leave first. While nobody waits for the entries, it gathers them for a few
+ * milliseconds, because a write costs much more than an entry in it.
  *
  * Invariants: one write to the state at a time. `appliedIndex` and `appliedEnd` move, and listeners
  * are called, in the same turn. A configuration change is decided after everything before it is
@@ -12,6 +13,7 @@
  * Must not know where entries come from.
  */
 import { assert } from '../../lib/assert.ts';
+import type { Clock } from '../../lib/clock.ts';
 import { ThresholdWaiters } from '../../lib/threshold-waiters.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { EntryType } from '../../raft/messages.ts';
@@ -28,6 +30,17 @@ import type { Failure } from './failure.ts';
  */
 export type Configure = (entry: Entry) => Uint8Array;
 
+/** When entries may wait for more. */
+export interface Gathering {
+  readonly clock: Clock;
+  /** The longest wait. 0: entries never wait. */
+  readonly millis: number;
+  /** Whether this member only follows, so that no client expects its state to be current. */
+  readonly isAllowed: () => boolean;
+}
+
+/** Entries of this size together are worth a write of their own. */
+const GATHERED_BYTES_MAX = 256 * 1024;
 /** Limits of one batch. A batch has at least one entry, whatever its size. */
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const BATCH_ENTRIES_MAX = 1024;
@@ -50,6 +63,7 @@ export class Applier {
   readonly #state: EventState;
   readonly #failure: Failure;
   readonly #nextTurn: () => Promise<void>;
+  readonly #gathering: Gathering | null;
   readonly #indexes: ThresholdWaiters;
   readonly #ends: ThresholdWaiters;
   readonly #listeners = new Set<AppliedListener>();
@@ -62,12 +76,17 @@ export class Applier {
   #running: Promise<void> | null = null;
   #failed = false;
   #isClosing = false;
+  /** Waits for the state, and holders of {@link keepCurrent}. */
+  #interested = 0;
+  /** Set while entries are gathered. */
+  #stopGathering: (() => void) | null = null;
 
   /** @param nextTurn Resolves one turn of the event loop later. */
-  constructor(state: EventState, failure: Failure, nextTurn: () => Promise<void>) {
+  constructor(state: EventState, failure: Failure, nextTurn: () => Promise<void>, gathering: Gathering | null = null) {
     this.#state = state;
     this.#failure = failure;
     this.#nextTurn = nextTurn;
+    this.#gathering = gathering;
     this.#indexes = new ThresholdWaiters(state.appliedIndex);
     this.#ends = new ThresholdWaiters(state.appliedEnd);
   }
@@ -140,12 +159,21 @@ export class Applier {
    * {@link fail} says.
    */
   waitForIndex(index: number, signal?: AbortSignal): Promise<void> {
-    return this.#indexes.wait(index, signal);
+    return this.#wait(this.#indexes, index, signal);
   }
 
   /** Resolves when `appliedEnd` is at least `end`. Rejects as {@link waitForIndex} does. */
   waitForEnd(end: number, signal?: AbortSignal): Promise<void> {
-    return this.#ends.wait(end, signal);
+    return this.#wait(this.#ends, end, signal);
+  }
+
+  /** See Store.keepCurrent. */
+  keepCurrent(): () => void {
+    this.#interested += 1;
+    this.#stopGathering?.();
+    return () => {
+      this.#interested -= 1;
+    };
   }
 
   /** See Store.onApplied. */
@@ -162,6 +190,7 @@ export class Applier {
    */
   async drain(): Promise<void> {
     this.#isClosing = true;
+    this.#stopGathering?.();
     await this.#running;
   }
 
@@ -169,6 +198,11 @@ export class Applier {
   fail(error: Error): void {
     this.#failed = true;
     for (const waiters of [this.#indexes, this.#ends]) waiters.fail(error);
+  }
+
+  #wait(waiters: ThresholdWaiters, threshold: number, signal: AbortSignal | undefined): Promise<void> {
+    const waiting = waiters.wait(threshold, signal);
+    return waiters.value >= threshold ? waiting : waiting.finally(this.keepCurrent());
   }
 
   #pushSnapshot(run: () => Promise<readonly StoredAppend[]>): Promise<void> {
@@ -180,17 +214,39 @@ export class Applier {
 
   #start(): void {
     if (this.#running === null && !this.#failed && !this.#isClosing) this.#running = this.#run();
+    else if (this.#stopGathering !== null && !this.#mayGather()) this.#stopGathering();
   }
 
   async #run(): Promise<void> {
-    for (let turn = 0; turn < ANSWER_TURNS; turn += 1) await this.#nextTurn();
+    if (!this.#mayGather()) for (let turn = 0; turn < ANSWER_TURNS; turn += 1) await this.#nextTurn();
     try {
-      while (this.#backlog.length > 0) await this.#step();
+      while (this.#backlog.length > 0) {
+        if (this.#gathering !== null && this.#mayGather()) await this.#gather(this.#gathering);
+        await this.#step();
+      }
     } catch (error) {
       this.#failed = true;
       this.#failure.raise(error);
     }
     this.#running = null;
+  }
+
+  #mayGather(): boolean {
+    if (this.#gathering === null || this.#gathering.millis === 0 || this.#interested > 0 || this.#isClosing)
+      return false;
+    return this.#backlogBytes < GATHERED_BYTES_MAX && this.#gathering.isAllowed() && !this.#backlog.some(isAlone);
+  }
+
+  #gather({ clock, millis }: Gathering): Promise<void> {
+    return new Promise((resolve) => {
+      const stop = (): void => {
+        cancel();
+        this.#stopGathering = null;
+        resolve();
+      };
+      const cancel = clock.setTimer(millis, stop);
+      this.#stopGathering = stop;
+    });
   }
 
   async #step(): Promise<void> {
@@ -220,7 +276,7 @@ export class Applier {
     let bytes = 0;
     let count = 0;
     for (const work of this.#backlog) {
-      const alone = work.kind === 'snapshot' || work.entry.type !== EntryType.Normal;
+      const alone = isAlone(work);
       if (work.kind === 'entry') bytes += work.entry.data.length;
       if (count > 0 && (alone || bytes > BATCH_BYTES_MAX || count >= BATCH_ENTRIES_MAX)) break;
       count += 1;
@@ -237,4 +293,8 @@ export class Applier {
     this.#groups.delete(data);
     return { index, term, group };
   }
+}
+
+function isAlone(work: Work): boolean {
+  return work.kind === 'snapshot' || work.entry.type !== EntryType.Normal;
 }

@@ -10,7 +10,7 @@ import type { ConfChange } from '../../raft/conf-change/conf-change.ts';
 import type { Snapshot } from '../../raft/messages.ts';
 import { MessageType, newMessage } from '../../raft/messages.ts';
 import { RawNode } from '../../raft/raw-node.ts';
-import type { StateType } from '../../raft/ready.ts';
+import { StateType } from '../../raft/ready.ts';
 import type { ProposalResult } from '../../raft/results.ts';
 import type { ProgressStatus, Status } from '../../raft/status.ts';
 import type { EncodedGroup } from '../../storage/group.ts';
@@ -62,7 +62,8 @@ export class RaftDriver {
       storage: log,
       applied: state.appliedIndex,
     });
-    const applier = new Applier(state, failure, nextTurn);
+    const gathering = { clock, millis: settings.gatherMillis, isAllowed: () => this.role === StateType.Follower };
+    const applier = new Applier(state, failure, nextTurn, gathering);
     const role = new RoleState(node, applier, configuration);
     const writer = new LogWriter(parts);
     const proposals = new PendingProposals(settings.electionTicks);

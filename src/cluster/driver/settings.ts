@@ -23,6 +23,8 @@ export interface DriverSettings {
   readonly uncommittedBytesMax: number;
   /** Bytes of committed entries that are being applied. */
   readonly unappliedBytesMax: number;
+  /** How long a follower may delay applying committed entries that nobody waits for. */
+  readonly gatherMillis: number;
   /** Growth of the log, in bytes, after which it is cut. A restart reads about that much. */
   readonly trimBytes: number;
   /**
@@ -67,6 +69,7 @@ export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   inflightBytesMax: 64 * MiB,
   uncommittedBytesMax: 256 * MiB,
   unappliedBytesMax: 64 * MiB,
+  gatherMillis: 10,
   trimBytes: 64 * MiB,
   keepEntries: 10_000,
   keepBytes: 64 * MiB,

@@ -82,8 +82,10 @@ export class LiveHub {
     part.add(consumer);
     this.#consumers += 1;
     this.#startTimer();
+    const release = this.#store.keepCurrent?.();
     return () => {
       if (!part.delete(consumer)) return;
+      release?.();
       this.#consumers -= 1;
       if (this.#consumers === 0) this.#stopTimer();
     };

@@ -107,6 +107,7 @@ export function wholeProfileOf(seed: number): WholeProfile {
       inflightBytesMax: 1_000_000,
       uncommittedBytesMax: pick(4_000, 1_000_000),
       unappliedBytesMax: pick(1_000, 1_000_000),
+      gatherMillis: 10,
       trimBytes: pick(1_500, 6_000, 100_000),
       keepEntries: pick(0, 4, 50),
       keepBytes: 1_000_000,

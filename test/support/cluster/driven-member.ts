@@ -121,7 +121,7 @@ export class DrivenMember {
       log: this.log as unknown as RaftLogStore,
       state,
       configuration,
-      settings: DEFAULT_DRIVER_SETTINGS,
+      settings: { ...DEFAULT_DRIVER_SETTINGS, gatherMillis: 0 },
       transport,
       joinCluster: () => Promise.resolve(),
       failure: this.failure,

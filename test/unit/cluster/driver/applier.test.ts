@@ -10,6 +10,7 @@ import { EventState } from '../../../../src/storage/event-state/event-state.ts';
 import type { EncodedGroup } from '../../../../src/storage/group.ts';
 import { encodeGroup } from '../../../../src/storage/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
 import { Decider } from '../../../support/store/decided.ts';
 
 const EVENT = { type: 't', data: NO_DATA, contentType: '', metadata: NO_DATA, tags: [] };
@@ -119,5 +120,75 @@ describe('the applier', () => {
     applier.fail(new Error('the store failed'));
     await expect(waiting).rejects.toThrow('the store failed');
     await expect(applier.waitForEnd(1)).rejects.toThrow('the store failed');
+  });
+});
+
+describe('the applier of a follower', () => {
+  async function gathering(isAllowed = true): Promise<{ applier: Applier; clock: ManualClock; writes: number[] }> {
+    const clock = new ManualClock();
+    const state = await EventState.open(new MemoryKeyValue());
+    const applier = new Applier(state, new Failure(), yieldToEventLoop, {
+      clock,
+      millis: 10,
+      isAllowed: () => isAllowed,
+    });
+    const writes: number[] = [];
+    applier.onApplied((appends) => writes.push(appends.length));
+    for (const [i, group] of groups(2).entries()) {
+      applier.apply([entry(i + 1, group.bytes)], never, () => undefined);
+      await settle();
+    }
+    return { applier, clock, writes };
+  }
+
+  async function settle(): Promise<void> {
+    for (let turn = 0; turn < 5; turn++) await yieldToEventLoop();
+  }
+
+  it('gathers entries that nobody waits for, for a limited time', async () => {
+    const { clock, writes } = await gathering();
+    clock.advance(9);
+    await settle();
+    expect(writes).toEqual([]);
+    clock.advance(1);
+    await settle();
+    expect(writes).toEqual([2]);
+  });
+
+  it('gathers nothing once it leads', async () => {
+    expect((await gathering(false)).writes).toEqual([1, 1]);
+  });
+
+  it.each<[string, (applier: Applier) => unknown]>([
+    ['a wait for an index', (applier) => applier.waitForIndex(1)],
+    ['a wait for a position', (applier) => applier.waitForEnd(1)],
+    ['a subscription', (applier) => applier.keepCurrent()],
+    ['its end', (applier) => applier.drain()],
+    [
+      'a change of members',
+      (applier) =>
+        applier.apply(
+          [{ ...entry(3, NO_DATA), type: EntryType.ConfChangeV2 }],
+          () => NO_DATA,
+          () => undefined,
+        ),
+    ],
+  ])('stops gathering at %s', async (_, act) => {
+    const { applier, writes } = await gathering();
+    void act(applier);
+    await settle();
+    expect(writes).toEqual([2]);
+  });
+
+  it('gathers again when the waits and subscriptions are over', async () => {
+    const { applier, clock } = await gathering();
+    applier.keepCurrent()();
+    await applier.waitForIndex(2);
+    await settle();
+    applier.apply([entry(3, NO_DATA)], never, () => undefined);
+    await settle();
+    expect(applier.appliedIndex).toBe(2);
+    clock.advance(10);
+    await applier.waitForIndex(3);
   });
 });

@@ -22,7 +22,7 @@ import type { KeyValue } from '../storage/key-value/key-value.ts';
 import { nodeFileSystem } from '../storage/node-file-system.ts';
 import { inspectRaftLog } from '../storage/raft-log/inspect.ts';
 import type { RaftLogStore } from '../storage/raft-log/raft-log-store.ts';
-import { RocksKeyValue } from '../storage/rocks/rocks-key-value.ts';
+import { openState } from '../storage/rocks/open-state.ts';
 import { decodeConfiguration, encodeConfiguration } from './membership/configuration.ts';
 import { newClusterKey } from './membership/cluster-secrets.ts';
 import type { MemberInfo } from './membership/member.ts';
@@ -117,7 +117,7 @@ export async function summariseDirectory(path: string): Promise<DirectorySummary
   try {
     const { statePath, logPath, identity } = directory;
     const { memberId, clusterId, owner, generation, damage } = identity;
-    const keyValue = await RocksKeyValue.open(statePath, { readOnly: true });
+    const keyValue = await openState(statePath, { readOnly: true });
     try {
       const state = await EventState.open(keyValue, statePath);
       const applied = { index: state.appliedIndex };
@@ -147,7 +147,7 @@ async function rewrite(
   lineage: string,
 ): Promise<number> {
   const { statePath, logPath, identity } = directory;
-  const keyValue: KeyValue = await RocksKeyValue.open(statePath);
+  const keyValue: KeyValue = await openState(statePath);
   try {
     const state = await EventState.open(keyValue, statePath);
     const places = {

@@ -11,7 +11,7 @@ import { DataDirectory } from '../storage/directory/data-directory.ts';
 import { textFile } from '../storage/directory/text-file.ts';
 import { nodeFileSystem } from '../storage/node-file-system.ts';
 import { RaftLogStore } from '../storage/raft-log/raft-log-store.ts';
-import { RocksKeyValue } from '../storage/rocks/rocks-key-value.ts';
+import { openState } from '../storage/rocks/open-state.ts';
 import { SILENT_CLUSTER } from '../telemetry/cluster-observer.ts';
 import { silentLogger } from '../telemetry/logger.ts';
 import type { MemberStart } from './attestation/attestation.ts';
@@ -123,7 +123,7 @@ async function openStarted(
     memberId,
     clusterId,
     joinCluster: (joined) => directory.joinCluster(joined),
-    openState: () => RocksKeyValue.open(directory.statePath, engine),
+    openState: () => openState(directory.statePath, engine),
     release: async () => {
       try {
         if (discarded !== null) {

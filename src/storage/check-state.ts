@@ -218,7 +218,7 @@ async function checkUnknownKeys(keyValue: KeyValue, problems: ProblemList): Prom
   const outside: readonly KeyRange[] = [
     { gte: Uint8Array.of(0), lt: Uint8Array.of(keyKinds.meta) },
     kindRange('meta'),
-    { gte: Uint8Array.of(keyKinds.tag + 1), lt: Uint8Array.from(new Uint8Array(16).fill(0xff)) },
+    { gte: Uint8Array.of(keyKinds.streamJournal + 1), lt: Uint8Array.from(new Uint8Array(16).fill(0xff)) },
   ];
   for (const range of outside) {
     await eachChunk(keyValue, problems, range, KEYS_AT_ONCE, true, (entries) => {

@@ -27,6 +27,7 @@ export const keyKinds = {
   retention: 0x09,
   erasure: 0x0a,
   tag: 0x0b,
+  streamJournal: 0x0c,
 } as const;
 
 export type KeyKind = keyof typeof keyKinds;
@@ -82,6 +83,11 @@ export function streamIndexKey(streamNumber: number, firstRevision: number): Uin
 /** The key of a stream's head. */
 export function streamHeadKey(streamId: string): Uint8Array {
   return idKey(keyKinds.streamHead, streamId);
+}
+
+/** The key of a write in the journal of the stream index. Writes are counted from 0 in each run. */
+export function streamJournalKey(write: number): Uint8Array {
+  return numberKey(keyKinds.streamJournal, write);
 }
 
 /** The key of a stream's retention. */

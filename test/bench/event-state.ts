@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { DecidedAppend } from '../../src/domain/append.ts';
 import { EventState } from '../../src/storage/event-state/event-state.ts';
 import { decodeGroup, encodeGroup } from '../../src/storage/group.ts';
-import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
+import { openState } from '../../src/storage/rocks/open-state.ts';
 import type { StoredAppend } from '../../src/storage/stored-append.ts';
 
 const STREAMS = 10_000;
@@ -79,7 +79,7 @@ async function drain(chunks: AsyncIterable<readonly StoredAppend[]>): Promise<nu
 
 async function run(path: string, singles: number): Promise<Record<string, number>> {
   const options = JSON.parse(process.env['ROCKS_OPTIONS'] ?? '{}') as object;
-  let state = await EventState.open(await RocksKeyValue.open(path, options));
+  let state = await EventState.open(await openState(path, options));
   const writer = new Writer(state);
   const figures: Record<string, number> = {};
   figures['apply_single_events_per_s'] = await perSecond(singles, async () => {
@@ -115,7 +115,7 @@ async function run(path: string, singles: number): Promise<Record<string, number
   const gauges = await state.gauges();
   await state.close();
   const opening = performance.now();
-  state = await EventState.open(await RocksKeyValue.open(path, options));
+  state = await EventState.open(await openState(path, options));
   figures['open_ms'] = Math.round(performance.now() - opening);
   await state.close();
   figures['rss_mb'] = Math.round(process.memoryUsage().rss / 2 ** 20);

@@ -2,7 +2,7 @@
 import { openCqlStore } from '../../src/cluster/cql/open-cql-store.ts';
 import { EventState } from '../../src/storage/event-state/event-state.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
-import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
+import { openState } from '../../src/storage/rocks/open-state.ts';
 import { memoryTables } from '../support/cql/memory-tables.ts';
 import { clusterOfThree, singleServer } from '../support/groups/groups-subjects.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -12,7 +12,7 @@ consumerGroupsContract('memory', async () => singleServer(await MemoryStore.open
 
 consumerGroupsContract('RocksDB', async () => {
   const { path, remove } = await temporaryDirectory();
-  const subject = await singleServer(MemoryStore.over(await EventState.open(await RocksKeyValue.open(path))));
+  const subject = await singleServer(MemoryStore.over(await EventState.open(await openState(path))));
   return {
     ...subject,
     close: async () => {

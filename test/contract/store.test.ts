@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { EventState } from '../../src/storage/event-state/event-state.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
-import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
+import { openState } from '../../src/storage/rocks/open-state.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { storeContract } from './store.contract.ts';
 
@@ -22,8 +22,7 @@ storeContract(
   async () => {
     const directory = await temporaryDirectory();
     const path = join(directory.path, 'state');
-    const open = async (): Promise<MemoryStore> =>
-      MemoryStore.over(await EventState.open(await RocksKeyValue.open(path)));
+    const open = async (): Promise<MemoryStore> => MemoryStore.over(await EventState.open(await openState(path)));
     let store = await open();
     return {
       store,

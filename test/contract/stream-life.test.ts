@@ -5,7 +5,7 @@ import type { KeyValue } from '../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../src/storage/key-value/memory-key-value.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
 import { Reclaimer } from '../../src/storage/reclaim/reclaimer.ts';
-import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
+import { openState } from '../../src/storage/rocks/open-state.ts';
 import { pipelineOver } from '../support/grpc/grpc-pipeline.ts';
 import { startService } from '../support/grpc/grpc-service.ts';
 import { ManualClock } from '../support/manual-clock.ts';
@@ -50,7 +50,7 @@ const reclaimingMemory = (): Promise<LifeSubject> => reclaiming(new MemoryKeyVal
 
 async function reclaimingRocks(): Promise<LifeSubject> {
   const { path, remove } = await temporaryDirectory();
-  return reclaiming(await RocksKeyValue.open(path), remove);
+  return reclaiming(await openState(path), remove);
 }
 
 streamLifeContract('memory', embedded, 150);

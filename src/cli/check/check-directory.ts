@@ -11,7 +11,7 @@ import { DataDirectory } from '../../storage/directory/data-directory.ts';
 import { nodeFileSystem } from '../../storage/node-file-system.ts';
 import { inspectRaftLog } from '../../storage/raft-log/inspect.ts';
 import type { RaftLogInspection } from '../../storage/raft-log/inspect.ts';
-import { RocksKeyValue } from '../../storage/rocks/rocks-key-value.ts';
+import { openState } from '../../storage/rocks/open-state.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 
@@ -90,7 +90,7 @@ type StateInspection = { readonly report: StateReport } | { readonly damage: str
 
 async function inspectState(path: string, onProgress: CheckProgress): Promise<StateInspection> {
   try {
-    const keyValue = await RocksKeyValue.open(path, { readOnly: true });
+    const keyValue = await openState(path, { readOnly: true });
     try {
       return { report: await checkState(keyValue, { onProgress }) };
     } finally {

@@ -8,7 +8,7 @@ import { readMeta } from '../../storage/event-state/state-meta.ts';
 import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { nodeFileSystem } from '../../storage/node-file-system.ts';
 import { inspectRaftLog } from '../../storage/raft-log/inspect.ts';
-import { RocksKeyValue } from '../../storage/rocks/rocks-key-value.ts';
+import { openState } from '../../storage/rocks/open-state.ts';
 import { decodeConfiguration, NO_CONFIGURATION } from '../membership/configuration.ts';
 import { CopyRefused } from './ports.ts';
 import type { CopySource } from './ports.ts';
@@ -31,7 +31,7 @@ export async function openDirectorySource(path: string): Promise<CopySource> {
     const { damage, forking } = directory.identity;
     if (damage !== null) throw new CopyRefused(`${path} is quarantined (${damage}): copy another member`);
     if (forking) throw new CopyRefused(`${path} is an incomplete copy or fork: complete it first`);
-    keyValue = await RocksKeyValue.open(directory.statePath, { readOnly: true });
+    keyValue = await openState(directory.statePath, { readOnly: true });
     return { ...(await inspect(directory, keyValue)), close };
   } catch (error) {
     await close();

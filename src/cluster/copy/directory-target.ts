@@ -14,7 +14,7 @@ import { EventState } from '../../storage/event-state/event-state.ts';
 import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { nodeFileSystem } from '../../storage/node-file-system.ts';
 import { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
-import { RocksKeyValue } from '../../storage/rocks/rocks-key-value.ts';
+import { openState } from '../../storage/rocks/open-state.ts';
 import { newClusterKey } from '../membership/cluster-secrets.ts';
 import { decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
 import { singleVoter } from '../recover-log.ts';
@@ -43,7 +43,7 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
   try {
     const { identity, statePath } = directory;
     const verified = verifiedIn(identity.forking && identity.clusterId === null ? await note.read() : null, purpose);
-    keyValue = await RocksKeyValue.open(statePath);
+    keyValue = await openState(statePath);
     const state = await EventState.open(keyValue, statePath);
     const { clusterId } = decodeConfiguration(defined(state.confState, 'the configuration of a copy'));
     return {
@@ -76,7 +76,7 @@ async function createCluster(
   const self = { id: identity.memberId, name: 'node-1', peerAddress: '', clientAddress: '' };
   const configuration = singleVoter(clusterId, self, lineage, { key: newClusterKey(), invitations: [] });
   const first = { index: 1, term: 1 };
-  const keyValue = await RocksKeyValue.open(statePath);
+  const keyValue = await openState(statePath);
   try {
     const state = await EventState.open(keyValue, statePath);
     await state.apply([{ ...first, group: null, confState: encodeConfiguration(configuration) }]);

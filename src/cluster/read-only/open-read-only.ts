@@ -19,7 +19,7 @@ import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { OverlayKeyValue } from '../../storage/key-value/overlay-key-value.ts';
 import { nodeFileSystem } from '../../storage/node-file-system.ts';
 import { readTail } from '../../storage/raft-log/read-tail.ts';
-import { RocksKeyValue } from '../../storage/rocks/rocks-key-value.ts';
+import { openState } from '../../storage/rocks/open-state.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { ROOM_AGAIN } from '../disk/disk-limits.ts';
 import type { OpenDisk } from '../disk/open-disk.ts';
@@ -55,7 +55,7 @@ export async function openReadOnly(parts: ReadOnlyParts): Promise<ReplicatedNode
   let keyValue: KeyValue | null = null;
   let reason: string | null;
   try {
-    keyValue = new OverlayKeyValue(await RocksKeyValue.open(statePath, { ...engine, readOnly: true }));
+    keyValue = new OverlayKeyValue(await openState(statePath, { ...engine, readOnly: true }));
     const state = await EventState.open(keyValue, statePath, undefined, { clock, idFilterBytes });
     const configuration = state.confState === null ? NO_CONFIGURATION : decodeConfiguration(state.confState);
     reason = await applyTail(parts, state, configuration);

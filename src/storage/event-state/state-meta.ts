@@ -16,10 +16,10 @@ import type { AppliedState } from '../values.ts';
  * The version of keys, values, pages, records and groups together. Increased with every change that
  * older code cannot read.
  */
-export const STATE_FORMAT = 3;
+export const STATE_FORMAT = 4;
 /**
- * A state has this format until its event id index has an empty run, so that earlier versions can
- * still open it.
+ * A state has this format until it has a run of the stream index, or its event id index has an
+ * empty run. So earlier versions can still open it.
  */
 export const FORMAT_WITHOUT_EMPTY_RUNS = 2;
 

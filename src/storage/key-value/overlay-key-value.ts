@@ -5,14 +5,15 @@
  * Invariant: the engine does not change while it is used here. Must not know what the keys mean.
  */
 import { Buffer } from 'node:buffer';
+import { keyAfter } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from './key-value.ts';
 import { MemoryKeyValue } from './memory-key-value.ts';
+import { mergeEntries } from './merge-entries.ts';
 
 /** The first byte of a change. The value follows `PUT`. */
 const PUT = Uint8Array.of(1);
 const DELETED = Uint8Array.of(0);
-const ZERO = Uint8Array.of(0);
 const NOTHING = new Uint8Array(0);
 
 /** An entry, or with a null value a key that is deleted. */
@@ -46,7 +47,7 @@ export class OverlayKeyValue implements KeyValue {
       for (const { key, value } of found) if (value !== null) entries.push({ key, value: keysOnly ? NOTHING : value });
       const last = found[wanted - 1]?.key;
       if (last === undefined || entries.length === limit) return entries;
-      rest = reverse ? { gte: rest.gte, lt: last } : { gte: Buffer.concat([last, ZERO]), lt: rest.lt };
+      rest = reverse ? { gte: rest.gte, lt: last } : { gte: keyAfter(last), lt: rest.lt };
     }
   }
 
@@ -91,12 +92,8 @@ export class OverlayKeyValue implements KeyValue {
       this.#engine.scan(range, options),
       this.#changes.scan(range, { ...options, keysOnly: false }),
     ]);
-    const order = options.reverse === true ? -1 : 1;
-    // The sort is stable, so a change comes before the entry that it hides.
-    const both = [...changes.map(({ key, value }) => ({ key, value: valueOf(value) })), ...stored];
-    both.sort((a, b) => order * Buffer.compare(a.key, b.key));
-    const isHidden = ({ key }: Found, i: number): boolean => Buffer.compare(key, both[i - 1]?.key ?? NOTHING) === 0;
-    return both.filter((one, i) => !isHidden(one, i)).slice(0, options.limit);
+    const newer = changes.map(({ key, value }) => ({ key, value: valueOf(value) }));
+    return mergeEntries<Found>(newer, stored, options);
   }
 }
 

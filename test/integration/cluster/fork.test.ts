@@ -12,7 +12,7 @@ import { readIdentity } from '../../../src/storage/directory/identity-file.ts';
 import { EventState } from '../../../src/storage/event-state/event-state.ts';
 import { decodeItemGroup, encodeGroup } from '../../../src/storage/group.ts';
 import { nodeFileSystem } from '../../../src/storage/node-file-system.ts';
-import { RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';
+import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
 import { append } from '../../support/events.ts';
 import { Decider } from '../../support/store/decided.ts';
@@ -167,7 +167,7 @@ describe('a fork', () => {
     await node.close();
     cpSync(`${root}/a`, `${root}/partial`, { recursive: true });
     const statePath = `${root}/partial/state`;
-    const keyValue = await RocksKeyValue.open(statePath);
+    const keyValue = await openState(statePath);
     const state = await EventState.open(keyValue, statePath);
     const decider = new Decider();
     const [, second] = [1, 2].map((createdAt) => decider.decide({ streamId: 't', events: [EVENT], createdAt }));

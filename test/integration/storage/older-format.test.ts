@@ -11,7 +11,7 @@ import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src
 import { delay, systemClock } from '../../../src/lib/clock.ts';
 import { checkState } from '../../../src/storage/check-state.ts';
 import { kindRange } from '../../../src/storage/keys.ts';
-import { RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';
+import { openState } from '../../../src/storage/rocks/open-state.ts';
 import type { Store } from '../../../src/storage/store.ts';
 import type { StoredAppend } from '../../../src/storage/stored-append.ts';
 import { filesWith } from '../../support/files-with.ts';
@@ -72,7 +72,7 @@ const ANSWERS = {
 
 describe('a data directory of the format before', () => {
   it('is sound to the check', async () => {
-    const keyValue = await RocksKeyValue.open(join(path, 'state'));
+    const keyValue = await openState(join(path, 'state'));
     expect((await checkState(keyValue)).problems).toEqual([]);
     await keyValue.close();
   });
@@ -88,7 +88,7 @@ describe('a data directory of the format before', () => {
     expect(await answersOf(again.store)).toEqual(ANSWERS);
     await again.close();
     expect(JSON.parse(await readFile(join(path, 'identity.json'), 'utf8'))).toMatchObject({ format: 3 });
-    const keyValue = await RocksKeyValue.open(join(path, 'state'));
+    const keyValue = await openState(join(path, 'state'));
     expect((await checkState(keyValue)).problems).toEqual([]);
     expect(await keyValue.scan(kindRange('textTag'), { limit: 1 })).toEqual([]);
     await keyValue.close();

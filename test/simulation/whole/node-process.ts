@@ -19,6 +19,7 @@ import type { EventState } from '../../../src/storage/event-state/event-state.ts
 import { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
 import { recordsIn } from '../../../src/storage/removed-records.ts';
 import type { StoredAppend } from '../../../src/storage/stored-append.ts';
+import { StreamRuns } from '../../../src/storage/stream-runs/stream-runs.ts';
 import { SILENT_CLUSTER } from '../../../src/telemetry/cluster-observer.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { SimulatedProcess } from '../virtual/process.ts';
@@ -27,6 +28,9 @@ import type { WholeMachine } from './machine.ts';
 import { SimulatedTransport } from './simulated-transport.ts';
 import { openSimulatedState } from './state-disk.ts';
 import type { WholeWorld } from './world.ts';
+
+/** So that runs are merged, and packs are split, many times in a simulation. */
+const SHORT_RUNS = { bytes: 2_000, streams: 4, writes: 9, places: 3 };
 
 const DATA = 'data';
 const EPOCH_MICROS = 1_700_000_000_000_000;
@@ -120,7 +124,12 @@ export class NodeProcess extends SimulatedProcess {
         await directory.joinCluster(joined);
         this.clusterId = joined;
       },
-      openState: () => openSimulatedState(this.#machine.state, this, this.fileSystem, profile),
+      openState: async () =>
+        StreamRuns.open(
+          await openSimulatedState(this.#machine.state, this, this.fileSystem, profile),
+          'state',
+          SHORT_RUNS,
+        ),
       release: () => directory.close(),
       discard: () => undefined,
       newClusterId: () => `cluster-of-${memberId}`,

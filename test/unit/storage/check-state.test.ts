@@ -81,8 +81,8 @@ const describeKey = (key: Uint8Array): string => `${kindOf(key)} ${Buffer.from(k
 describe('the check of a state', () => {
   it('finds no problem in a valid or an empty state', async () => {
     const { keyValue, entries } = await sound([metadata('b', 9), erasure('a', 9)]);
-    // Only states of format 1 have tags as text.
-    const kinds = Object.keys(keyKinds).filter((kind) => kind !== 'textTag');
+    // Only states of format 1 have tags as text, and only those with runs have a journal.
+    const kinds = Object.keys(keyKinds).filter((kind) => kind !== 'textTag' && kind !== 'streamJournal');
     expect(new Set(entries.map(({ key }) => kindOf(key)))).toEqual(new Set(kinds));
     const progress: number[][] = [];
     const report = await checkState(keyValue, { onProgress: (...numbers) => progress.push(numbers) });
@@ -204,7 +204,7 @@ describe('the check of a state', () => {
 
   it('rejects a newer format', async () => {
     const newer = checkWith((keyValue) =>
-      keyValue.write((batch) => batch.put(metaKeys.format, Uint8Array.of(0, 0, 0, 4))),
+      keyValue.write((batch) => batch.put(metaKeys.format, Uint8Array.of(0, 0, 0, 99))),
     );
     await expect(newer).rejects.toMatchObject({ code: 'STORAGE_FORMAT_TOO_NEW' });
   });

@@ -3,6 +3,7 @@
  * members with the record, and the search for erased contents.
  */
 import { checkState } from '../../../../src/storage/check-state.ts';
+import { StreamRuns } from '../../../../src/storage/stream-runs/stream-runs.ts';
 import { SeededRandom } from '../../../support/seeded-random.ts';
 import { Violation } from '../../virtual/violation.ts';
 import type { WholeMachine } from '../machine.ts';
@@ -45,7 +46,7 @@ export class Life {
   async judge(members: readonly WholeMachine[]): Promise<void> {
     for (const machine of members) {
       await this.#looks.lookAtAll(machine);
-      const { problems } = await checkState(await machine.state.load());
+      const { problems } = await checkState(await StreamRuns.open(await machine.state.load(), 'state'));
       const [problem] = problems;
       if (problem !== undefined) throw new Violation('states are sound', `${machine.run}: ${problem.message}`);
     }

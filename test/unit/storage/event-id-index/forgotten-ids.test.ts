@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { checkState } from '../../../../src/storage/check-state.ts';
 import { EventState } from '../../../../src/storage/event-state/event-state.ts';
-import { readMeta, STATE_FORMAT } from '../../../../src/storage/event-state/state-meta.ts';
+import { FORMAT_WITHOUT_EMPTY_RUNS, readMeta, STATE_FORMAT } from '../../../../src/storage/event-state/state-meta.ts';
 import { encodeGroup, joinGroup } from '../../../../src/storage/group.ts';
 import type { WriteBatch } from '../../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
@@ -115,7 +115,7 @@ describe('forgotten event ids', () => {
       events: [proposed(1), proposed(2)],
     };
     const record = encodeGroup([decided]).appends;
-    expect((await readMeta(keyValue, 'here'))?.format).toBe(STATE_FORMAT - 1);
+    expect((await readMeta(keyValue, 'here'))?.format).toBe(FORMAT_WITHOUT_EMPTY_RUNS);
     await state.applyRecords(joinGroup([RemovedRange.of(0, length, 1), ...record]));
     expect((await readMeta(keyValue, 'here'))?.format).toBe(STATE_FORMAT);
     for (const one of [state, await EventState.open(keyValue)]) {

@@ -1,0 +1,15 @@
+/**
+ * Opens the key-value store of the event state in a data directory.
+ */
+import type { KeyValue } from '../key-value/key-value.ts';
+import { StreamRuns } from '../stream-runs/stream-runs.ts';
+import type { RocksOptions } from './binding.ts';
+import { RocksKeyValue } from './rocks-key-value.ts';
+
+/**
+ * Opens RocksDB, with the stream index in runs. Without them, the newest heads and index entries
+ * would be missing. Rejects as `RocksKeyValue.open` and `StreamRuns.open` do.
+ */
+export async function openState(path: string, options: RocksOptions = {}): Promise<KeyValue> {
+  return StreamRuns.open(await RocksKeyValue.open(path, options), path);
+}

@@ -19,7 +19,7 @@ import { decodeSubscriptionMessage, encodeSubscribe } from './subscription-reque
 import type { SubscriptionMessage, SubscriptionTarget } from './subscription-requests.ts';
 
 /**
- * Pauses grow this many times as long while a server is overloaded. A subscription may have to wait
+ * Multiplies the longest pause while the server is overloaded. A subscription may have to wait
  * until another one ends, and thousands that keep asking would take the server's time.
  */
 const OVERLOADED_FACTOR = 10;

@@ -73,7 +73,8 @@ export async function openReplicatedStore(
   try {
     opened = await openDisk(path, options);
     await directory.checkOwner(owner);
-    const readOnly = opened.disk.level === 'exhausted' ? await openForReads(directory, opened, options) : null;
+    const readOnly =
+      opened.disk.level === 'exhausted' && !options.fatalDamage ? await openForReads(directory, opened, options) : null;
     if (readOnly !== null) return readOnly;
     await waitForSpace(opened.disk, options);
     await directory.beginStart(owner);

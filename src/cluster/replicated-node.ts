@@ -103,8 +103,8 @@ export interface ReplicatedNode {
    */
   readonly discarded: Promise<void>;
   /**
-   * Set if this member is read-only because its disk had no space for a start. Resolves when it
-   * has. The process should then close the member and open it again.
+   * Set if this member is read-only because its disk had no space for a start. Resolves when there
+   * is space, or the member was closed. The process should then close it and open it again.
    */
   readonly writable?: Promise<void>;
   /** Resolves when this member was removed from its cluster. The process should then end. */

@@ -22,7 +22,7 @@ const HANG_MILLIS = 5000;
 /** Reasons for a stop that is followed by a restart. */
 const DISCARDED = 'the data of this member is discarded';
 const DAMAGED = 'the data of this member is damaged';
-const WRITABLE = 'the disk has space again: this member restarts to accept writes';
+const WRITABLE = 'the disk has free space again: this member restarts to leave read-only mode';
 
 export interface LifecycleOptions {
   readonly logger: Logger;

@@ -166,6 +166,11 @@ export function readTextKey(key: Uint8Array): string {
   return text.toString('utf8', 0, length);
 }
 
+/** The key with one character for each byte. Such texts compare like the keys. */
+export function keyText(key: Uint8Array): string {
+  return asBuffer(key).toString('latin1');
+}
+
 /** The smallest key that is greater than `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);

@@ -151,8 +151,9 @@ export interface Store {
   onApplied(listener: AppliedListener): () => void;
 
   /**
-   * Makes committed appends visible without delay, until the returned function is called, once.
-   * Otherwise a follower may gather them for a few milliseconds. Absent if the store never does.
+   * Makes committed appends visible without delay, until the returned function is called. Call that
+   * only once. Otherwise a follower may gather appends for a few milliseconds. Absent if the store
+   * never does.
    */
   keepCurrent?(): () => void;
 

@@ -67,7 +67,12 @@ function createEntryMetrics(metrics: MetricsRegistry): Pick<ClusterObserver, 'lo
   const syncEntries = metrics
     .fastHistogram('log_write_entries', 'Entries in one write to the Raft log.', ENTRIES_BUCKETS)
     .add();
-  const applySeconds = metrics.fastHistogram('apply_seconds', 'Time to apply committed entries.').add();
+  const applySeconds = metrics
+    .fastHistogram(
+      'apply_seconds',
+      'Time to apply committed entries. On a follower it includes up to 10 ms in which they are gathered.',
+    )
+    .add();
   const applied = metrics.fastNumber('counter', 'applied_entries_total', 'Applied Raft log entries.').add();
   return {
     logSynced: (millis, entries) => {

@@ -4,7 +4,7 @@
  * forms the next batch.
  *
  * Appends are answered when they are committed. An idle applier waits before it begins, so that
- * these answers leave first. While nobody waits for the entries, it gathers them for a few
+ * these answers leave first. A follower without waiting readers gathers entries for a few
  * milliseconds, because a write costs much more than an entry in it.
  *
  * Invariants: one write to the state at a time. `appliedIndex` and `appliedEnd` move, and listeners
@@ -39,7 +39,7 @@ export interface Gathering {
   readonly isAllowed: () => boolean;
 }
 
-/** Entries of this size together are worth a write of their own. */
+/** Gathering stops once the backlog reaches this size. */
 const GATHERED_BYTES_MAX = 256 * 1024;
 /** Limits of one batch. A batch has at least one entry, whatever its size. */
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
@@ -76,7 +76,7 @@ export class Applier {
   #running: Promise<void> | null = null;
   #failed = false;
   #isClosing = false;
-  /** Waits for the state, and holders of {@link keepCurrent}. */
+  /** The number of pending waits and holders of {@link keepCurrent}. */
   #interested = 0;
   /** Set while entries are gathered. */
   #stopGathering: (() => void) | null = null;

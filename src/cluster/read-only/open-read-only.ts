@@ -6,7 +6,7 @@
  * start, and no other member can add one. So the entries that its state lacks are applied in
  * memory, and reads show every acknowledged event. Other members cannot know what they have missed.
  *
- * Invariant: takes no disk space, and acknowledges no change.
+ * Invariant: acknowledges no change. Takes no disk space, except as `readTail` says.
  */
 import { diskFull, StoreError } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -46,7 +46,7 @@ const NEVER = new Promise<never>(() => undefined);
 
 /**
  * Resolves with the member, which then owns the directory, the disk and the transport. Resolves
- * with null, and logs the reason, if its data cannot be served like this.
+ * with null if its data cannot be served like this.
  */
 export async function openReadOnly(parts: ReadOnlyParts): Promise<ReplicatedNode | null> {
   const { directory, engine, clock, idFilterBytes, logger } = parts;
@@ -61,7 +61,7 @@ export async function openReadOnly(parts: ReadOnlyParts): Promise<ReplicatedNode
     reason = await applyTail(parts, state, configuration);
     if (reason === null) {
       const fields = { path, events: state.appliedEnd };
-      logger.error('the disk has no space for a start: this member is read-only until it has', fields);
+      logger.error('not enough disk space to start: this member is read-only until space is freed', fields);
       return assemble(parts, state, configuration, identity.clusterId);
     }
   } catch (error) {
@@ -69,7 +69,7 @@ export async function openReadOnly(parts: ReadOnlyParts): Promise<ReplicatedNode
     reason = error.message;
   }
   await keyValue?.close();
-  logger.warn('this member cannot serve reads before its disk has free space', { path, reason });
+  logger.warn('this member cannot serve reads until its disk has free space', { path, reason });
   return null;
 }
 
@@ -85,7 +85,7 @@ async function applyTail(
   if (!state.isConsistent) return 'a snapshot has not arrived completely';
   const log = { fileSystem: nodeFileSystem, directory: directory.logPath, logId: directory.identity.logId };
   const entries = await readTail({ ...log, applied: { index: state.appliedIndex }, bytesMax });
-  if (entries === null) return `the state lacks a snapshot, or more than ${bytesMax} bytes of the log`;
+  if (entries === null) return `a snapshot is not installed, or over ${bytesMax} bytes of the log are unapplied`;
   if (entries.some(({ type }) => type !== EntryType.Normal)) return 'a change of members is in progress';
   const groupOf = ({ data }: Entry) => (data.length === 0 ? null : decodeGroup(data));
   for (const entry of entries) await state.apply([{ index: entry.index, term: entry.term, group: groupOf(entry) }]);

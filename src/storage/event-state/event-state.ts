@@ -35,7 +35,13 @@ import { readAllBackwards, readAllForwards } from './read-all.ts';
 import { assertSameRecords, itemsBehind, recordsBehind } from './repeated-records.ts';
 import { RecentHeads } from './recent-heads.ts';
 import { Retentions, retentionsIn } from './retentions.ts';
-import { FORMAT_WITHOUT_EMPTY_RUNS, readMeta, STATE_FORMAT, writeFirstMeta, writeFormat } from './state-meta.ts';
+import {
+  FORMAT_WITHOUT_EMPTY_RUNS,
+  FORMAT_WITHOUT_STREAM_RUNS,
+  readMeta,
+  writeFirstMeta,
+  writeFormat,
+} from './state-meta.ts';
 import type { StateMeta } from './state-meta.ts';
 import type { StateView, TagKeys } from './state-view.ts';
 import { findLargeWords, writeGroup, writeHeads } from './write-group.ts';
@@ -93,6 +99,7 @@ export class EventState {
   #applied: AppliedState;
   readonly #history: HistoryChecksum;
   #consistentFrom: number;
+  #allowsEmptyRuns = false;
   /** The write in progress. Stays set after a failure, because nothing may be applied then. */
   #applying: Promise<void> | null = null;
 
@@ -339,13 +346,13 @@ export class EventState {
     const system = appends.filter(({ isSystem }) => isSystem);
     const retentions = retentionsIn(system);
     const erasures = erasuresIn(system);
+    if (eventIds.hasEmptyRuns && !this.#allowsEmptyRuns) await this.#allowEmptyRuns();
     await this.#keyValue.write((batch) => {
       for (const group of fresh) writeGroup(batch, group, heads, words);
       writeHeads(batch, heads);
       for (const [streamId, value] of retentions) batch.put(retentionKey(streamId), value);
       writeErasures(batch, erasures);
       eventIds.write(batch);
-      if (eventIds.hasEmptyRuns) writeFormat(batch, STATE_FORMAT);
       if (confState !== null && confState !== this.#confState) batch.put(metaKeys.confState, confState);
       if (!this.isConsistent) batch.put(metaKeys.consistentFrom, encodePosition(this.#consistentFrom));
       batch.put(metaKeys.applied, encodeApplied(applied));
@@ -357,6 +364,14 @@ export class EventState {
     this.#confState = confState;
     eventIds.done();
     return appends;
+  }
+
+  /** Reads the format again, because the key-value store may have raised it further. */
+  async #allowEmptyRuns(): Promise<void> {
+    const { format = 0 } = (await readMeta(this.#keyValue, 'the event state')) ?? {};
+    if (format < FORMAT_WITHOUT_STREAM_RUNS)
+      await this.#keyValue.write((batch) => writeFormat(batch, FORMAT_WITHOUT_STREAM_RUNS));
+    this.#allowsEmptyRuns = true;
   }
 
   /**

@@ -17,11 +17,9 @@ import type { AppliedState } from '../values.ts';
  * older code cannot read.
  */
 export const STATE_FORMAT = 4;
-/**
- * A state has this format until it has a run of the stream index, or its event id index has an
- * empty run. So earlier versions can still open it.
- */
+/** A state keeps these formats until a write needs a later one, for the sake of older versions. */
 export const FORMAT_WITHOUT_EMPTY_RUNS = 2;
+export const FORMAT_WITHOUT_STREAM_RUNS = 3;
 
 export interface StateMeta {
   readonly format: number;

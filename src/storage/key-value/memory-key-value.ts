@@ -6,8 +6,8 @@
 import { Buffer } from 'node:buffer';
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
+import { keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
-import { asBuffer } from '../utf8.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from './key-value.ts';
 
 const LEAF_ENTRIES = 256;
@@ -101,7 +101,6 @@ function lowerBound(keys: readonly string[], key: string): number {
   return low;
 }
 
-const text = (key: Uint8Array): string => asBuffer(key).toString('latin1');
 const NOTHING = new Uint8Array(0);
 
 /** An empty key-value store in memory. `flush` and `close` make nothing durable. */
@@ -112,7 +111,7 @@ export class MemoryKeyValue implements KeyValue {
   #bytes = 0;
 
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
-    return this.#run((leaves) => keys.map((key) => leaves.get(text(key))));
+    return this.#run((leaves) => keys.map((key) => leaves.get(keyText(key))));
   }
 
   scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
@@ -120,7 +119,7 @@ export class MemoryKeyValue implements KeyValue {
     const keysOnly = options.keysOnly ?? false;
     return this.#run((leaves) => {
       const entries: KeyValueEntry[] = [];
-      leaves.scan(text(range.gte), text(range.lt), options.reverse ?? false, (key, value) => {
+      leaves.scan(keyText(range.gte), keyText(range.lt), options.reverse ?? false, (key, value) => {
         entries.push({ key: Buffer.from(key, 'latin1'), value: keysOnly ? NOTHING : value });
         return entries.length < options.limit;
       });
@@ -132,8 +131,8 @@ export class MemoryKeyValue implements KeyValue {
     return this.#run((leaves) => {
       const changes: (readonly [string, Uint8Array | null])[] = [];
       fill({
-        put: (key, value) => changes.push([text(key), new Uint8Array(value)]),
-        delete: (key) => changes.push([text(key), null]),
+        put: (key, value) => changes.push([keyText(key), new Uint8Array(value)]),
+        delete: (key) => changes.push([keyText(key), null]),
       });
       for (const [key, value] of changes) {
         this.#bytes += (value?.length ?? 0) - (leaves.get(key)?.length ?? 0);
@@ -160,7 +159,7 @@ export class MemoryKeyValue implements KeyValue {
   approximateSize(range: KeyRange): Promise<number> {
     return this.#run((leaves) => {
       let bytes = 0;
-      leaves.scan(text(range.gte), text(range.lt), false, (key, value) => {
+      leaves.scan(keyText(range.gte), keyText(range.lt), false, (key, value) => {
         bytes += key.length + value.length;
         return true;
       });

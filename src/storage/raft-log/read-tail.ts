@@ -1,6 +1,7 @@
 /**
  * Reads the entries at the end of a Raft log without opening it for appends, which would allocate
- * the next segment. Needs no free disk space.
+ * the next segment. It only writes the last flush again, in place, which needs no free disk space
+ * unless the file system copies on write.
  */
 import type { Entry } from '../../raft/messages.ts';
 import type { FileSystem } from '../file-system.ts';

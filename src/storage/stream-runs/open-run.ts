@@ -11,9 +11,8 @@ import { assert } from '../../lib/assert.ts';
 import { readU16, readU64, writeU16 } from '../big-endian.ts';
 import { corruption } from '../corruption.ts';
 import type { KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
-import { keyKinds } from '../keys.ts';
+import { keyKinds, keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
-import { asBuffer } from '../utf8.ts';
 import { INDEX_KEY_BYTES, pack, PLACE_BYTES } from './pack.ts';
 
 const LENGTH_BYTES = 2;
@@ -29,7 +28,7 @@ export class OpenRun {
   #end = 0;
   #writes = 0;
   /** Where the entries of each stream's index begin, by stream number. */
-  readonly #places = new Map<number, number[]>();
+  readonly #index = new Map<number, number[]>();
   /** Where the newest head of each stream begins, by its key with one character per byte. */
   readonly #heads = new Map<string, number>();
 
@@ -43,7 +42,7 @@ export class OpenRun {
   }
 
   get streams(): number {
-    return this.#places.size;
+    return this.#index.size;
   }
 
   get freeBytes(): number {
@@ -73,11 +72,11 @@ export class OpenRun {
       const [keyAt, keyBytes] = [at + LENGTH_BYTES, readU16(bytes, at)];
       const kind = bytes[keyAt];
       const next = keyAt + keyBytes + valueBytes(kind);
-      const isPlace = kind === keyKinds.streamIndex && keyBytes === INDEX_KEY_BYTES;
-      if (next > end || !(isPlace || (kind === keyKinds.streamHead && keyBytes > 0))) {
+      const isOfIndex = kind === keyKinds.streamIndex && keyBytes === INDEX_KEY_BYTES;
+      if (next > end || !(isOfIndex || (kind === keyKinds.streamHead && keyBytes > 0))) {
         throw corruption('the journal of the stream index', `its write ${this.#writes} is malformed`);
       }
-      if (isPlace) this.#addPlace(readU64(bytes, keyAt + 1), at);
+      if (isOfIndex) this.#addToIndex(readU64(bytes, keyAt + 1), at);
       else this.#heads.set(bytes.toString('latin1', keyAt, keyAt + keyBytes), at);
       at = next;
     }
@@ -88,28 +87,28 @@ export class OpenRun {
   /** The value of a head or of an entry of the stream index; undefined if it is not here. */
   get(key: Uint8Array): Uint8Array | undefined {
     if (key[0] === keyKinds.streamHead) {
-      const at = this.#heads.get(nameOf(key));
+      const at = this.#heads.get(keyText(key));
       return at === undefined ? undefined : this.#entry(at).value;
     }
-    const starts = this.#places.get(readU64(key, 1)) ?? [];
+    const starts = this.#index.get(readU64(key, 1)) ?? [];
     const at = starts[this.#countBelow(starts, key)];
     return at !== undefined && this.#compare(at, key) === 0 ? this.#entry(at).value : undefined;
   }
 
   /** The first heads of a range. Looks at all heads. */
   scanHeads(range: KeyRange, { limit, reverse = false }: ScanOptions): KeyValueEntry[] {
-    const [gte, lt] = [nameOf(range.gte), nameOf(range.lt)];
+    const [gte, lt] = [keyText(range.gte), keyText(range.lt)];
     const names = [...this.#heads.keys()].filter((name) => name >= gte && name < lt).sort();
     return (reverse ? names.reverse() : names).slice(0, limit).map((name) => this.#entry(this.#heads.get(name) ?? 0));
   }
 
   /** The first entries of a range of the stream index. */
-  scanPlaces({ gte, lt }: KeyRange, { limit, reverse = false }: ScanOptions): KeyValueEntry[] {
+  scanIndex({ gte, lt }: KeyRange, { limit, reverse = false }: ScanOptions): KeyValueEntry[] {
     const [first, last] = [readU64(gte, 1), lt[0] === keyKinds.streamIndex ? readU64(lt, 1) : Infinity];
-    const streams = first === last ? [first] : [...this.#places.keys()].filter((one) => one >= first && !(one > last));
+    const streams = first === last ? [first] : [...this.#index.keys()].filter((one) => one >= first && !(one > last));
     const entries: KeyValueEntry[] = [];
     for (const streamNumber of streams.sort((a, b) => (reverse ? b - a : a - b))) {
-      const starts = this.#places.get(streamNumber) ?? [];
+      const starts = this.#index.get(streamNumber) ?? [];
       const [from, to] = [this.#countBelow(starts, gte), this.#countBelow(starts, lt)];
       for (let i = 0; i < to - from; i++) {
         if (entries.push(this.#entry(starts[reverse ? to - 1 - i : from + i] ?? 0)) === limit) return entries;
@@ -118,16 +117,16 @@ export class OpenRun {
     return entries;
   }
 
-  /** Writes every head, and the entries of each stream in packs of at most `placesMax`. */
-  merge(batch: WriteBatch, placesMax: number): void {
+  /** Writes every head, and the entries of each stream in packs of at most `entriesMax`. */
+  merge(batch: WriteBatch, entriesMax: number): void {
     const entryAt = (at: number): KeyValueEntry => this.#entry(at);
-    const packs = [...this.#places.values()].flatMap((starts) => pack(starts.map(entryAt), placesMax));
+    const packs = [...this.#index.values()].flatMap((starts) => pack(starts.map(entryAt), entriesMax));
     for (const { key, value } of [...packs, ...Array.from(this.#heads.values(), entryAt)]) batch.put(key, value);
   }
 
-  #addPlace(streamNumber: number, at: number): void {
-    const starts = this.#places.get(streamNumber);
-    if (starts === undefined) this.#places.set(streamNumber, [at]);
+  #addToIndex(streamNumber: number, at: number): void {
+    const starts = this.#index.get(streamNumber);
+    if (starts === undefined) this.#index.set(streamNumber, [at]);
     else starts.push(at);
   }
 
@@ -156,8 +155,4 @@ export class OpenRun {
 
 function valueBytes(kind: number | undefined): number {
   return kind === keyKinds.streamIndex ? PLACE_BYTES : HEAD_BYTES;
-}
-
-function nameOf(key: Uint8Array): string {
-  return asBuffer(key).toString('latin1');
 }

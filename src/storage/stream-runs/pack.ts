@@ -16,15 +16,15 @@ const COUNT_AT = 12;
 
 /**
  * The packs for entries of one stream, which must ascend. A pack ends at a gap in the revisions,
- * and after `placesMax` entries.
+ * and after `entriesMax` entries.
  */
-export function pack(entries: readonly KeyValueEntry[], placesMax: number): KeyValueEntry[] {
+export function pack(entries: readonly KeyValueEntry[], entriesMax: number): KeyValueEntry[] {
   const packs: { readonly key: Uint8Array; readonly places: Uint8Array[] }[] = [];
   let nextRevision = -1;
   for (const { key, value } of entries) {
     const revision = readU64(key, STREAM_PREFIX_BYTES);
     const last = packs.at(-1);
-    if (last !== undefined && revision === nextRevision && last.places.length < placesMax) last.places.push(value);
+    if (last !== undefined && revision === nextRevision && last.places.length < entriesMax) last.places.push(value);
     else packs.push({ key, places: [value] });
     nextRevision = revision + readU32(value, COUNT_AT);
   }

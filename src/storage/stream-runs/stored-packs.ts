@@ -9,13 +9,20 @@ import { Buffer } from 'node:buffer';
 import { defined } from '../../lib/assert.ts';
 import { readU64 } from '../big-endian.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
-import { keyAfter } from '../keys.ts';
+import { keyAfter, keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
-import { asBuffer } from '../utf8.ts';
 import { INDEX_KEY_BYTES, pack, placeIn, STREAM_PREFIX_BYTES, unpack } from './pack.ts';
 
 /** Twice the streams of a run, so that a pass in the order of positions reads each pack once. */
 const REMEMBERED_MAX = 8192;
+
+const FEW_PACKS = 16;
+
+interface Scanned {
+  readonly entries: KeyValueEntry[];
+  /** Whether more packs would add no entry. */
+  readonly isComplete: boolean;
+}
 
 export class StoredPacks {
   readonly #engine: KeyValue;
@@ -36,14 +43,20 @@ export class StoredPacks {
   }
 
   /** The first entries of a range of the stream index, with their values. */
-  async scan(range: KeyRange, { limit, reverse = false }: ScanOptions): Promise<KeyValueEntry[]> {
-    const { gte, lt } = range;
+  async scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
+    const { limit } = options;
+    // Long streams mostly have full packs, of which few are enough.
+    const few = await this.#scan(range, options, Math.min(limit, FEW_PACKS));
+    return few.isComplete ? few.entries : (await this.#scan(range, options, limit)).entries;
+  }
+
+  async #scan({ gte, lt }: KeyRange, { limit, reverse = false }: ScanOptions, packsMax: number): Promise<Scanned> {
     const before = reverse || !isWithinStream(gte) ? [] : await this.#packBefore(gte);
     const from = reverse ? gte.subarray(0, STREAM_PREFIX_BYTES) : gte;
-    const packs = [...before, ...(await this.#engine.scan({ gte: from, lt }, { limit, reverse }))];
+    const packs = await this.#engine.scan({ gte: from, lt }, { limit: packsMax, reverse });
     const entries: KeyValueEntry[] = [];
     let lowest = gte;
-    for (const packed of packs) {
+    for (const packed of [...before, ...packs]) {
       const wanted = unpack(packed).filter(
         ({ key }) => Buffer.compare(key, lowest) >= 0 && Buffer.compare(key, lt) < 0,
       );
@@ -53,19 +66,20 @@ export class StoredPacks {
       const last = packed === before[0] ? wanted.at(-1) : undefined;
       if (last !== undefined) lowest = keyAfter(last.key);
     }
-    return entries.slice(0, limit);
+    const isComplete = entries.length >= limit || packs.length < packsMax || packsMax === limit;
+    return { entries: entries.slice(0, limit), isComplete };
   }
 
   /** Deletes the entries, atomically with the changes of `more`. One call at a time. */
   async delete(keys: readonly Uint8Array[], more: (batch: WriteBatch) => void): Promise<void> {
-    const deleted = new Set(keys.map(nameOf));
+    const deleted = new Set(keys.map(keyText));
     const packs = new Map(
-      (await this.#packsWith(keys)).flatMap((one) => (one === null ? [] : [[nameOf(one.key), one]])),
+      (await this.#packsWith(keys)).flatMap((one) => (one === null ? [] : [[keyText(one.key), one]])),
     );
     this.#remembered = null;
     await this.#engine.write((batch) => {
       for (const packed of packs.values()) {
-        const left = unpack(packed).filter(({ key }) => !deleted.has(nameOf(key)));
+        const left = unpack(packed).filter(({ key }) => !deleted.has(keyText(key)));
         batch.delete(packed.key);
         for (const { key, value } of pack(left, Infinity)) batch.put(key, value);
       }
@@ -102,8 +116,4 @@ export class StoredPacks {
 /** Whether entries of the key's stream may come before it. */
 function isWithinStream(key: Uint8Array): boolean {
   return key.length > INDEX_KEY_BYTES || readU64(key, STREAM_PREFIX_BYTES) !== 0;
-}
-
-function nameOf(key: Uint8Array): string {
-  return asBuffer(key).toString('latin1');
 }

@@ -25,11 +25,11 @@ export interface RunLimits {
   readonly streams: number;
   readonly writes: number;
   /** Entries in one pack. */
-  readonly places: number;
+  readonly packEntries: number;
 }
 
 /** About 14,000 appends. The other limits keep a merge within about 10 ms of the main thread. */
-const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, places: 32 };
+const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, packEntries: 32 };
 /** No run has more writes, whatever its limits were. */
 const JOURNAL_MAX = 65_536;
 const NOTHING = new Uint8Array(0);
@@ -73,7 +73,7 @@ export class StreamRuns implements KeyValue {
       const run = new OpenRun(Math.max(limits.bytes, journalBytes(journal)));
       for (const { key, value } of journal) {
         if (positionOfKey(key) !== run.writes)
-          throw corruption(place, `write ${run.writes} of its stream index is missing`);
+          throw corruption(place, `write ${run.writes} of its stream index journal is missing`);
         run.add(value);
       }
       return new StreamRuns(engine, limits, run);
@@ -146,7 +146,7 @@ export class StreamRuns implements KeyValue {
 
   async #scanBoth(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
     const inIndex = isOfIndex(range.gte);
-    const recent = inIndex ? this.#run.scanPlaces(range, options) : this.#run.scanHeads(range, options);
+    const recent = inIndex ? this.#run.scanIndex(range, options) : this.#run.scanHeads(range, options);
     const entries = mergeEntries(recent, await (inIndex ? this.#packs : this.#engine).scan(range, options), options);
     return options.keysOnly === true ? entries.map(({ key }) => ({ key, value: NOTHING })) : entries;
   }
@@ -178,7 +178,7 @@ export class StreamRuns implements KeyValue {
   async #merge(bytes: number): Promise<void> {
     const run = this.#run;
     await this.#engine.write((batch) => {
-      run.merge(batch, this.#limits.places);
+      run.merge(batch, this.#limits.packEntries);
       for (let write = 0; write < run.writes; write++) batch.delete(streamJournalKey(write));
     });
     this.#run = new OpenRun(Math.max(this.#limits.bytes, bytes));

@@ -30,7 +30,7 @@ import { openSimulatedState } from './state-disk.ts';
 import type { WholeWorld } from './world.ts';
 
 /** So that runs are merged, and packs are split, many times in a simulation. */
-const SHORT_RUNS = { bytes: 2_000, streams: 4, writes: 9, places: 3 };
+const SHORT_RUNS = { bytes: 2_000, streams: 4, writes: 9, packEntries: 3 };
 
 const DATA = 'data';
 const EPOCH_MICROS = 1_700_000_000_000_000;

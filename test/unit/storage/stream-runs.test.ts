@@ -13,7 +13,7 @@ import { encodeHead, encodePlace } from '../../../src/storage/values.ts';
 
 type Fill = (batch: WriteBatch) => void;
 
-const LIMITS = { bytes: 600, streams: 3, writes: 5, places: 4 };
+const LIMITS = { bytes: 600, streams: 3, writes: 5, packEntries: 4 };
 const ALL = { limit: 10_000 };
 const hex = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString('hex');
 const shown = (entries: readonly KeyValueEntry[]): string[] =>
@@ -60,7 +60,7 @@ const step = fc.record({
   deleted: fc.option(fc.array(fc.oneof(indexKey, indexKey, headKey), { maxLength: 12 }), { freq: 2 }),
   keys: fc.array(fc.oneof(indexKey, indexKey, headKey)),
   range: fc.oneof(rangeOf(indexKey), rangeOf(indexKey), rangeOf(headKey, HEADS)),
-  options: fc.record({ limit: fc.integer({ min: 1, max: 9 }), reverse: fc.boolean(), keysOnly: fc.boolean() }),
+  options: fc.record({ limit: fc.integer({ min: 1, max: 40 }), reverse: fc.boolean(), keysOnly: fc.boolean() }),
 });
 
 async function contentOf(keyValue: KeyValue): Promise<string> {
@@ -93,7 +93,7 @@ describe('a store with the stream index in runs', () => {
     await fc.assert(property, { numRuns: 300 });
   });
 
-  it('shows each lasting entry once to a read that runs beside merges and deletions', async () => {
+  it('shows each surviving entry once to a read that runs concurrently with merges and deletions', async () => {
     const property = fc.asyncProperty(fc.scheduler(), fc.nat(9), fc.boolean(), async (scheduler, from, reverse) => {
       const [engine, append] = [await emptyEngine(), appender()];
       const runs = await StreamRuns.open(engine, 'here', LIMITS);
@@ -108,14 +108,14 @@ describe('a store with the stream index in runs', () => {
         Object.assign(engine, { [name]: delayed });
       }
       const deleted = [from, from + 1].map((revision) => streamIndexKey(0, revision));
-      const lasting = Array.from({ length: 10 - from }, (_, i) => streamIndexKey(0, from + 2 + i));
+      const surviving = Array.from({ length: 10 - from }, (_, i) => streamIndexKey(0, from + 2 + i));
       const range = { gte: streamIndexKey(0, from), lt: streamIndexKey(0, 12) };
       const writes = deleted.map((key) => runs.write((batch) => batch.delete(key)));
       const later = <T>(read: () => Promise<T>): Promise<T> => scheduler.schedule(Promise.resolve()).then(read);
-      const reads = [later(() => runs.scan(range, { ...ALL, reverse })), later(() => runs.getMany(lasting))] as const;
+      const reads = [later(() => runs.scan(range, { ...ALL, reverse })), later(() => runs.getMany(surviving))] as const;
       const [entries, values] = await scheduler.waitFor(Promise.all([...reads, ...writes, runs.write(append(one(0)))]));
       const found = entries.map(({ key }) => hex(key)).filter((key) => !deleted.map(hex).includes(key));
-      expect(reverse ? found.reverse() : found).toEqual(lasting.map(hex));
+      expect(reverse ? found.reverse() : found).toEqual(surviving.map(hex));
       expect(values).not.toContain(null);
       expect(await scheduler.waitFor(runs.getMany(deleted))).toEqual([null, null]);
     });
@@ -133,7 +133,7 @@ describe('a store with the stream index in runs', () => {
 
   it('costs the engine two keys for a stream and a run, and keeps older versions out', async () => {
     const [engine, append] = [await emptyEngine(), appender()];
-    const runs = await StreamRuns.open(engine, 'here', { ...LIMITS, places: 5 });
+    const runs = await StreamRuns.open(engine, 'here', { ...LIMITS, packEntries: 5 });
     for (let n = 0; n < 5; n++) await runs.write(append(one(0)));
     const kinds = [INDEX, HEADS, kindRange('streamJournal')];
     const counts = (): Promise<number[]> =>

@@ -163,7 +163,7 @@ describe('the applier of a follower', () => {
     ['a wait for an index', (applier) => applier.waitForIndex(1)],
     ['a wait for a position', (applier) => applier.waitForEnd(1)],
     ['a subscription', (applier) => applier.keepCurrent()],
-    ['its end', (applier) => applier.drain()],
+    ['shutdown', (applier) => applier.drain()],
     [
       'a change of members',
       (applier) =>

@@ -5,7 +5,11 @@ import { describe, expect, it } from 'vitest';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { checkState } from '../../../../src/storage/check-state.ts';
 import { EventState } from '../../../../src/storage/event-state/event-state.ts';
-import { FORMAT_WITHOUT_EMPTY_RUNS, readMeta, STATE_FORMAT } from '../../../../src/storage/event-state/state-meta.ts';
+import {
+  FORMAT_WITHOUT_EMPTY_RUNS,
+  FORMAT_WITHOUT_STREAM_RUNS,
+  readMeta,
+} from '../../../../src/storage/event-state/state-meta.ts';
 import { encodeGroup, joinGroup } from '../../../../src/storage/group.ts';
 import type { WriteBatch } from '../../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
@@ -117,7 +121,7 @@ describe('forgotten event ids', () => {
     const record = encodeGroup([decided]).appends;
     expect((await readMeta(keyValue, 'here'))?.format).toBe(FORMAT_WITHOUT_EMPTY_RUNS);
     await state.applyRecords(joinGroup([RemovedRange.of(0, length, 1), ...record]));
-    expect((await readMeta(keyValue, 'here'))?.format).toBe(STATE_FORMAT);
+    expect((await readMeta(keyValue, 'here'))?.format).toBe(FORMAT_WITHOUT_STREAM_RUNS);
     for (const one of [state, await EventState.open(keyValue)]) {
       const { revisions } = await one.loadForDecision({
         streams: new Map([['a', decided.events.map(({ id }) => id)]]),

@@ -36,8 +36,8 @@ type Response = NonNullable<GuestResponse['response']>;
 export class Connector {
   readonly #options: ConnectorOptions;
   /**
-   * Members that have proved that they know the key. They never lose it, so a process in their
-   * place that does not have it is another one.
+   * Members that have proved that they know the key, and have stored it. They never lose it, so a
+   * process in their place that does not have it is another one.
    */
   readonly #proven = new Set<number>();
   readonly #warnings: RepeatedWarnings;
@@ -88,10 +88,14 @@ export class Connector {
     const connection = await this.#open(peer.address, signal);
     try {
       const expired = (): Error => new Error(`no answer to the greeting within ${HANDSHAKE_MILLIS} ms`);
-      await withDeadline(this.#options.clock, HANDSHAKE_MILLIS, signal, expired, (either) =>
-        greet(connection, self, peer.id, purpose, either),
+      const { keyIsProvisional } = await withDeadline(
+        this.#options.clock,
+        HANDSHAKE_MILLIS,
+        signal,
+        expired,
+        (either) => greet(connection, self, peer.id, purpose, either),
       );
-      this.#proven.add(peer.id);
+      if (!keyIsProvisional) this.#proven.add(peer.id);
       return connection;
     } catch (error) {
       const reason = explain(error);

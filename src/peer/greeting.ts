@@ -39,7 +39,8 @@ const TEXT_MAX = 260;
 /**
  * Greets the member `to`. After it resolves, the other side accepts what is sent as this member's.
  * Rejects with the error of the other side, such as MEMBERSHIP_REFUSED, with
- * {@link WithoutCluster}, and when the connection ends.
+ * {@link WithoutCluster}, and when the connection ends. Resolves with whether the other side
+ * would forget the key in a restart.
  */
 export async function greet(
   connection: FrameConnection,
@@ -47,7 +48,7 @@ export async function greet(
   to: number,
   purpose: Purpose,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<Pick<Welcome, 'keyIsProvisional'>> {
   const { introduction, credentials } = self;
   if (credentials === null) throw refused('this member belongs to no cluster yet');
   const hello = Hello.encode({
@@ -62,13 +63,14 @@ export async function greet(
   }).finish();
   connection.send(FrameKind.Hello, hello);
   const { payload } = expect(await connection.next(signal), FrameKind.Welcome);
-  const { startId, nonce, proof } = decodeRequest(Welcome, payload);
+  const { startId, nonce, proof, keyIsProvisional } = decodeRequest(Welcome, payload);
   if (proof.length === 0) throw new WithoutCluster(`member ${to} belongs to no cluster yet`);
   // While the key is rotated, the other side may prefer another key: prove that one.
   const key = provenKey(proof, credentials, 'server', hello, Buffer.from(startId), nonce);
   if (key === null) throw refused(`the process there does not know the key of cluster ${credentials.clusterId}`);
   connection.send(FrameKind.Proof, Proof.encode({ proof: prove(key, 'client', hello, payload) }).finish());
   expect(await connection.next(signal), FrameKind.Accepted);
+  return { keyIsProvisional };
 }
 
 /**
@@ -88,7 +90,7 @@ export async function answerGreeting(
   const { startId } = introduction;
   const nonce = randomBytes(NONCE_BYTES);
   const proof = credentials === null ? NO_PROOF : prove(credentials.key, 'server', hello, Buffer.from(startId), nonce);
-  const welcome = Welcome.encode({ startId, nonce, proof }).finish();
+  const welcome = Welcome.encode({ startId, nonce, proof, keyIsProvisional: introduction.clusterId === null }).finish();
   if (credentials === null) {
     connection.finish(FrameKind.Welcome, welcome);
     throw refused('this member belongs to no cluster yet');

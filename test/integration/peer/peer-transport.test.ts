@@ -171,6 +171,25 @@ describe('a member without a cluster', () => {
     await untilConnected(b, a);
   });
 
+  it.each([
+    ['again if it restarts before it has a configuration', null, 1],
+    ['no more once it had one', 'c', 0],
+  ])('is offered the key %s', async (_, clusterId, offers) => {
+    const [a, b] = [await startMember({ id: 1 }), await startMember({ id: 2, clusterId })];
+    a.transport.setPeers([b.peer]);
+    await untilConnected(a, b);
+    await b.transport.stop();
+    const restarted = await startMember({ id: 2, clusterId: null, port: Number(b.peer.address.split(':')[1]) });
+    const attempt = a.transport.attest(2, Buffer.from('hello'), AbortSignal.timeout(10_000));
+    expect(
+      await attempt.then(
+        () => 1,
+        () => 0,
+      ),
+    ).toBe(offers);
+    expect(Math.min(1, restarted.adopted.length)).toBe(offers);
+  });
+
   it('is offered nothing when the configuration does not contain it', async () => {
     const [a, b] = [await startMember({ id: 1, knownIds: [1, 3] }), await startMember({ id: 2, clusterId: null })];
     a.transport.setPeers([b.peer]);

@@ -84,6 +84,8 @@ export interface Welcome {
    * when this member belongs to no cluster yet and waits to be adopted.
    */
   proof: Buffer;
+  /** This member has accepted the key, but has no configuration yet. It forgets the key if it restarts. */
+  keyIsProvisional: boolean;
 }
 
 /** The answer to a Welcome. The caller may send its first message right after it. */
@@ -511,7 +513,7 @@ export const Failure: MessageFns<Failure> = {
 };
 
 function createBaseWelcome(): Welcome {
-  return { startId: "", nonce: Buffer.alloc(0), proof: Buffer.alloc(0) };
+  return { startId: "", nonce: Buffer.alloc(0), proof: Buffer.alloc(0), keyIsProvisional: false };
 }
 
 export const Welcome: MessageFns<Welcome> = {
@@ -524,6 +526,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.proof.length !== 0) {
       writer.uint32(26).bytes(message.proof);
+    }
+    if (message.keyIsProvisional !== false) {
+      writer.uint32(32).bool(message.keyIsProvisional);
     }
     return writer;
   },
@@ -563,6 +568,14 @@ export const Welcome: MessageFns<Welcome> = {
             }
 
             message.proof = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.keyIsProvisional = reader.bool();
             continue;
           }
         }

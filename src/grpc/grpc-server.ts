@@ -7,7 +7,7 @@ import type { ClusterAdmin } from '../cluster/cluster-admin.ts';
 import type { ConsumerGroups } from '../groups/consumer-groups.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
 import { ByteBudget } from '../lib/byte-budget.ts';
-import type { Clock } from '../lib/clock.ts';
+import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { ConnectionGate } from '../net/connection-gate.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import type { TlsSource } from '../net/tls-source.ts';
@@ -121,8 +121,8 @@ export interface GrpcServer {
   /**
    * Stops the server. Health checks return NOT_SERVING, and new connections and calls are rejected.
    * Sessions and subscriptions end with UNAVAILABLE, sessions after they have answered the appends
-   * that were read. Other calls finish. Connections that are still open after `graceMillis` are
-   * closed. Idempotent.
+   * that were read. Other calls finish. Connections are closed at most a second after the
+   * last call has ended, or after `graceMillis`. Idempotent.
    */
   stop(graceMillis: number): Promise<void>;
 }
@@ -167,11 +167,10 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     const closed = gate.close();
     context.drain();
     front.shutDown();
-    const cancel = clock.setTimer(graceMillis, () => {
-      gate.cut();
-    });
+    const cut = (): void => gate.cut();
+    const cancels = [clock.setTimer(graceMillis, cut), afterLastCall(context, cut)];
     await closed;
-    cancel();
+    for (const cancel of cancels) cancel();
     await front.stop();
     cluster?.forwarder.close();
   };
@@ -190,6 +189,24 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     },
     stop: (graceMillis) => (stopped ??= stop(graceMillis)),
   };
+}
+
+/** Clients have between one and two of these to read their last responses. */
+const LINGER_MILLIS = 500;
+
+/**
+ * Calls `idle` when two looks in a row have found no call. A client that is silent, or never closes
+ * its side, would otherwise delay a stop for the whole grace period.
+ */
+function afterLastCall({ clock, places }: CallContext, idle: () => void): CancelTimer {
+  let cancel: CancelTimer;
+  const look = (wasIdle: boolean): void => {
+    const isIdle = places.count === 0;
+    if (wasIdle && isIdle) idle();
+    else cancel = clock.setTimer(LINGER_MILLIS, () => look(isIdle));
+  };
+  look(false);
+  return () => cancel();
 }
 
 type SessionListener = (session: CallSession) => void;

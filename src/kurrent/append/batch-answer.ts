@@ -73,11 +73,13 @@ function detailOf(
   if (error.is('STREAM_TOMBSTONED')) return ['StreamDeleted', StreamDeleted.encode({ streamIdentifier }).finish()];
   if (error.is('PERMISSION_DENIED')) return ['AccessDenied', AccessDenied.encode({}).finish()];
   if (error.is('DEADLINE_EXCEEDED')) return ['Timeout', Timeout.encode({}).finish()];
-  if (error.is('INVALID_ARGUMENT')) {
-    // eslint-disable-next-line @typescript-eslint/no-deprecated -- no other detail has the message
-    if (error.details.limit !== APPEND_BYTES_LIMIT) return ['BadRequest', BadRequest.encode({ message }).finish()];
+  if (error.is('INVALID_ARGUMENT') && error.details.limit === APPEND_BYTES_LIMIT) {
     const maxAppendSize = limits.appendBytes;
     return ['MaximumAppendSizeExceeded', MaximumAppendSizeExceeded.encode({ maxAppendSize }).finish()];
+  }
+  if (error.is('INVALID_ARGUMENT') || error.is('DISK_FULL')) {
+    // eslint-disable-next-line @typescript-eslint/no-deprecated -- no other detail has the message
+    return ['BadRequest', BadRequest.encode({ message }).finish()];
   }
   return ['Unknown', Unknown.encode({}).finish()];
 }

@@ -3,7 +3,7 @@
 /* eslint-disable @typescript-eslint/no-deprecated -- clients still send these fields */
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { notLeader, notServing } from '../../../src/domain/errors.ts';
+import { diskFull, notLeader, notServing } from '../../../src/domain/errors.ts';
 import { kurrentMethods } from '../../../src/kurrent/methods.ts';
 import type {
   AppendReq,
@@ -166,6 +166,14 @@ describe('BatchAppend', () => {
     expect(invalid).toMatchObject({
       error: { details: [{ typeUrl: expect.stringMatching(/BadRequest$/) as string }] },
     });
+  });
+
+  it('answers a full disk with the only detail that has a message', async () => {
+    const full = diskFull({ member: 'a', path: '/data', freeBytes: 0, neededBytes: 1 });
+    const { address } = await compatibleService({ pipeline: scriptedPipeline({ append: () => Promise.reject(full) }) });
+    const { answers } = await batchAppend(streamsClient(address), [batch(randomUUID(), 's')]);
+    const details = [{ typeUrl: 'type.googleapis.com/event_store.client.BadRequest' }];
+    expect(answers).toMatchObject([{ result: { error: { details, message: full.message } } }]);
   });
 
   it.each([

@@ -45,7 +45,8 @@ export function meterReads(store: Store, budget: ByteBudget, clock: Clock): Stor
   const metered = (chunks: AsyncIterable<Chunk>, meter = reads): AsyncIterable<Chunk> => ({
     [Symbol.asyncIterator]: () => new MeteredChunks(chunks[Symbol.asyncIterator](), meter),
   });
-  const methods: Pick<Store, 'readAll' | 'readStream' | 'readQuery'> = {
+  const methods: Pick<Store, 'readAll' | 'readStream' | 'readQuery' | 'isShortOfMemory'> = {
+    isShortOfMemory: () => budget.waiting > 0,
     readAll: (from, direction, streamPrefix) => metered(store.readAll(from, direction, streamPrefix)),
     readStream: (streamId: string, from: number, direction: ReadDirection) =>
       metered(store.readStream(streamId, from, direction)),

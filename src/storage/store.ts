@@ -191,6 +191,13 @@ export interface Store {
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
 
   /**
+   * Whether the next chunk of an iteration would have to wait for memory. The iteration would hold
+   * its last chunk meanwhile, outside the budget, so end it and begin another. Absent without a
+   * budget.
+   */
+  isShortOfMemory?(): boolean;
+
+  /**
    * Increases whenever an applied change of metadata may have removed events that were read before.
    * 0 if no stream ever had metadata, so that nothing was ever removed.
    */

@@ -16,7 +16,7 @@ import type { EventBatch, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from './batch-builder.ts';
 import { selectRuns } from './selection.ts';
 import type { Runs } from './selection.ts';
-import { isLarge, visibleChunks } from './visible-chunks.ts';
+import { endsPass, visibleChunks } from './visible-chunks.ts';
 
 export interface ScanPlan {
   /** Begins a pass over the store, at the append that contains `from`. */
@@ -25,7 +25,7 @@ export interface ScanPlan {
   readonly isIndexed: boolean;
   /** The last `ScanStep.looked` of an earlier pass. Default: the place before `from`. */
   readonly looked?: number;
-  readonly store: Pick<Store, 'removals' | 'appliedEnd'>;
+  readonly store: Pick<Store, 'removals' | 'appliedEnd' | 'isShortOfMemory'>;
   /** Whether to include events of system streams. */
   readonly includeSystem: boolean;
   /** Null: all streams are visible. */
@@ -81,7 +81,8 @@ export async function* scan(
 
 /**
  * One pass over the store. When events were removed during the pass, it stops and returns a plan
- * for the rest, because its chunk may contain removed events. It also stops after a large chunk.
+ * for the rest, because its chunk may contain removed events. It also stops where
+ * {@link endsPass} says so.
  */
 async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<ScanStep, ScanPlan | null, undefined> {
   if (plan.limit === 0) return null;
@@ -111,7 +112,7 @@ async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<
       }
       if (chunkScan.ended) return null;
       if (!matched) await yieldToEventLoop();
-      if (isLarge(chunk.value)) return chunkScan.planAfter(chunk.value);
+      if (endsPass(chunk.value, plan.store)) return chunkScan.planAfter(chunk.value);
     }
   } finally {
     await source.return?.();

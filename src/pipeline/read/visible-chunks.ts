@@ -5,7 +5,7 @@
  *
  * Invariant: the non-empty chunks depend only on the visible appends.
  */
-import type { ReadDirection } from '../../storage/store.ts';
+import type { ReadDirection, Store } from '../../storage/store.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
@@ -14,6 +14,7 @@ type Chunk = readonly StoredAppend[];
 /** A pass over an index, starting at a position. */
 interface IndexPass {
   readonly open: (from: number) => AsyncIterable<Chunk>;
+  readonly store: Pick<Store, 'isShortOfMemory'>;
   readonly from: number;
   readonly direction: ReadDirection;
 }
@@ -27,7 +28,8 @@ const LARGE_CHUNK_BYTES = 2 * 1024 * 1024;
  * Whether a pass must end after this chunk: a suspended generator holds its last chunk, outside the
  * memory budget, while it waits for memory for the next.
  */
-export function isLarge(chunk: Chunk): boolean {
+export function endsPass(chunk: Chunk, store: IndexPass['store']): boolean {
+  if (chunk.length > 0 && store.isShortOfMemory?.() === true) return true;
   return chunk.reduce((sum, { bytes }) => sum + bytes.length, 0) >= LARGE_CHUNK_BYTES;
 }
 
@@ -35,13 +37,13 @@ export function isLarge(chunk: Chunk): boolean {
 export async function* visibleChunks(pass: IndexPass, visibility: Visibility): AsyncGenerator<Chunk, void, undefined> {
   const found: StoredAppend[] = [];
   let from: number | null = pass.from;
-  while (from !== null) from = yield* untilLarge({ ...pass, from }, visibility, found);
+  while (from !== null) from = yield* onePass({ ...pass, from }, visibility, found);
   yield found;
 }
 
 /** Leaves an incomplete chunk in `found`. Returns where to continue; null at the end. */
-async function* untilLarge(
-  { open, from, direction }: IndexPass,
+async function* onePass(
+  { open, store, from, direction }: IndexPass,
   visibility: Visibility,
   found: StoredAppend[],
 ): AsyncGenerator<Chunk, number | null, undefined> {
@@ -58,7 +60,7 @@ async function* untilLarge(
     }
     yield [];
     const last = chunk.at(-1);
-    if (last === undefined || !isLarge(chunk)) continue;
+    if (last === undefined || !endsPass(chunk, store)) continue;
     const next = direction === 'forwards' ? last.firstPosition + last.count : last.firstPosition - 1;
     return next < 0 ? null : next;
   }

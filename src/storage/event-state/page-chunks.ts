@@ -1,8 +1,9 @@
 /**
- * Reads a range of pages in either direction, in chunks of about 1 MiB or one large record. The
- * next chunk is fetched while the consumer processes the last one. Nothing in the engine is held
- * between chunks.
+ * Reads a range of pages in either direction, in chunks of about 1 MiB or one large record. From
+ * the second chunk on, the next one is fetched while the consumer processes it. Nothing in the
+ * engine is held between chunks.
  */
+import type { KeyValueEntry } from '../key-value/key-value.ts';
 import { keyAfter, pageKey, positionOfKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import type { PageItem } from '../removed-records.ts';
@@ -32,11 +33,11 @@ export async function* pageChunks(
   const reverse = direction === 'backwards';
   let range: KeyRange = { gte: pageKey(first), lt: pageKey(end) };
   let limit = size.limit;
-  let fetching = keyValue.scan(range, { limit, reverse });
+  let fetching: Promise<KeyValueEntry[]> | null = null;
   // The first records come as soon as they are there: many reads need no more.
   let togetherBytes = 0;
   for (;;) {
-    const entries = await fetching;
+    const entries: readonly KeyValueEntry[] = await (fetching ?? keyValue.scan(range, { limit, reverse }));
     const last = entries.length < limit ? undefined : entries.at(-1);
     if (last !== undefined) {
       size.learn(
@@ -45,10 +46,10 @@ export async function* pageChunks(
       );
       range = reverse ? { gte: range.gte, lt: last.key } : { gte: keyAfter(last.key), lt: range.lt };
       limit = size.limit;
-      fetching = keyValue.scan(range, { limit, reverse });
+      fetching = togetherBytes === 0 ? null : keyValue.scan(range, { limit, reverse });
       // The consumer may leave before this settles. If it stays, the `await` above throws the
       // failure.
-      fetching.catch(() => undefined);
+      fetching?.catch(() => undefined);
     }
     yield* itemsInPages(
       view,

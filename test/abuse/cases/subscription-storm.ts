@@ -5,6 +5,7 @@ import type { Attack } from '../memory-case.ts';
 
 const CONNECTIONS = 10;
 const SUBSCRIPTIONS = 5_000;
+const STORED_MB = 20;
 
 /** Subscribes, and reads until the time is over. */
 export const subscribeMany: Attack = async (context, address, millis) => {
@@ -33,4 +34,20 @@ export const subscribeMany: Attack = async (context, address, millis) => {
   return `${SUBSCRIPTIONS} subscriptions, ${failed} failed, ${messages} messages`;
 };
 
-export default memoryCase('subscription-storm', `${SUBSCRIPTIONS} subscriptions at once.`, subscribeMany);
+/** Half of the subscriptions then have much to catch up with, and wait for memory. */
+const fillAndSubscribe: Attack = async (context, address, millis) => {
+  const client = new GraveyarClient(address);
+  context.defer(() => client.close());
+  for (let round = 0; round < STORED_MB; round++) {
+    await Promise.all(
+      Array.from({ length: 250 }, () => client.append('stored', [{ type: 't', data: Buffer.alloc(4_000) }])),
+    );
+  }
+  return subscribeMany(context, address, millis);
+};
+
+export default memoryCase(
+  'subscription-storm',
+  `${SUBSCRIPTIONS} subscriptions at once, over ${STORED_MB} MB.`,
+  fillAndSubscribe,
+);

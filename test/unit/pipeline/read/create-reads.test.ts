@@ -237,3 +237,26 @@ describe('a read of large events', () => {
     expect(count).toBeLessThanOrEqual(expected.length + 2);
   });
 });
+
+describe('a read while others wait for memory', () => {
+  it.each([
+    ['forwards', null],
+    ['forwards', 70],
+    ['backwards', null],
+    ['backwards', 70],
+  ] as const)('%s, limit %s: keeps no pass open between chunks, and returns the same', async (direction, limit) => {
+    for (let n = 0; n < 100; n++) await writer.write({ streamId: 's', events: [{}] });
+    const readBoth = async (isShort: boolean): Promise<{ positions: number[]; passes: number }> => {
+      const { store: inner, opened } = watched(store);
+      const reads = createReads(storeWith(inner, { isShortOfMemory: () => isShort }));
+      const all = await collectEvents(reads.readAll({ ...allRead, direction, limit }, never));
+      const ofStream = await collectEvents(reads.readStream({ ...streamRead, direction, limit }, never));
+      return { positions: [...all, ...ofStream].map(({ position }) => position), passes: opened() };
+    };
+    const [usual, short] = [await readBoth(false), await readBoth(true)];
+    expect(usual.positions).toHaveLength(2 * (limit ?? 100));
+    expect(short.positions).toEqual(usual.positions);
+    expect(usual.passes).toBe(2);
+    expect(short.passes).toBeGreaterThanOrEqual(10);
+  });
+});

@@ -346,13 +346,14 @@ export class EventState {
     const system = appends.filter(({ isSystem }) => isSystem);
     const retentions = retentionsIn(system);
     const erasures = erasuresIn(system);
-    if (eventIds.hasEmptyRuns && !this.#allowsEmptyRuns) await this.#allowEmptyRuns();
+    const raisesFormat = eventIds.hasEmptyRuns && !this.#allowsEmptyRuns && (await this.#hasOlderFormat());
     await this.#keyValue.write((batch) => {
       for (const group of fresh) writeGroup(batch, group, heads, words);
       writeHeads(batch, heads);
       for (const [streamId, value] of retentions) batch.put(retentionKey(streamId), value);
       writeErasures(batch, erasures);
       eventIds.write(batch);
+      if (raisesFormat) writeFormat(batch, FORMAT_WITHOUT_STREAM_RUNS);
       if (confState !== null && confState !== this.#confState) batch.put(metaKeys.confState, confState);
       if (!this.isConsistent) batch.put(metaKeys.consistentFrom, encodePosition(this.#consistentFrom));
       batch.put(metaKeys.applied, encodeApplied(applied));
@@ -362,16 +363,15 @@ export class EventState {
     this.#retentions.take(retentions);
     this.#erasures.take(erasures);
     this.#confState = confState;
+    this.#allowsEmptyRuns ||= eventIds.hasEmptyRuns;
     eventIds.done();
     return appends;
   }
 
   /** Reads the format again, because the key-value store may have raised it further. */
-  async #allowEmptyRuns(): Promise<void> {
-    const { format = 0 } = (await readMeta(this.#keyValue, 'the event state')) ?? {};
-    if (format < FORMAT_WITHOUT_STREAM_RUNS)
-      await this.#keyValue.write((batch) => writeFormat(batch, FORMAT_WITHOUT_STREAM_RUNS));
-    this.#allowsEmptyRuns = true;
+  async #hasOlderFormat(): Promise<boolean> {
+    const meta = await readMeta(this.#keyValue, 'the event state');
+    return (meta?.format ?? 0) < FORMAT_WITHOUT_STREAM_RUNS;
   }
 
   /**

@@ -16,7 +16,7 @@
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
-import { metaKeys } from '../keys.ts';
+import { keyText, metaKeys } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import { decodeApplied } from '../values.ts';
 import { isInLog } from './cql-reader.ts';
@@ -75,7 +75,7 @@ export class CqlKeyValue implements KeyValue {
   async write(fill: (batch: WriteBatch) => void): Promise<void> {
     const changes = new Map<string, readonly [Uint8Array, Uint8Array | null]>();
     const change = (key: Uint8Array, value: Uint8Array | null): void => {
-      if (!isInLog(key)) changes.set(Buffer.from(key).toString('latin1'), [key, value]);
+      if (!isInLog(key)) changes.set(keyText(key), [key, value]);
     };
     fill({
       put: change,

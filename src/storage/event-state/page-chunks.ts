@@ -34,9 +34,8 @@ export async function* pageChunks(
   let range: KeyRange = { gte: pageKey(first), lt: pageKey(end) };
   let limit = size.limit;
   let fetching: Promise<KeyValueEntry[]> | null = null;
-  // The first records come as soon as they are there: many reads need no more.
-  let togetherBytes = 0;
-  for (;;) {
+  // Many reads need only the first records: these come at once, and nothing is fetched ahead.
+  for (let isFirst = true; ; isFirst = false) {
     const entries: readonly KeyValueEntry[] = await (fetching ?? keyValue.scan(range, { limit, reverse }));
     const last = entries.length < limit ? undefined : entries.at(-1);
     if (last !== undefined) {
@@ -46,7 +45,7 @@ export async function* pageChunks(
       );
       range = reverse ? { gte: range.gte, lt: last.key } : { gte: keyAfter(last.key), lt: range.lt };
       limit = size.limit;
-      fetching = togetherBytes === 0 ? null : keyValue.scan(range, { limit, reverse });
+      fetching = isFirst ? null : keyValue.scan(range, { limit, reverse });
       // The consumer may leave before this settles. If it stays, the `await` above throws the
       // failure.
       fetching?.catch(() => undefined);
@@ -55,9 +54,8 @@ export async function* pageChunks(
       view,
       entries.map(({ key, value }) => ({ position: positionOfKey(key), value })),
       reverse,
-      togetherBytes,
+      isFirst ? 0 : LARGE_RECORDS_BYTES,
     );
-    togetherBytes = LARGE_RECORDS_BYTES;
     if (last === undefined) return;
   }
 }

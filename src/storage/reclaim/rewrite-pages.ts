@@ -13,6 +13,7 @@ import { addFacts } from '../event-state/write-group.ts';
 import { RECORD_LENGTH_SIZE } from '../group.ts';
 import type { WriteBatch } from '../key-value/key-value.ts';
 import {
+  keyText,
   largeRecordKey,
   pageKey,
   readStreamIndexKey,
@@ -235,12 +236,12 @@ function deleteSurplusFacts(
   for (const item of before) if (item instanceof StoredRecord) addFacts(item, types, tags);
   for (const item of after) if (item instanceof StoredRecord) addFacts(item, typesLeft, tagsLeft);
   for (const type of types) if (!typesLeft.has(type)) batch.delete(typeKey(type, position));
-  const keysLeft = new Set([...tagsLeft].map((tag) => Buffer.from(tagKey(tag, position)).toString('latin1')));
+  const keysLeft = new Set([...tagsLeft].map((tag) => keyText(tagKey(tag, position))));
   for (const tag of tags) {
     if (tagsLeft.has(tag)) continue;
     const key = tagKey(tag, position);
     // Another tag of the page may have the same hash.
-    if (!keysLeft.has(Buffer.from(key).toString('latin1'))) batch.delete(key);
+    if (!keysLeft.has(keyText(key))) batch.delete(key);
     batch.delete(textTagKey(tag, position));
   }
 }

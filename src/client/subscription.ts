@@ -108,6 +108,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
           if (message.kind === 'confirmed') this.#store ??= message.store;
           yield message;
           this.#advance(message);
+          // An overloaded server may confirm a subscription and then fail it.
           if (message.kind !== 'confirmed') failures = 1;
         }
       } catch (error) {

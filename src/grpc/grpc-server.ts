@@ -191,12 +191,12 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   };
 }
 
-/** Clients have between one and two of these to read their last responses. */
+/** The interval between checks. Clients get one to two intervals to read their last responses. */
 const LINGER_MILLIS = 500;
 
 /**
- * Calls `idle` when two looks in a row have found no call. A client that is silent, or never closes
- * its side, would otherwise delay a stop for the whole grace period.
+ * Calls `idle` when two checks in a row have found no call. A client that is silent, or never
+ * closes its side, would otherwise delay a stop for the whole grace period.
  */
 function afterLastCall({ clock, places }: CallContext, idle: () => void): CancelTimer {
   let cancel: CancelTimer;

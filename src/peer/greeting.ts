@@ -39,8 +39,8 @@ const TEXT_MAX = 260;
 /**
  * Greets the member `to`. After it resolves, the other side accepts what is sent as this member's.
  * Rejects with the error of the other side, such as MEMBERSHIP_REFUSED, with
- * {@link WithoutCluster}, and when the connection ends. Resolves with whether the other side
- * would forget the key in a restart.
+ * {@link WithoutCluster}, and when the connection ends. The result says whether the other side
+ * would lose the key if it restarted.
  */
 export async function greet(
   connection: FrameConnection,

@@ -81,8 +81,8 @@ export async function* scan(
 
 /**
  * One pass over the store. When events were removed during the pass, it stops and returns a plan
- * for the rest, because its chunk may contain removed events. It also stops where
- * {@link endsPass} says so.
+ * for the rest, because its chunk may contain removed events. It also stops after a large chunk,
+ * and while memory is short ({@link endsPass}).
  */
 async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<ScanStep, ScanPlan | null, undefined> {
   if (plan.limit === 0) return null;

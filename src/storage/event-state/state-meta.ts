@@ -17,7 +17,7 @@ import type { AppliedState } from '../values.ts';
  * older code cannot read.
  */
 export const STATE_FORMAT = 4;
-/** A state keeps these formats until a write needs a later one, for the sake of older versions. */
+/** A state keeps an old format until a write needs a later one, so older versions can open it. */
 export const FORMAT_WITHOUT_EMPTY_RUNS = 2;
 export const FORMAT_WITHOUT_STREAM_RUNS = 3;
 

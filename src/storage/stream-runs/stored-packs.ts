@@ -16,6 +16,7 @@ import { INDEX_KEY_BYTES, pack, placeIn, STREAM_PREFIX_BYTES, unpack } from './p
 /** Twice the streams of a run, so that a pass in the order of positions reads each pack once. */
 const REMEMBERED_MAX = 8192;
 
+/** A scan tries this many packs first. */
 const FEW_PACKS = 16;
 
 interface Scanned {

@@ -28,9 +28,9 @@ export interface RunLimits {
   readonly packEntries: number;
 }
 
-/** About 14,000 appends. The other limits keep a merge within about 10 ms of the main thread. */
+/** About 14,000 appends. The other limits bound how long a merge blocks the main thread. */
 const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, packEntries: 32 };
-/** No run has more writes, whatever its limits were. */
+/** An upper bound on the writes of a stored run, which may have had other limits. */
 const JOURNAL_MAX = 65_536;
 const NOTHING = new Uint8Array(0);
 
@@ -169,9 +169,9 @@ export class StreamRuns implements KeyValue {
   /** Entries are deleted in the engine only, so the run is merged first. */
   async #delete(changes: readonly Change[]): Promise<void> {
     if (this.#run.writes > 0) await this.#merge(0);
-    const places = changes.flatMap(([key]) => (isOfIndex(key) ? [key] : []));
+    const indexKeys = changes.flatMap(([key]) => (isOfIndex(key) ? [key] : []));
     const others = changes.filter(([key]) => !isOfIndex(key));
-    await this.#packs.delete(places, (batch) => replay(batch, others));
+    await this.#packs.delete(indexKeys, (batch) => replay(batch, others));
   }
 
   /** Moves the run into the engine, and begins one with room for at least `bytes`. */

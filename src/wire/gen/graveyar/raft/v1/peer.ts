@@ -84,7 +84,7 @@ export interface Welcome {
    * when this member belongs to no cluster yet and waits to be adopted.
    */
   proof: Buffer;
-  /** This member has accepted the key, but has no configuration yet. It forgets the key if it restarts. */
+  /** This member has accepted the key but has no configuration yet, so a restart would lose the key. */
   keyIsProvisional: boolean;
 }
 

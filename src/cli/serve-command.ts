@@ -18,7 +18,7 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { write } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
-import { collectByHeapSize } from '../server/collect-by-heap-size.ts';
+import { tuneV8 } from '../server/tune-v8.ts';
 import { availableMemory } from '../server/memory-plan.ts';
 import { endOnUnhandledErrors, endProcess, runUntilSignal } from '../server/lifecycle.ts';
 import { restartWithSettings } from '../server/start-settings.ts';
@@ -68,7 +68,7 @@ async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
   const logger = createLogger(settings, terminal);
   const auditLogger = createLogger({ ...settings, logLevel: 'info' }, terminal);
   endOnUnhandledErrors(logger);
-  collectByHeapSize(settings.memoryLimit ?? availableMemory());
+  tuneV8(settings.memoryLimit ?? availableMemory());
   // Loads RocksDB, so only the commands that need it import it.
   const { startServer } = await import('../server/start-server.ts');
   const { clock, interrupted } = terminal;

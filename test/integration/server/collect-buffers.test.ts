@@ -15,10 +15,10 @@ const MiB = 1024 * 1024;
 function run(program: string): number {
   const first = `
     import { setTimeout } from 'node:timers/promises';
-    import { collectByHeapSize } from ${JSON.stringify(join(SERVER, 'collect-by-heap-size.ts'))};
+    import { tuneV8 } from ${JSON.stringify(join(SERVER, 'tune-v8.ts'))};
     import { collectBuffers } from ${JSON.stringify(join(SERVER, 'collect-buffers.ts'))};
     import { systemClock } from ${JSON.stringify(CLOCK)};
-    collectByHeapSize(Infinity);
+    tuneV8(Infinity);
     const external = () => process.memoryUsage().external;
     /** Creates objects that live long enough to need a full garbage collection, and drops them. */
     const makeGarbage = async (count, bytes) => void (await survivors(count, bytes)).length;

@@ -1,13 +1,13 @@
 /**
- * Checks that this version of Node supports the V8 flag that the server sets, and that it has the
- * expected effect.
+ * Checks that this version of Node supports the V8 flags that the server sets, and that the one for
+ * buffers has the expected effect.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../../tooling/source-tree.ts';
 
-const MODULE = join(ROOT, 'src', 'server', 'collect-by-heap-size.ts');
+const MODULE = join(ROOT, 'src', 'server', 'tune-v8.ts');
 
 /**
  * Allocates 1 GiB of buffers, of which 1 MiB is in use at a time, next to 60 MB of live objects.
@@ -33,9 +33,7 @@ console.log(objects.length === 500_000 && inUse.length === 16 ? marked : 'lost')
 
 test('a server collects its heap when the heap has grown, not after every 64 MiB of buffers', () => {
   const before = majorCollections('');
-  const after = majorCollections(
-    `import { collectByHeapSize } from ${JSON.stringify(MODULE)}; collectByHeapSize(Infinity);`,
-  );
+  const after = majorCollections(`import { tuneV8 } from ${JSON.stringify(MODULE)}; tuneV8(Infinity);`);
   expect(before, 'with the defaults of V8').toBeGreaterThanOrEqual(5);
   expect(after, 'with the flag of the server').toBeLessThanOrEqual(before / 2);
 });

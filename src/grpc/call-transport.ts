@@ -13,6 +13,7 @@ import type { TlsSource } from '../net/tls-source.ts';
 import { followClientCertificates } from './access/client-certificates.ts';
 import type { CallTurns } from './admission/call-turns.ts';
 import { receiveCalls } from './admission/new-calls.ts';
+import { UploadWindows } from './admission/upload-windows.ts';
 import { serverCredentials } from './tls-credentials.ts';
 
 /** A method, as the generated code describes it. */
@@ -28,6 +29,7 @@ export interface TransportSettings {
   readonly tlsOptional: boolean;
   readonly streamsPerConnectionMax: number;
   readonly requestBytesMax: number;
+  readonly windowBytes: number;
 }
 
 export interface TransportOptions extends TransportSettings {
@@ -57,7 +59,7 @@ export function openTransport(options: TransportOptions): CallTransport {
   const { turns } = options;
   const server = new Server({ ...channelOptions(options), interceptors: [options.interceptor] });
   registerMethods(server, options.methods);
-  receiveCalls(server, turns);
+  receiveCalls(server, turns, new UploadWindows(options.clock, options.windowBytes));
   const injector = server.createConnectionInjector(serverCredentials(options.tls));
   followClientCertificates(server, options.clock, options.handshakeRefused);
   const plain = options.tlsOptional ? server.createConnectionInjector(serverCredentials(null)) : null;

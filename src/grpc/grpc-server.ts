@@ -2,11 +2,9 @@
  * The gRPC server: options, start and stop. Composes the other files of this folder, and defines
  * the order of the steps of a stop.
  */
-import { limits } from '../domain/limits.ts';
 import type { ClusterAdmin } from '../cluster/cluster-admin.ts';
 import type { ConsumerGroups } from '../groups/consumer-groups.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
-import { ByteBudget } from '../lib/byte-budget.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { ConnectionGate } from '../net/connection-gate.ts';
 import type { BoundAddress } from '../net/listen.ts';
@@ -28,32 +26,12 @@ import type { ServedCluster } from './cluster-methods.ts';
 import type { MoreMethods } from './methods.ts';
 import { KeptRequests } from './admission/kept-requests.ts';
 import { openFront } from './server-front.ts';
+import { defaultMemory } from './server-memory.ts';
+import type { ServerMemory } from './server-memory.ts';
 import { RequestIntake } from './request-intake.ts';
 import { ResponseMemory } from './response-memory.ts';
 import { relayedIntake } from './workers/relayed-call.ts';
 import type { WorkerPlan } from './workers/worker-pool.ts';
-
-/** The memory limits of calls. */
-export interface ServerMemory {
-  /** For requests, from their first bytes until their calls end. */
-  readonly requests: ByteBudget;
-  /** For responses that clients have not received yet. Reads wait for this budget too. */
-  readonly responses: ByteBudget;
-  /** The largest request, at most `limits.requestBytes`. */
-  readonly requestBytesMax: number;
-  /** The maximum number of calls at once. */
-  readonly callsMax: number;
-}
-
-function defaultMemory(): ServerMemory {
-  const GiB = 1024 ** 3;
-  return {
-    requests: new ByteBudget('requests', GiB),
-    responses: new ByteBudget('responses', GiB),
-    requestBytesMax: limits.requestBytes,
-    callsMax: 100_000,
-  };
-}
 
 /** The parts and settings of a server. */
 export interface GrpcServerOptions {

@@ -9,6 +9,7 @@ import type { AccessControl } from '../security/access-control.ts';
 import { openTransport } from './call-transport.ts';
 import type { TransportSettings } from './call-transport.ts';
 import { directInterceptor } from './direct-methods.ts';
+import type { ServerMemory } from './server-memory.ts';
 import type { CallHandlers } from './workers/relayed-calls.ts';
 import { WorkerPool } from './workers/worker-pool.ts';
 import type { WorkerPlan } from './workers/worker-pool.ts';
@@ -37,11 +38,11 @@ export interface ServerFront {
 /** Creates the front, which does not run yet. */
 export function openFront(
   { clock, tls: source, access, workers = null, onFatal, ...limits }: FrontOptions,
-  { requestBytesMax }: Pick<TransportSettings, 'requestBytesMax'>,
+  { requestBytesMax, windowBytes = 0 }: ServerMemory,
   handlers: CallHandlers,
 ): ServerFront {
   const { tlsOptional = false, streamsPerConnectionMax = 10_000 } = limits;
-  const settings = { tlsOptional, streamsPerConnectionMax, requestBytesMax };
+  const settings = { tlsOptional, streamsPerConnectionMax, requestBytesMax, windowBytes };
   const handshakeRefused = (address: string, target: string): void => {
     access?.audit.refused({ caller: null, address, method: 'TLS handshake', target, forwarded: false, client: null });
   };

@@ -33,6 +33,8 @@ export interface MemoryPlan {
    * Data held by reads and catching-up subscriptions, and responses that clients have not yet read.
    */
   readonly responses: number;
+  /** Data that clients with a wide HTTP/2 window have sent, and that no call has read yet. */
+  readonly windows: number;
   /** Appends in the queue. */
   readonly appends: number;
   /** Recent events, shared by live subscriptions. */
@@ -94,12 +96,13 @@ export function planMemory(total: number, workers = 0): MemoryPlan {
     requestBytesMax: Math.min(limits.requestBytes, Math.floor(total / 14)),
     requests: share(21, 2_048 * MiB),
     responses: share(13, 1_024 * MiB),
+    windows: share(2, 192 * MiB),
     appends: share(8, 256 * MiB),
-    subscriptions: share(6, 128 * MiB),
+    subscriptions: share(5, 128 * MiB),
     replication: share(6, 64 * MiB),
     writeBuffer: share(4, 64 * MiB),
     snapshots: share(4, 64 * MiB),
-    idFilters: share(6, 128 * MiB),
+    idFilters: share(5, 128 * MiB),
     erasures: share(2, 32 * MiB),
     consumerGroups: share(2, 64 * MiB),
     garbage: Math.floor(share(12, 4_096 * MiB) / (workers + 1)),

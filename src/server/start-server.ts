@@ -250,7 +250,12 @@ function grpcServer(
     workers: planWorkers(memory),
     // Connections take memory too: 20 KiB each, and up to 64 KiB more for unfinished headers.
     connectionsMax: Math.min(descriptors.clients, memory.calls),
-    memory: { ...accounts, requestBytesMax: memory.requestBytesMax, callsMax: memory.calls },
+    memory: {
+      ...accounts,
+      requestBytesMax: memory.requestBytesMax,
+      callsMax: memory.calls,
+      windowBytes: memory.windows,
+    },
     ...(tls.clients === null ? {} : { tls: tls.clients.forClients, tlsOptional: settings.tlsOptional }),
   });
 }

@@ -12,6 +12,8 @@ import { dropLongTimeout } from '../long-timeouts.ts';
 import type { Headers } from '../long-timeouts.ts';
 import { RefusedStreams } from './refused-streams.ts';
 import { cleanHeaders, HEADER_BYTES_MAX } from './request-headers.ts';
+import { streamBegun } from './session-streams.ts';
+import type { UploadWindows } from './upload-windows.ts';
 
 type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: Headers) => void;
 
@@ -26,12 +28,14 @@ const HEADERS_TOO_LARGE = {
  * Makes callers take turns when their calls begin. Resets new calls of a connection on which too
  * many already wait (RESOURCE_EXHAUSTED). To be called before the server gets its credentials.
  */
-export function receiveCalls(server: Server, turns: CallTurns): void {
+export function receiveCalls(server: Server, turns: CallTurns, windows: UploadWindows): void {
   const handler = Reflect.get(server, '_streamHandler') as StreamHandler;
   const refused = new RefusedStreams();
   const receive: StreamHandler = function (this: Server, interceptors, stream, headers) {
     // The library listens only to calls that begin. An error without a listener ends the process.
     stream.on('error', () => undefined);
+    windows.follow(stream);
+    if (stream.session !== undefined) streamBegun(stream.session);
     const begin = (): void => {
       // The client has reset the call already. The library would never report its end.
       if (stream.destroyed || stream.closed) return;

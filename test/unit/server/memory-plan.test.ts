@@ -12,9 +12,9 @@ describe('the memory plan', () => {
   it.each([256, 512, 1_024, 2_048, 8_192, 262_144])('divides %i MiB, and no more', (size) => {
     const plan = planMemory(size * MiB);
     const { requests, responses, appends, subscriptions, replication, snapshots, idFilters, garbage } = plan;
-    const { writeBuffer, calls, erasures, consumerGroups, semiSpace } = plan;
+    const { writeBuffer, calls, erasures, consumerGroups, semiSpace, windows } = plan;
     const events = [requests, responses, appends, subscriptions, consumerGroups, replication];
-    const shares = [...events, snapshots, idFilters, erasures, garbage];
+    const shares = [...events, snapshots, idFilters, erasures, garbage, windows];
     const sum = shares.reduce((all, share) => all + share, WRITE_BUFFERS * writeBuffer + calls * CALL_BYTES);
     expect(AT_REST + sum + 2 * semiSpace).toBeLessThan(plan.total);
   });

@@ -174,6 +174,7 @@ export class ReplicatedStore extends StateReads implements Store {
   async awaitLinearizable(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     this.#assertServing();
+    this.#driver.applier.announceReader();
     await this.#driver.applier.waitForIndex(await this.#driver.readIndex(signal), signal);
     while (!this.state.isConsistent) await this.#driver.applier.waitForIndex(this.state.consistentFrom, signal);
     this.#caughtUp = true;
@@ -193,6 +194,12 @@ export class ReplicatedStore extends StateReads implements Store {
 
   keepCurrent(): () => void {
     return this.#driver.applier.keepCurrent();
+  }
+
+  applyGathered(signal: AbortSignal): Promise<void> | null {
+    const { applier } = this.#driver;
+    const index = applier.announceReader();
+    return applier.appliedIndex >= index ? null : applier.waitForIndex(index, signal);
   }
 
   refusalAtLevel(level: number): StoreError | null {

@@ -39,9 +39,10 @@ export interface StorageFile {
 
   /**
    * Writes all chunks consecutively from `offset` on, and extends the file as needed. The caller
-   * must not change the chunks before the promise settles. Not durable.
+   * must not change the chunks before the promise settles. Not durable. With `mayBlock`, it may
+   * block the calling thread until the write is done.
    */
-  write(chunks: readonly Uint8Array[], offset: number): Promise<void>;
+  write(chunks: readonly Uint8Array[], offset: number, mayBlock?: boolean): Promise<void>;
 
   /** Makes all completed writes durable, including the size of the file. */
   datasync(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
  * The file-system port on node:fs. It uses descriptors and the callback API, which takes one trip
- * to the thread pool per call.
+ * to the thread pool per call. Only a write whose caller allows it runs on the calling thread.
  *
  * On Linux, files are opened with O_DSYNC (open(2)): a write is durable when it returns, as if
  * followed by fdatasync. A group of the log therefore takes one trip to the thread pool and one
@@ -116,11 +116,11 @@ class NodeFile implements StorageFile {
     return done;
   }
 
-  async write(chunks: readonly Uint8Array[], offset: number): Promise<void> {
+  async write(chunks: readonly Uint8Array[], offset: number, mayBlock = false): Promise<void> {
     let rest = chunks;
     let at = offset;
     while (rest.length > 0) {
-      const count = await this.#writeOnce(rest, at);
+      const count = mayBlock ? this.#writeOnceSync(rest, at) : await this.#writeOnce(rest, at);
       at += count;
       rest = withoutFirst(rest, count);
     }
@@ -173,6 +173,15 @@ class NodeFile implements StorageFile {
         else resolve(count);
       });
     });
+  }
+
+  #writeOnceSync(chunks: readonly Uint8Array[], offset: number): number {
+    this.#assertOpen();
+    try {
+      return fs.writevSync(this.#descriptor, chunks, offset);
+    } catch (error) {
+      throw fileSystemError('write to', this.path, error);
+    }
   }
 
   #writeOnce(chunks: readonly Uint8Array[], offset: number): Promise<number> {

@@ -152,10 +152,16 @@ export interface Store {
 
   /**
    * Makes committed appends visible without delay, until the returned function is called. Call that
-   * only once. Otherwise a follower may gather appends for a few milliseconds. Absent if the store
+   * only once. Otherwise a member may gather appends for a few milliseconds. Absent if the store
    * never does.
    */
   keepCurrent?(): () => void;
+
+  /**
+   * Resolves when the appends that this member has gathered as the leader are visible. Null: they
+   * are. Rejects with the signal's reason. Absent if the store never gathers.
+   */
+  applyGathered?(signal: AbortSignal): Promise<void> | null;
 
   /**
    * The stream. Null if it does not exist: it has no events or is deleted. Rejects with

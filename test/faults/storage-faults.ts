@@ -7,7 +7,7 @@ export const STORAGE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'flush-not-synced',
     mistake: 'a flush is acknowledged when it is written, not when it is synced',
-    find: `    await segment.file.write(this.#encoder.finish(), this.#end);
+    find: `    await segment.file.write(this.#encoder.finish(), this.#end, mayBlock);
     await segment.file.datasync();`,
     replace: '    await segment.file.write(this.#encoder.finish(), this.#end);',
     caughtBy: { seeds: 50 },
@@ -15,7 +15,7 @@ export const STORAGE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'failed-sync-forgotten',
     mistake: 'after a failed write or sync the log continues as if it had succeeded',
-    find: `    await segment.file.write(this.#encoder.finish(), this.#end);
+    find: `    await segment.file.write(this.#encoder.finish(), this.#end, mayBlock);
     await segment.file.datasync();`,
     replace: `    await segment.file.write(this.#encoder.finish(), this.#end).catch(() => undefined);
     await segment.file.datasync().catch(() => undefined);`,

@@ -4,8 +4,8 @@
  * forms the next batch.
  *
  * Appends are answered when they are committed. An idle applier waits before it begins, so that
- * these answers leave first. A follower without waiting readers gathers entries for a few
- * milliseconds, because a write costs much more than an entry in it.
+ * these answers leave first. Without readers, it gathers entries for a few milliseconds
+ * (`gathering.ts`).
  *
  * Invariants: one write to the state at a time. `appliedIndex` and `appliedEnd` move, and listeners
  * are called, in the same turn. A configuration change is decided after everything before it is
@@ -13,7 +13,6 @@
  * Must not know where entries come from.
  */
 import { assert } from '../../lib/assert.ts';
-import type { Clock } from '../../lib/clock.ts';
 import { ThresholdWaiters } from '../../lib/threshold-waiters.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { EntryType } from '../../raft/messages.ts';
@@ -23,21 +22,13 @@ import type { EncodedGroup, ItemGroup } from '../../storage/group.ts';
 import type { AppliedListener } from '../../storage/store.ts';
 import type { StoredAppend } from '../../storage/stored-append.ts';
 import type { Failure } from './failure.ts';
+import type { Gathering } from './gathering.ts';
 
 /**
  * Decides the configuration change of a committed entry. Returns the configuration in force from
  * then on, encoded.
  */
 export type Configure = (entry: Entry) => Uint8Array;
-
-/** When entries may wait for more. */
-export interface Gathering {
-  readonly clock: Clock;
-  /** The longest wait. 0: entries never wait. */
-  readonly millis: number;
-  /** Whether this member only follows, so that no client expects its state to be current. */
-  readonly isAllowed: () => boolean;
-}
 
 /** Gathering stops once the backlog reaches this size. */
 const GATHERED_BYTES_MAX = 256 * 1024;
@@ -63,7 +54,7 @@ export class Applier {
   readonly #state: EventState;
   readonly #failure: Failure;
   readonly #nextTurn: () => Promise<void>;
-  readonly #gathering: Gathering | null;
+  readonly #gathering: Gathering;
   readonly #indexes: ThresholdWaiters;
   readonly #ends: ThresholdWaiters;
   readonly #listeners = new Set<AppliedListener>();
@@ -76,13 +67,14 @@ export class Applier {
   #running: Promise<void> | null = null;
   #failed = false;
   #isClosing = false;
-  /** The number of pending waits and holders of {@link keepCurrent}. */
-  #interested = 0;
-  /** Set while entries are gathered. */
-  #stopGathering: (() => void) | null = null;
+  /** The last entry that was handed over, and the last one that must not be gathered. */
+  #lastIndex = 0;
+  #urgentIndex = 0;
+  /** The last entry that this member has gathered as the leader. */
+  #gatheredIndex = 0;
 
   /** @param nextTurn Resolves one turn of the event loop later. */
-  constructor(state: EventState, failure: Failure, nextTurn: () => Promise<void>, gathering: Gathering | null = null) {
+  constructor(state: EventState, failure: Failure, nextTurn: () => Promise<void>, gathering: Gathering) {
     this.#state = state;
     this.#failure = failure;
     this.#nextTurn = nextTurn;
@@ -125,6 +117,8 @@ export class Applier {
     const last = entries.length - 1;
     entries.forEach((entry, i) => {
       this.#backlogBytes += entry.data.length;
+      this.#lastIndex = entry.index;
+      if (this.#isUrgent(entry)) this.#urgentIndex = entry.index;
       this.#backlog.push({ kind: 'entry', entry, configure, done: i === last ? done : null });
     });
     this.#start();
@@ -164,16 +158,22 @@ export class Applier {
 
   /** Resolves when `appliedEnd` is at least `end`. Rejects as {@link waitForIndex} does. */
   waitForEnd(end: number, signal?: AbortSignal): Promise<void> {
+    this.#gathering.read();
     return this.#wait(this.#ends, end, signal);
   }
 
   /** See Store.keepCurrent. */
   keepCurrent(): () => void {
-    this.#interested += 1;
-    this.#stopGathering?.();
-    return () => {
-      this.#interested -= 1;
-    };
+    return this.#gathering.hold();
+  }
+
+  /**
+   * Records that a reader needs the state. Returns the index that it must wait for, to see what a
+   * leader that does not gather would show.
+   */
+  announceReader(): number {
+    this.#gathering.read();
+    return this.#gatheredIndex;
   }
 
   /** See Store.onApplied. */
@@ -190,7 +190,7 @@ export class Applier {
    */
   async drain(): Promise<void> {
     this.#isClosing = true;
-    this.#stopGathering?.();
+    this.#gathering.stop();
     await this.#running;
   }
 
@@ -214,15 +214,25 @@ export class Applier {
 
   #start(): void {
     if (this.#running === null && !this.#failed && !this.#isClosing) this.#running = this.#run();
-    else if (this.#stopGathering !== null && !this.#mayGather()) this.#stopGathering();
+    if (!this.#gathering.isWaiting) return;
+    this.#noteGathered();
+    if (!this.#mayGather()) this.#gathering.stop();
+  }
+
+  #noteGathered(): void {
+    if (this.#gathering.isLeading) this.#gatheredIndex = this.#lastIndex;
   }
 
   async #run(): Promise<void> {
     if (!this.#mayGather()) for (let turn = 0; turn < ANSWER_TURNS; turn += 1) await this.#nextTurn();
     try {
       while (this.#backlog.length > 0) {
-        if (this.#gathering !== null && this.#mayGather()) await this.#gather(this.#gathering);
+        if (this.#mayGather()) {
+          this.#noteGathered();
+          await this.#gathering.wait();
+        }
         await this.#step();
+        this.#gathering.applied();
       }
     } catch (error) {
       this.#failed = true;
@@ -231,22 +241,15 @@ export class Applier {
     this.#running = null;
   }
 
-  #mayGather(): boolean {
-    if (this.#gathering === null || this.#gathering.millis === 0 || this.#interested > 0 || this.#isClosing)
-      return false;
-    return this.#backlogBytes < GATHERED_BYTES_MAX && this.#gathering.isAllowed() && !this.#backlog.some(isAlone);
+  /** A new leader waits for its no-op, and changes of users and permissions must not lag. */
+  #isUrgent({ data }: Entry): boolean {
+    return data.length === 0 || this.#groups.get(data)?.appends.some(({ isSystem }) => isSystem) === true;
   }
 
-  #gather({ clock, millis }: Gathering): Promise<void> {
-    return new Promise((resolve) => {
-      const stop = (): void => {
-        cancel();
-        this.#stopGathering = null;
-        resolve();
-      };
-      const cancel = clock.setTimer(millis, stop);
-      this.#stopGathering = stop;
-    });
+  #mayGather(): boolean {
+    if (this.#isClosing || this.#backlogBytes >= GATHERED_BYTES_MAX || this.#urgentIndex > this.appliedIndex)
+      return false;
+    return this.#gathering.isAllowed && !this.#backlog.some(isAlone);
   }
 
   async #step(): Promise<void> {

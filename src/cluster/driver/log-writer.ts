@@ -11,6 +11,7 @@ import type { HardState } from '../../raft/messages.ts';
 import type { AppendTask } from '../../raft/ready.ts';
 import type { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
+import type { BlockingWrites } from './blocking-writes.ts';
 import type { Failure } from './failure.ts';
 
 /**
@@ -30,6 +31,8 @@ export interface LogWriterParts {
   readonly clock: Clock;
   readonly observer: ClusterObserver;
   readonly failure: Failure;
+  /** Default: no write blocks the main thread. */
+  readonly blocking?: BlockingWrites;
 }
 
 export class LogWriter {
@@ -86,15 +89,20 @@ export class LogWriter {
   }
 
   #persist({ entries, snapshot }: AppendTask, pending: PendingTask): void {
-    const { log, clock, observer, failure } = this.#parts;
+    const { log, clock, observer, failure, blocking } = this.#parts;
     const hardState = this.#unwritten;
     this.#unwritten = null;
     this.#writes += 1;
-    for (const { data } of entries) this.#appendedBytes += data.length;
-    log.persist({ hardState, entries, snapshot }).then(
+    let bytes = 0;
+    for (const { data } of entries) bytes += data.length;
+    this.#appendedBytes += bytes;
+    const mayBlock = this.#pending.length === 1 && snapshot === null && blocking?.take(bytes) === true;
+    log.persist({ hardState, entries, snapshot, mayBlock }).then(
       () => {
         pending.written = true;
-        observer.logSynced(clock.monotonicMillis() - pending.since, entries.length);
+        const millis = clock.monotonicMillis() - pending.since;
+        blocking?.written(millis);
+        observer.logSynced(millis, entries.length);
         this.#complete();
       },
       (error: unknown) => {

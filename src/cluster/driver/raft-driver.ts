@@ -10,7 +10,7 @@ import type { ConfChange } from '../../raft/conf-change/conf-change.ts';
 import type { Snapshot } from '../../raft/messages.ts';
 import { MessageType, newMessage } from '../../raft/messages.ts';
 import { RawNode } from '../../raft/raw-node.ts';
-import { StateType } from '../../raft/ready.ts';
+import type { StateType } from '../../raft/ready.ts';
 import type { ProposalResult } from '../../raft/results.ts';
 import type { ProgressStatus, Status } from '../../raft/status.ts';
 import type { EncodedGroup } from '../../storage/group.ts';
@@ -19,8 +19,10 @@ import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { TermClaims } from '../admission/term-claims.ts';
 import type { Configuration } from '../membership/configuration.ts';
 import { Applier } from './applier.ts';
+import { BlockingWrites } from './blocking-writes.ts';
 import { ConfChangeBarrier } from './conf-change-barrier.ts';
 import { FollowerActivity } from './follower-activity.ts';
+import { Gathering } from './gathering.ts';
 import { Inbox } from './inbox.ts';
 import { LogWriter } from './log-writer.ts';
 import { PendingProposals } from './pending-proposals.ts';
@@ -62,10 +64,11 @@ export class RaftDriver {
       storage: log,
       applied: state.appliedIndex,
     });
-    const gathering = { clock, millis: settings.gatherMillis, isAllowed: () => this.role === StateType.Follower };
+    const gathering = new Gathering(clock, settings.gatherMillis, () => this.role);
     const applier = new Applier(state, failure, nextTurn, gathering);
     const role = new RoleState(node, applier, configuration);
-    const writer = new LogWriter(parts);
+    const blocking = new BlockingWrites(clock, () => role.isAlone, nextTurn);
+    const writer = new LogWriter({ ...parts, blocking });
     const proposals = new PendingProposals(settings.electionTicks);
     const reads = new ReadIndex(id, Math.floor(random() * READ_SALTS));
     const barrier = new ConfChangeBarrier(node, role);

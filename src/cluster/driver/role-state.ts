@@ -74,6 +74,12 @@ export class RoleState {
     return this.leading && this.#ownTermIndex > 0 && this.appliedIndex >= this.#ownTermIndex;
   }
 
+  /** Whether this member leads a cluster that has no other member, not even a learner. */
+  get isAlone(): boolean {
+    const { voters, votersOutgoing, learners } = this.configuration.confState;
+    return this.leading && voters.length + votersOutgoing.length + learners.length === 1;
+  }
+
   /** Applies the changes of a Ready; null means unchanged. */
   update(softState: SoftState | null, hardState: HardState | null): RoleChange {
     const wasLeading = this.leading;

@@ -23,7 +23,7 @@ export interface DriverSettings {
   readonly uncommittedBytesMax: number;
   /** Bytes of committed entries that are being applied. */
   readonly unappliedBytesMax: number;
-  /** How long a follower may delay applying committed entries that nobody waits for. */
+  /** How long a member may delay applying committed entries that nobody waits for. */
   readonly gatherMillis: number;
   /** Growth of the log, in bytes, after which it is cut. A restart reads about that much. */
   readonly trimBytes: number;

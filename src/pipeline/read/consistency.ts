@@ -37,7 +37,7 @@ export async function awaitConsistency(
 ): Promise<void> {
   switch (consistency.kind) {
     case 'local':
-      if (!parts.store.caughtUp) await awaitCatchUp(parts, signal);
+      await (parts.store.caughtUp ? awaitGathered(parts, signal) : awaitCatchUp(parts, signal));
       return;
     case 'at-least':
       if (!parts.store.caughtUp) await awaitCatchUp(parts, signal);
@@ -91,6 +91,19 @@ export function awaitLinearizable(
  */
 export async function awaitCatchUp(parts: ConsistencyParts, signal: AbortSignal): Promise<void> {
   await awaitLinearizable(parts, 'what happened while this member was away', signal);
+}
+
+/** A local read promises nothing about new events, so a stalled disk must not hold it up. */
+export const GATHERED_WAIT_MILLIS = 100;
+
+/** Lets a local read at the leader see the appends that it has just acknowledged. */
+async function awaitGathered({ store, clock }: ConsistencyParts, signal: AbortSignal): Promise<void> {
+  const applied = store.applyGathered?.(signal) ?? null;
+  if (applied === null) return;
+  const late = Promise.withResolvers<undefined>();
+  await Promise.race([applied, late.promise]).finally(
+    clock.setTimer(GATHERED_WAIT_MILLIS, () => late.resolve(undefined)),
+  );
 }
 
 /**

@@ -162,7 +162,12 @@ export class RaftLogStore implements RaftStorage {
     const batches = pieces.map(({ payloads }): Batch => {
       const checkpoint = this.#replay.checkpoint;
       for (const { payload } of payloads) this.#apply(payload);
-      return { payloads: payloads.map(({ parts }) => parts), checkpoint: () => [encodeCheckpoint(checkpoint)] };
+      const { mayBlock } = batch;
+      return {
+        payloads: payloads.map(({ parts }) => parts),
+        checkpoint: () => [encodeCheckpoint(checkpoint)],
+        mayBlock,
+      };
     });
     const answers = this.#log.appendAll(batches);
     const writing = Promise.all(answers.map((one, i) => one.then((appended) => this.#placed(pieces[i], appended))));

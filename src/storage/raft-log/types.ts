@@ -19,6 +19,8 @@ export interface PersistBatch {
    */
   readonly entries?: readonly Entry[];
   readonly snapshot?: Snapshot | null;
+  /** Whether the write may block the calling thread. Default false. */
+  readonly mayBlock?: boolean;
 }
 
 /** The applied state of the state machine at process start. */

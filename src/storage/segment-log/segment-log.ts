@@ -108,10 +108,10 @@ export class SegmentLog {
     let bytes = 0;
     for (const { payloads } of batches) bytes += checkedBatchBytes(payloads);
     this.admit(bytes);
-    const answers = batches.map(({ payloads, checkpoint }) => {
+    const answers = batches.map(({ payloads, checkpoint, mayBlock }) => {
       const { promise, resolve, reject } = Promise.withResolvers<AppendedBatch>();
       const bytes = batchBytes(payloads);
-      this.#queue.push({ payloads, checkpoint, bytes, rolls: this.#rollWanted, resolve, reject });
+      this.#queue.push({ payloads, checkpoint, mayBlock, bytes, rolls: this.#rollWanted, resolve, reject });
       this.#rollWanted = false;
       return promise;
     });
@@ -242,7 +242,8 @@ export class SegmentLog {
     if (checkpoint.length > 0) this.#encoder.addBatch(checkpoint);
     const answers = this.#encode(batches);
     const { end, nextNumber } = this.#encoder;
-    await segment.file.write(this.#encoder.finish(), this.#end);
+    const mayBlock = batches.length === 1 && first.mayBlock;
+    await segment.file.write(this.#encoder.finish(), this.#end, mayBlock);
     await segment.file.datasync();
 
     segment.firstNumber ??= number;

@@ -15,6 +15,8 @@ export interface Batch {
   readonly payloads: readonly PayloadParts[];
   /** Payloads to write before the batch if it is the first of its segment. */
   readonly checkpoint?: (() => readonly PayloadParts[]) | undefined;
+  /** Whether a flush of only this batch may block the calling thread. Default false. */
+  readonly mayBlock?: boolean | undefined;
 }
 
 /** The location of a frame. Valid until its segment is removed. */

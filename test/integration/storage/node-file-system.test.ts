@@ -59,6 +59,17 @@ describe.runIf(onLinux)('files on Linux', () => {
     expect(await callsOf(() => file.datasync())).toBe(1);
     await file.close();
   });
+
+  it('are written without the thread pool if the caller allows it, and report a failure', async () => {
+    const path = join(directory, 'file');
+    const file = await nodeFileSystem.open(path, 'create');
+    expect(await callsOf(() => file.write([Buffer.from('a'), Buffer.from('bc')], 1, true))).toBe(0);
+    expect(fs.readFileSync(path, 'utf8')).toBe('\0abc');
+    await file.close();
+    const read = await nodeFileSystem.open(path, 'read');
+    await expect(read.write([Buffer.from('d')], 0, true)).rejects.toMatchObject({ code: 'STORAGE_IO' });
+    await read.close();
+  });
 });
 
 /** Number of file system calls that `action` passes to the thread pool. */

@@ -3,9 +3,11 @@
 import { describe, expect, it } from 'vitest';
 import { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { Failure } from '../../../../src/cluster/driver/failure.ts';
+import { AFTER_READER_MILLIS, Gathering } from '../../../../src/cluster/driver/gathering.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import type { Entry } from '../../../../src/raft/messages.ts';
 import { EntryType, NO_DATA } from '../../../../src/raft/messages.ts';
+import { StateType } from '../../../../src/raft/ready.ts';
 import { EventState } from '../../../../src/storage/event-state/event-state.ts';
 import type { EncodedGroup } from '../../../../src/storage/group.ts';
 import { encodeGroup } from '../../../../src/storage/group.ts';
@@ -30,10 +32,12 @@ const never = (): never => {
   throw new Error('no configuration change');
 };
 
+const atOnce = (): Gathering => new Gathering(new ManualClock(), 0, () => StateType.Leader);
+
 describe('the applier', () => {
   it('applies entries in order, and decides a configuration change once all earlier entries are visible', async () => {
     const state = await EventState.open(new MemoryKeyValue());
-    const applier = new Applier(state, new Failure(), yieldToEventLoop);
+    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce());
     const [first, second] = groups(2);
     const seen: string[] = [];
     applier.onApplied((appends) => seen.push(`events ${appends.length} at index ${applier.appliedIndex}`));
@@ -65,7 +69,7 @@ describe('the applier', () => {
       new Promise((resolve) => {
         turns.push(resolve);
       });
-    const applier = new Applier(state, new Failure(), nextTurn);
+    const applier = new Applier(state, new Failure(), nextTurn, atOnce());
     const [first, second] = groups(2);
     applier.apply([entry(1, first?.bytes ?? NO_DATA)], never, () => undefined);
     const drained = applier.drain();
@@ -82,7 +86,7 @@ describe('the applier', () => {
 
   it('accepts records ahead of their entries, which then have no effect', async () => {
     const state = await EventState.open(new MemoryKeyValue());
-    const applier = new Applier(state, new Failure(), yieldToEventLoop);
+    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce());
     const [group] = groups(1);
     if (group === undefined) throw new Error('one group');
     await applier.applyRecords(group, 0);
@@ -94,7 +98,7 @@ describe('the applier', () => {
 
   it('begins nothing after it was drained, because the state may be closed then', async () => {
     const state = await EventState.open(new MemoryKeyValue());
-    const applier = new Applier(state, new Failure(), yieldToEventLoop);
+    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce());
     const [first, second] = groups(2);
     if (first === undefined || second === undefined) throw new Error('two groups');
     void applier.applyRecords(first, 0);
@@ -112,7 +116,7 @@ describe('the applier', () => {
     const failed = new Promise((resolve) => {
       failure.onRaised(resolve);
     });
-    const applier = new Applier(state, failure, yieldToEventLoop);
+    const applier = new Applier(state, failure, yieldToEventLoop, atOnce());
     await keyValue.close();
     const waiting = applier.waitForIndex(1);
     applier.apply([entry(1, groups(1)[0]?.bytes ?? NO_DATA)], never, () => undefined);
@@ -123,28 +127,68 @@ describe('the applier', () => {
   });
 });
 
+/** An applier that has been given `count` entries, one after the other. */
+async function gathering(role: StateType = StateType.Follower, count = 2) {
+  const clock = new ManualClock();
+  const state = await EventState.open(new MemoryKeyValue());
+  const applier = new Applier(state, new Failure(), yieldToEventLoop, new Gathering(clock, 10, () => role));
+  const writes: number[] = [];
+  applier.onApplied((appends) => writes.push(appends.length));
+  const decider = new Decider();
+  let index = 0;
+  const commit = async (streamId = 's'): Promise<void> => {
+    const group = encodeGroup([decider.decide({ streamId, events: [EVENT], createdAt: 1 })]);
+    applier.expect(group);
+    applier.apply([entry(++index, group.bytes)], never, () => undefined);
+    await settle();
+  };
+  for (let i = 0; i < count; i++) await commit();
+  return { applier, clock, writes, commit };
+}
+
+async function settle(): Promise<void> {
+  for (let turn = 0; turn < 5; turn++) await yieldToEventLoop();
+}
+
+describe('the applier of a leader', () => {
+  it('applies the first entry after a pause at once, and gathers those that follow soon', async () => {
+    const { clock, writes, commit } = await gathering(StateType.Leader, 3);
+    expect(writes).toEqual([1]);
+    clock.advance(10);
+    await settle();
+    expect(writes).toEqual([1, 2]);
+    clock.advance(10);
+    await commit();
+    expect(writes).toEqual([1, 2, 1]);
+  });
+
+  it('makes readers wait for what it has gathered, and then gathers nothing for a while', async () => {
+    const { applier, clock, writes, commit } = await gathering(StateType.Leader, 3);
+    expect([applier.announceReader(), applier.announceReader(), applier.appliedIndex]).toEqual([3, 3, 1]);
+    await settle();
+    clock.advance(AFTER_READER_MILLIS - 1);
+    await commit();
+    await commit();
+    expect(writes).toEqual([1, 2, 1, 1]);
+    clock.advance(1);
+    await commit();
+    expect(writes).toEqual([1, 2, 1, 1]);
+  });
+
+  it('makes a reader wait for gathered entries that are being applied', async () => {
+    const { applier, clock } = await gathering(StateType.Leader, 3);
+    clock.advance(10);
+    expect([applier.announceReader(), applier.appliedIndex]).toEqual([3, 1]);
+  });
+
+  it('applies changes of users and permissions at once', async () => {
+    const { writes, commit } = await gathering(StateType.Leader);
+    await commit('$users');
+    expect(writes).toEqual([1, 2]);
+  });
+});
+
 describe('the applier of a follower', () => {
-  async function gathering(isAllowed = true): Promise<{ applier: Applier; clock: ManualClock; writes: number[] }> {
-    const clock = new ManualClock();
-    const state = await EventState.open(new MemoryKeyValue());
-    const applier = new Applier(state, new Failure(), yieldToEventLoop, {
-      clock,
-      millis: 10,
-      isAllowed: () => isAllowed,
-    });
-    const writes: number[] = [];
-    applier.onApplied((appends) => writes.push(appends.length));
-    for (const [i, group] of groups(2).entries()) {
-      applier.apply([entry(i + 1, group.bytes)], never, () => undefined);
-      await settle();
-    }
-    return { applier, clock, writes };
-  }
-
-  async function settle(): Promise<void> {
-    for (let turn = 0; turn < 5; turn++) await yieldToEventLoop();
-  }
-
   it('gathers entries that nobody waits for, for a limited time', async () => {
     const { clock, writes } = await gathering();
     clock.advance(9);
@@ -155,14 +199,19 @@ describe('the applier of a follower', () => {
     expect(writes).toEqual([2]);
   });
 
-  it('gathers nothing once it leads', async () => {
-    expect((await gathering(false)).writes).toEqual([1, 1]);
+  it('gathers nothing as a candidate', async () => {
+    expect((await gathering(StateType.Candidate)).writes).toEqual([1, 1]);
+  });
+
+  it('does not make local readers wait', async () => {
+    expect((await gathering()).applier.announceReader()).toBe(0);
   });
 
   it.each<[string, (applier: Applier) => unknown]>([
     ['a wait for an index', (applier) => applier.waitForIndex(1)],
     ['a wait for a position', (applier) => applier.waitForEnd(1)],
     ['a subscription', (applier) => applier.keepCurrent()],
+    ['the no-op of a new leader', (applier) => applier.apply([entry(3, NO_DATA)], never, () => undefined)],
     ['shutdown', (applier) => applier.drain()],
     [
       'a change of members',
@@ -181,12 +230,11 @@ describe('the applier of a follower', () => {
   });
 
   it('gathers again when the waits and subscriptions are over', async () => {
-    const { applier, clock } = await gathering();
+    const { applier, clock, commit } = await gathering();
     applier.keepCurrent()();
     await applier.waitForIndex(2);
     await settle();
-    applier.apply([entry(3, NO_DATA)], never, () => undefined);
-    await settle();
+    await commit();
     expect(applier.appliedIndex).toBe(2);
     clock.advance(10);
     await applier.waitForIndex(3);

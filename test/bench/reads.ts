@@ -3,6 +3,7 @@
  * read, or delivered to one of 1,000 subscribers. Prints the median of three rounds.
  */
 import { GraveyarClient } from '../../src/client/index.ts';
+import { defined } from '../../src/lib/assert.ts';
 import { eventually } from '../support/eventually.ts';
 import { median } from './median.ts';
 import { measure } from './peers/measure.ts';
@@ -18,7 +19,9 @@ const ROUNDS = 3;
 const EVENT = { type: 'bench', data: PAYLOAD };
 
 const { cluster, remove } = await startMembers(1);
-const { address } = await cluster.leader();
+const leader = await cluster.leader();
+const { address } = leader;
+const servers = { address, pids: [defined(leader.process, 'the process of the server').pid] };
 const client = new GraveyarClient(address, { deadlineMillis: 120_000 });
 
 /** Makes `count` appends, `inFlight` at a time. */
@@ -74,7 +77,7 @@ try {
     const rounds = [];
     // The first round warms up.
     for (let round = 0; round <= ROUNDS; round++) {
-      rounds.push(await measure(load, address, { inFlight, eventsEach: 1, warmUpMillis: 0, millis: 0 }));
+      rounds.push(await measure(load, servers, { inFlight, eventsEach: 1, warmUpMillis: 0, millis: 0 }));
     }
     const measured = rounds.slice(1);
     const cells = (['perSecond', 'serversMicros', 'clientMicros'] as const).map((key) =>

@@ -1,6 +1,5 @@
 /**
  * Measures one load: its rate and latencies, and the processor time of its client and the servers.
- * Every descendant of this process counts as a server, except a client process.
  */
 import { treeCpuMillis } from '../child-usage.ts';
 
@@ -44,13 +43,26 @@ export interface Figures extends Omit<Calls, 'calls'> {
   readonly serversMicros: number;
 }
 
+/** A running system. */
+export interface Servers {
+  readonly address: string;
+  /** Their descendants count too. */
+  readonly pids: readonly number[];
+}
+
+/** The processor time that the servers have used so far, in milliseconds. */
+export function serversMillis({ pids }: Servers): number {
+  return pids.reduce((sum, pid) => sum + treeCpuMillis(pid), 0);
+}
+
 /** Runs the load. */
-export async function measure(load: Load, address: string, shape: Shape & Timing): Promise<Figures> {
+export async function measure(load: Load, servers: Servers, shape: Shape & Timing): Promise<Figures> {
+  const { address } = servers;
   let clientPid: number | undefined;
-  const sample = (): { readonly at: number; readonly client: number; readonly all: number } => {
+  const sample = (): { readonly at: number; readonly client: number; readonly servers: number } => {
     const { user, system } = process.cpuUsage();
     const client = clientPid === undefined ? (user + system) / 1000 : treeCpuMillis(clientPid);
-    return { at: performance.now(), client, all: treeCpuMillis(process.pid) - (user + system) / 1000 };
+    return { at: performance.now(), client, servers: serversMillis(servers) };
   };
   let [first, last] = [sample(), sample()];
   const { calls, p50Millis, p99Millis } = await load(address, shape, {
@@ -65,12 +77,11 @@ export async function measure(load: Load, address: string, shape: Shape & Timing
   if (calls === 0) throw new Error(`no call to ${address} returned`);
   const events = calls * shape.eventsEach;
   const client = last.client - first.client;
-  const servers = last.all - first.all - (clientPid === undefined ? 0 : client);
   return {
     perSecond: (events * 1000) / (last.at - first.at),
     p50Millis,
     p99Millis,
     clientMicros: (client * 1000) / events,
-    serversMicros: (servers * 1000) / events,
+    serversMicros: ((last.servers - first.servers) * 1000) / events,
   };
 }

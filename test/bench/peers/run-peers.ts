@@ -1,54 +1,70 @@
 /**
- * `npm run bench:peers`: compares us with other systems on this machine. They run one after the
- * other in each round, and all sync every write to disk. Prints a table with the median round
- * of each load. A ratio above 1 means that we are better.
+ * `npm run bench:peers`: compares us with other systems on this machine. All sync every write to
+ * disk. They run side by side and take turns, so both sides of a comparison meet the same machine.
+ * Prints the median round of each comparison. A ratio above 1 means that we are better.
  *
- * npm run bench:peers -- [--seconds 3] [--rounds 3] [--only etcd|nats|umadb|postgres]… [--json]
+ * npm run bench:peers -- [--seconds 2] [--rounds 3] [--warm-up 20]
+ *   [--only etcd|nats|umadb|postgres]… [--json]
  */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { defined } from '../../../src/lib/assert.ts';
-import { measure } from './measure.ts';
-import type { Figures } from './measure.ts';
+import { pause } from '../../support/within.ts';
+import { childUsage } from '../child-usage.ts';
+import { measure, serversMillis } from './measure.ts';
+import type { Figures, Servers } from './measure.ts';
+import type { RunningPeer } from './peer-process.ts';
 import { POSTGRES_VERSIONS } from './postgres.ts';
-import { COMPARISONS, SYSTEMS } from './systems.ts';
+import { COMPARISONS, isOurs, SYSTEMS } from './systems.ts';
 import type { Case, Comparison, SystemName } from './systems.ts';
 
 const { values } = parseArgs({
   options: {
-    seconds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '2' },
     rounds: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '20' },
     only: { type: 'string', multiple: true },
     json: { type: 'boolean', default: false },
   },
 });
-const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 1000 };
+const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 500 };
 const rounds = Number(values.rounds);
-/** Before the first load of each system, because long-running servers do not run cold code. */
-const FIRST_WARM_UP = { inFlight: 64, eventsEach: 1, warmUpMillis: 0, millis: 5000 };
+/** For each kind of client. Programs that are compiled ahead need only a moment. */
+const warmUpMillis = (system: SystemName): number => (isOurs(system) ? Number(values['warm-up']) * 1000 : 2000);
+/** A system counts as quiet below this share of a core, ... */
+const QUIET_SHARE = 0.15;
+/** ... or after this long. */
+const QUIET_WAIT_MILLIS = 10_000;
 
 const comparisons = COMPARISONS.filter(({ theirs }) => values.only?.includes(theirs.system) ?? true);
-if (comparisons.length === 0 || !(timing.millis > 0 && rounds >= 1)) {
-  console.error('usage: run-peers.ts [--seconds N] [--rounds N] [--only etcd|nats|umadb|postgres]… [--json]');
+if (comparisons.length === 0 || !(timing.millis > 0 && rounds >= 1 && warmUpMillis('one') > 0)) {
+  console.error(
+    'usage: run-peers.ts [--seconds N] [--rounds N] [--warm-up N] [--only etcd|nats|umadb|postgres]… [--json]',
+  );
   process.exit(2);
 }
 const cases = Map.groupBy(new Set(comparisons.flatMap(({ ours, theirs }) => [ours, theirs])), ({ system }) => system);
 const results = new Map<Case, Figures[]>();
-const versions = new Map<SystemName, string>();
+const running = new Map<SystemName, RunningPeer & Servers>();
+const directory = mkdtempSync(join(tmpdir(), 'graveyar-peers-'));
 
 await installPackages();
-for (let round = 1; round <= rounds; round++) {
-  for (const [system, ofSystem] of cases) {
-    console.error(`round ${round} of ${rounds}: ${system}`);
-    await measureSystem(system, ofSystem);
+try {
+  for (const [system, ofSystem] of cases) await startAndWarmUp(system, ofSystem);
+  for (let round = 1; round <= rounds; round++) {
+    console.error(`round ${round} of ${rounds}`);
+    for (const one of new Set(comparisons.flatMap(({ ours, theirs }) => [ours, theirs]))) await measureCase(one);
   }
+} finally {
+  for (const { end } of running.values()) await end();
+  rmSync(directory, { recursive: true, force: true });
 }
 if (!values.json) {
-  console.log('| against | load | events/s | ratio | goal | servers, µs | client, µs | p50, ms | p99, ms |');
-  console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: |');
+  console.log('| against | load | events/s | ratio | rounds | goal | servers, µs | client, µs | p50, ms | p99, ms |');
+  console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: | --: |');
 }
 for (const comparison of comparisons) print(comparison);
 
@@ -67,43 +83,64 @@ async function installPackages(): Promise<void> {
   }
 }
 
-async function measureSystem(system: SystemName, ofSystem: readonly Case[]): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), 'graveyar-peers-'));
-  try {
-    const { address, version, end } = await SYSTEMS[system](directory);
-    versions.set(system, version);
-    try {
-      for (const load of new Set(ofSystem.map((one) => one.load))) await measure(load, address, FIRST_WARM_UP);
-      for (const one of ofSystem) {
-        const full = one.halfOf && results.get(one.halfOf)?.at(-1);
-        const pace = full === undefined ? {} : { perSecond: Math.round(full.perSecond / 2) };
-        const figures = await measure(one.load, address, { ...one.shape, ...pace, ...timing });
-        results.set(one, [...(results.get(one) ?? []), figures]);
-      }
-    } finally {
-      await end();
-    }
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+async function startAndWarmUp(system: SystemName, ofSystem: readonly Case[]): Promise<void> {
+  console.error(`starting ${system}, and warming it up`);
+  const before = childUsage().map(({ pid }) => pid);
+  const own = join(directory, system);
+  mkdirSync(own);
+  // PostgreSQL runs as a user of its own.
+  chmodSync(directory, 0o755);
+  const peer = await SYSTEMS[system](own);
+  const servers = { ...peer, pids: childUsage().flatMap(({ pid }) => (before.includes(pid) ? [] : pid)) };
+  running.set(system, servers);
+  // V8 optimizes a function after many calls. Small groups give the code of groups the most.
+  for (const load of new Set(ofSystem.map((one) => one.load))) {
+    const shape = { inFlight: 4, eventsEach: 1, warmUpMillis: 0, millis: warmUpMillis(system) };
+    await measure(load, servers, shape);
+  }
+  for (const { load, shape } of ofSystem) {
+    await measure(load, servers, { ...shape, warmUpMillis: 0, millis: Math.max(500, warmUpMillis(system) / 10) });
+  }
+  await untilQuiet(servers);
+}
+
+async function measureCase(one: Case): Promise<void> {
+  const servers = defined(running.get(one.system), 'a running system');
+  const full = one.halfOf && results.get(one.halfOf)?.at(-1);
+  const pace = full === undefined ? {} : { perSecond: Math.round(full.perSecond / 2) };
+  const figures = await measure(one.load, servers, { ...one.shape, ...pace, ...timing });
+  results.set(one, [...(results.get(one) ?? []), figures]);
+  await untilQuiet(servers);
+}
+
+/** The background work of one system must not slow down the next. */
+async function untilQuiet(servers: Servers): Promise<void> {
+  const step = 200;
+  for (let waited = 0; waited < QUIET_WAIT_MILLIS; waited += step) {
+    const before = serversMillis(servers);
+    await pause(step);
+    if (serversMillis(servers) - before < QUIET_SHARE * step) return;
   }
 }
 
-function middle(one: Case): Figures {
-  const key = one.halfOf === undefined ? 'perSecond' : 'p99Millis';
-  const sorted = (results.get(one) ?? []).toSorted((a, b) => a[key] - b[key]);
-  return defined(sorted[Math.floor(sorted.length / 2)], 'figures for each case');
-}
-
 function print({ what, goal, ...sides }: Comparison): void {
-  const [ours, theirs, against] = [middle(sides.ours), middle(sides.theirs), versions.get(sides.theirs.system)];
-  const ratio = sides.ours.halfOf === undefined ? ours.perSecond / theirs.perSecond : theirs.p99Millis / ours.p99Millis;
+  const all = (results.get(sides.ours) ?? []).map((ours, round) => {
+    const theirs = defined(results.get(sides.theirs)?.[round], 'figures for each round');
+    const ratio =
+      sides.ours.halfOf === undefined ? ours.perSecond / theirs.perSecond : theirs.p99Millis / ours.p99Millis;
+    return { ours, theirs, ratio };
+  });
+  const ratios = all.sort((a, b) => a.ratio - b.ratio).map(({ ratio }) => ratio);
+  const { ours, theirs, ratio } = defined(all[Math.floor((all.length - 1) / 2)], 'a round');
+  const against = running.get(sides.theirs.system)?.version;
   if (values.json) {
-    console.log(JSON.stringify({ against, what, ratio, goal, ours, theirs }));
+    console.log(JSON.stringify({ against, what, ratio, ratios, goal, ours, theirs }));
     return;
   }
   const number = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 });
   const both = (key: keyof Figures): string => `${number(ours[key])} / ${number(theirs[key])}`;
   const judged = goal !== null && ratio < goal ? `**${ratio.toFixed(2)}**` : ratio.toFixed(2);
+  const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
   const costs = (['serversMicros', 'clientMicros', 'p50Millis', 'p99Millis'] as const).map(both);
-  console.log(`| ${[against, what, both('perSecond'), judged, goal ?? '', ...costs].join(' | ')} |`);
+  console.log(`| ${[against, what, both('perSecond'), judged, range, goal ?? '', ...costs].join(' | ')} |`);
 }

@@ -23,6 +23,11 @@ export const SYSTEMS = {
 
 export type SystemName = keyof typeof SYSTEMS;
 
+/** Whether the system is graveyar_db. */
+export function isOurs(system: SystemName): boolean {
+  return system === 'three' || system === 'one';
+}
+
 /** One load of one system. */
 export interface Case {
   readonly system: SystemName;

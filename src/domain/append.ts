@@ -111,8 +111,8 @@ export interface DecidedAppend {
 
 /** What must be loaded to decide an append. */
 export interface DecisionNeed {
-  /** Streams whose heads are needed, each with the event ids to look up in it. */
-  readonly streams: ReadonlyMap<string, readonly EventId[]>;
+  /** Streams whose heads are needed, each with the events whose ids to look up in it. */
+  readonly streams: ReadonlyMap<string, readonly Pick<ProposedEvent, 'id'>[]>;
   /** Streams whose metadata documents are needed. Default: none. */
   readonly documents?: readonly string[];
 }

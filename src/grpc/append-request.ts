@@ -3,7 +3,7 @@
  * written by hand on the library's reader and creates no intermediate objects. It knows the field
  * numbers of AppendEventRequest and AppendTransactionRequest (event_store.proto); a test checks
  * that it agrees with the generated code. Data and metadata are views into the message. The
- * requests of sessions: `session-request.ts`.
+ * requests of sessions: `session-request.ts`. Most requests take the shorter way of `canonical/`.
  */
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../domain/append.ts';
 import type { ProposedEvent } from '../domain/event.ts';
@@ -11,19 +11,35 @@ import { validateStreamAppend, validateTransaction } from '../domain/validate-ap
 import { invalidArgument } from '../domain/validate-text.ts';
 import { AppendCondition as ConditionMessage, DeleteStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
 import { toQuery } from './filter-request.ts';
-import { decodeRequest, skip } from '../wire/request-reader.ts';
+import { isCanonicalAppend } from './canonical/check-append.ts';
+import { isChecked } from './canonical/checked-messages.ts';
+import { readCanonicalAppend, VERSIONS } from './canonical/read-append.ts';
+import { asBuffer, decodeRequest, skip } from '../wire/request-reader.ts';
 import type { RequestReader } from '../wire/request-reader.ts';
 import { deletionPart } from './metadata-request.ts';
 import { readEvent } from './event-reader.ts';
-import { NOTHING_PREPARED } from './prepared-events.ts';
+import { EVENT_PATHS, NOTHING_PREPARED, prepareEvents } from './prepared-events.ts';
 import type { PreparedEvents } from './prepared-events.ts';
 
-const any: ExpectedVersion = { kind: 'any' };
-const noStream: ExpectedVersion = { kind: 'no-stream' };
-const streamExists: ExpectedVersion = { kind: 'stream-exists' };
+const { any, noStream, streamExists } = VERSIONS;
 
 /** The append of an AppendEventRequest message, validated. Throws INVALID_ARGUMENT. */
-export function readAppendEvent(message: Uint8Array, prepared = NOTHING_PREPARED): Append {
+export function readAppendEvent(message: Uint8Array): Append {
+  return readIfCanonical(message) ?? decodeAppendEvent(message);
+}
+
+/** The same for a large message, without holding up the event loop. */
+export async function readLargeAppendEvent(message: Uint8Array): Promise<Append> {
+  return readIfCanonical(message) ?? decodeAppendEvent(message, await prepareEvents(message, EVENT_PATHS.append));
+}
+
+function readIfCanonical(message: Uint8Array): Append | null {
+  const isCanonical = isChecked(message) || isCanonicalAppend(message, 0, message.length);
+  return isCanonical ? readCanonicalAppend(asBuffer(message), 0, message.length) : null;
+}
+
+/** Like {@link readAppendEvent}, but decodes every field, even of a canonical message. */
+export function decodeAppendEvent(message: Uint8Array, prepared = NOTHING_PREPARED): Append {
   const append = decodeRequest({ decode: (reader) => readStreamAppend(reader, reader.len, '', prepared) }, message);
   return { streams: [validateStreamAppend(append, '', prepared.checked)], condition: null };
 }
@@ -45,7 +61,7 @@ export function readStreamAppend(
   prepared: PreparedEvents,
 ): StreamAppend {
   let streamId = '';
-  let expectedVersion = any;
+  let expectedVersion: ExpectedVersion = any;
   let createdAt: number | undefined;
   const events: ProposedEvent[] = [];
   while (reader.pos < end) {

@@ -11,7 +11,7 @@ import type { AccessControl } from '../security/access-control.ts';
 import { accessMethods } from './access/access-methods.ts';
 import { METHOD_RULES } from './access/method-rules.ts';
 import { encodeAppendResponse, encodeTransactionResponse } from './append-response.ts';
-import { readAppendEvent, readAppendTransaction } from './append-request.ts';
+import { readAppendEvent, readAppendTransaction, readLargeAppendEvent } from './append-request.ts';
 import { bindMethods as bind } from './bind-methods.ts';
 import type { CallContext } from './call-context.ts';
 import { clusterMethods } from './cluster-methods.ts';
@@ -83,9 +83,8 @@ function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
   const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
     pipelineOf(call).append(append, signal);
   const appendEvent = {
-    read: (message: Uint8Array) => readAppendEvent(message),
-    readLarge: async (message: Uint8Array) =>
-      readAppendEvent(message, await prepareEvents(message, EVENT_PATHS.append)),
+    read: readAppendEvent,
+    readLarge: readLargeAppendEvent,
     run,
     encode: encodeAppendResponse,
   };

@@ -8,8 +8,11 @@ import type { Append, StreamAppend } from '../domain/append.ts';
 import { StoreError } from '../domain/errors.ts';
 import { validateStreamAppend } from '../domain/validate-append.ts';
 import { invalidArgument } from '../domain/validate-text.ts';
-import { invalidRequest, RequestReader, skip } from '../wire/request-reader.ts';
+import { readVarint, varintEnd } from '../lib/varint.ts';
+import { asBuffer, invalidRequest, RequestReader, skip } from '../wire/request-reader.ts';
 import { readStreamAppend } from './append-request.ts';
+import { isCanonicalItem, isChecked, SESSION } from './canonical/checked-messages.ts';
+import { readCanonicalAppend } from './canonical/read-append.ts';
 import { EVENT_PATHS, LARGE_REQUEST_BYTES, NOTHING_PREPARED, prepareEvents } from './prepared-events.ts';
 import type { PreparedEvents } from './prepared-events.ts';
 
@@ -20,14 +23,14 @@ export interface SessionAppend {
   readonly append: Append | Error;
 }
 
-const CORRELATION_ID = 8;
-const APPEND = 18;
-const APPENDS = 26;
+const { correlationId: CORRELATION_ID, append: APPEND, appends: APPENDS } = SESSION;
 
 export class SessionRequest {
   /** Whether the message is a list, even if of one append. */
   readonly isList: boolean;
-  readonly #message: Uint8Array;
+  readonly #message: Buffer;
+  /** Whether a worker has found all its appends canonical. */
+  readonly #isChecked: boolean;
   readonly #reader: RequestReader;
   readonly #prefix: string;
   /** Offset after the current append, which begins at the position of the reader. */
@@ -39,7 +42,8 @@ export class SessionRequest {
    * cannot be decoded, like the other methods.
    */
   constructor(message: Uint8Array, prefix: string) {
-    this.#message = message;
+    this.#message = asBuffer(message);
+    this.#isChecked = isChecked(message);
     this.#prefix = prefix;
     this.#reader = new RequestReader(message);
     this.isList = this.#decode(() => this.#nextField() === APPENDS);
@@ -72,15 +76,29 @@ export class SessionRequest {
 
   /** The current append. An append that breaks a rule is returned as an error. */
   read(): SessionAppend {
-    return this.#read(this.#reader, this.#end, NOTHING_PREPARED);
+    return this.#readIfCanonical() ?? this.#read(this.#reader, this.#end, NOTHING_PREPARED);
   }
 
   /** The same, in slices of the event loop. */
   async readLarge(): Promise<SessionAppend> {
+    const canonical = this.#readIfCanonical();
+    if (canonical !== null) return canonical;
     const bytes = this.#message.subarray(this.#reader.pos, this.#end);
     const prepared = await prepareEvents(bytes, EVENT_PATHS.session);
     this.#reader.pos = this.#end;
     return this.#read(new RequestReader(bytes), bytes.length, prepared);
+  }
+
+  #readIfCanonical(): SessionAppend | null {
+    const [message, start, end] = [this.#message, this.#reader.pos, this.#end];
+    if (!this.#isChecked && !isCanonicalItem(message, start, end)) return null;
+    this.#reader.pos = end;
+    const hasId = message[start] === CORRELATION_ID;
+    const appendAt = varintEnd(message, (hasId ? varintEnd(message, start + 1) : start) + 1);
+    return {
+      correlationId: hasId ? readVarint(message, start + 1) : 0,
+      append: readCanonicalAppend(message, appendAt, end),
+    };
   }
 
   /** Skips unknown fields. Returns the tag of the next known one; null at the end. */

@@ -1,7 +1,6 @@
 /**
- * Writes varints, the numbers of the protobuf wire format, into a buffer of the right size. For the
- * messages that are too frequent for the generated code. Source: protobuf encoding, "Base 128
- * Varints".
+ * Reads and writes varints, the numbers of the protobuf wire format. For the messages that are too
+ * frequent for the generated code. Source: protobuf encoding, "Base 128 Varints".
  */
 
 /** Bytes of the varint of `value`, a safe integer from 0 on. */
@@ -31,4 +30,22 @@ export function writeVarint(target: Uint8Array, at: number, value: number): numb
   }
   target[offset] = rest;
   return offset + 1;
+}
+
+/** The value of the varint at `at`. Checks nothing: bytes beyond the end read as 0. */
+export function readVarint(bytes: Uint8Array, at: number): number {
+  let byte = bytes[at] ?? 0;
+  let value = byte & 0x7f;
+  for (let next = at + 1, factor = 0x80; byte >= 0x80; next += 1, factor *= 0x80) {
+    byte = bytes[next] ?? 0;
+    value += (byte & 0x7f) * factor;
+  }
+  return value;
+}
+
+/** The offset after the varint at `at`. Checks nothing, like {@link readVarint}. */
+export function varintEnd(bytes: Uint8Array, at: number): number {
+  let last = at;
+  while ((bytes[last] ?? 0) >= 0x80) last += 1;
+  return last + 1;
 }

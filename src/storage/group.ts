@@ -6,7 +6,10 @@ import type { DecidedAppend } from '../domain/append.ts';
 import { assert } from '../lib/assert.ts';
 import { readU32, writeU32 } from './big-endian.ts';
 import { corruption } from './corruption.ts';
+import { hashIdOf } from './event-id-index/event-id-hash.ts';
+import type { EventIdHash } from './event-id-index/event-id-hash.ts';
 import { planRecord, StoredRecord, verifyRecord, writeRecord } from './record.ts';
+import type { KnownOfRecord } from './record.ts';
 import { decodeItem, recordsIn } from './removed-records.ts';
 import type { PageItem } from './removed-records.ts';
 import type { StoredAppend } from './stored-append.ts';
@@ -46,11 +49,24 @@ export function encodeGroup(appends: readonly DecidedAppend[]): EncodedGroup {
     writeU32(bytes, offset, plan.length);
     offset += RECORD_LENGTH_SIZE;
     writeRecord(bytes, offset, plan);
-    records.push(new StoredRecord(bytes.subarray(offset, offset + plan.length)));
+    records.push(new StoredRecord(bytes.subarray(offset, offset + plan.length), knownOf(plan.append)));
     offset += plan.length;
   }
   checkOrder(records);
   return { bytes, appends: records };
+}
+
+const hash: EventIdHash = { high: 0, low: 0 };
+
+function knownOf({ streamId, streamNumber, events }: DecidedAppend): KnownOfRecord {
+  const idHashes = new Array<number>(2 * events.length);
+  let at = 0;
+  for (const event of events) {
+    hashIdOf(streamNumber, event, hash);
+    idHashes[at++] = hash.high | 0;
+    idHashes[at++] = hash.low | 0;
+  }
+  return { streamId, idHashes };
 }
 
 /**

@@ -109,6 +109,13 @@ export function writeRecord(target: Buffer, at: number, plan: RecordPlan): void 
   assert(offset === at + plan.length, () => `a record planned with ${plan.length} bytes took ${offset - at}`);
 }
 
+/** What the encoder of a record knows, so that it need not be decoded again. */
+export interface KnownOfRecord {
+  readonly streamId: string;
+  /** The high and the low half of each event id's hash, as signed integers. */
+  readonly idHashes: readonly number[];
+}
+
 /** A record's bytes as a {@link StoredAppend}. */
 export class StoredRecord implements StoredAppend {
   readonly bytes: Uint8Array;
@@ -120,14 +127,17 @@ export class StoredRecord implements StoredAppend {
   readonly continues: boolean;
   /** Length of the stream id in bytes. */
   readonly streamIdLength: number;
+  readonly #idHashes: readonly number[] | null;
   #streamId: string | undefined;
 
   /**
    * A view of `bytes`, which must be exactly one record. Throws STORAGE_CORRUPT if the header or a
    * length is impossible, or the version of the layout is unknown.
    */
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, known?: KnownOfRecord) {
     this.bytes = bytes;
+    this.#idHashes = known?.idHashes ?? null;
+    this.#streamId = known?.streamId;
     this.firstPosition = bytes.length < STREAM_ID ? NaN : readU64(bytes, FIRST_POSITION);
     if (Number.isNaN(this.firstPosition)) throw this.#corrupt('its header is truncated or damaged');
     const flags = bytes[FLAGS] ?? 0;
@@ -150,6 +160,11 @@ export class StoredRecord implements StoredAppend {
 
   get streamId(): string {
     return (this.#streamId ??= readUtf8(this.bytes, STREAM_ID, STREAM_ID + this.streamIdLength));
+  }
+
+  /** See {@link KnownOfRecord}. Null for a record that was not encoded in this process. */
+  get idHashes(): readonly number[] | null {
+    return this.#idHashes;
   }
 
   get isSystem(): boolean {

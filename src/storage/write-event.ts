@@ -1,6 +1,7 @@
 /**
  * Encodes one event; see `event-fields.ts`.
  */
+import { CanonicalEvent } from '../domain/canonical-event.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { varintLength, writeVarint } from '../lib/varint.ts';
 import { utf8Length, writeUtf8 } from './utf8.ts';
@@ -31,25 +32,51 @@ export interface EventPlace {
 
 /** Length of the RecordedEvent message in bytes, without its tag and length. */
 export function eventLength(event: ProposedEvent, place: EventPlace): number {
-  let length = textLength(event.id) + textLength(event.type) + textLength(event.contentType);
-  for (const tag of event.tags) length += fieldLength(utf8Length(tag));
-  length += fieldLength(place.streamIdLength);
+  let length = fieldLength(place.streamIdLength);
   length += numberLength(place.revision) + numberLength(place.position) + numberLength(place.createdAt);
+  if (event instanceof CanonicalEvent) return length + event.end - event.start;
+  length += textLength(event.id) + textLength(event.type) + textLength(event.contentType);
+  for (const tag of event.tags) length += fieldLength(utf8Length(tag));
   return length + bytesLength(event.data) + bytesLength(event.metadata);
 }
 
 /** Writes the message at `at`. Returns the offset after it: `at` + {@link eventLength}. */
 export function writeEvent(target: Buffer, at: number, event: ProposedEvent, place: EventPlace): number {
+  if (event instanceof CanonicalEvent) return copyEvent(target, at, event, place);
   let offset = writeText(target, at, ID, event.id);
   offset = writeText(target, offset, TYPE, event.type);
   for (const tag of event.tags) offset = writeField(target, offset, TAGS, tag, utf8Length(tag));
   offset = writeText(target, offset, CONTENT_TYPE, event.contentType);
-  offset = writeField(target, offset, STREAM_ID, place.streamId, place.streamIdLength);
-  offset = writeNumber(target, offset, REVISION, place.revision);
-  offset = writeNumber(target, offset, POSITION, place.position);
-  offset = writeNumber(target, offset, CREATED_AT, place.createdAt);
+  offset = writePlace(target, offset, place);
   offset = writeBytes(target, offset, DATA, event.data);
   return writeBytes(target, offset, METADATA, event.metadata);
+}
+
+/** A request has the same field numbers as a record, so only the order changes. */
+function copyEvent(target: Buffer, at: number, event: CanonicalEvent, place: EventPlace): number {
+  const { source } = event;
+  let offset = copy(target, at, source, event.start, event.dataAt);
+  offset = copy(target, offset, source, event.tagsAt, event.end);
+  offset = copy(target, offset, source, event.contentTypeAt, event.metadataAt);
+  offset = writePlace(target, offset, place);
+  offset = copy(target, offset, source, event.dataAt, event.contentTypeAt);
+  return copy(target, offset, source, event.metadataAt, event.tagsAt);
+}
+
+/** Up to this many bytes, a loop is faster than a call into native code. */
+const SHORT = 64;
+
+function copy(target: Buffer, at: number, source: Buffer, start: number, end: number): number {
+  if (end - start > SHORT) return at + source.copy(target, at, start, end);
+  for (let i = start; i < end; i += 1) target[at + i - start] = source[i] ?? 0;
+  return at + end - start;
+}
+
+function writePlace(target: Buffer, at: number, place: EventPlace): number {
+  let offset = writeField(target, at, STREAM_ID, place.streamId, place.streamIdLength);
+  offset = writeNumber(target, offset, REVISION, place.revision);
+  offset = writeNumber(target, offset, POSITION, place.position);
+  return writeNumber(target, offset, CREATED_AT, place.createdAt);
 }
 
 function fieldLength(length: number): number {

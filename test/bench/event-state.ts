@@ -107,7 +107,7 @@ async function run(path: string, singles: number): Promise<Record<string, number
   figures['decision_lookups_per_s'] = await perSecond(100_000, async () => {
     for (let i = 0; i < 200; i += 1) {
       const streams = new Map(
-        Array.from({ length: 500 }, (_, n) => [`stream-${(i * 500 + n) % STREAMS}`, [randomUUID()]]),
+        Array.from({ length: 500 }, (_, n) => [`stream-${(i * 500 + n) % STREAMS}`, [{ id: randomUUID() }]]),
       );
       await state.loadForDecision({ streams });
     }

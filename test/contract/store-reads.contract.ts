@@ -106,7 +106,7 @@ export function storeReads(fresh: () => Promise<StoreSubject>, numRuns: number):
   it('looks up streams, positions and event ids', async () => {
     await property(async (subject) => {
       const { store, log } = subject;
-      const streams = new Map<string, string[]>();
+      const streams = new Map<string, { id: string }[]>();
       for (const streamId of ['a', 'b', 'ab', 'ä', 'none']) {
         const mine = subject.of(streamId);
         const [first, last] = [mine[0], mine.at(-1)];
@@ -117,7 +117,7 @@ export function storeReads(fresh: () => Promise<StoreSubject>, numRuns: number):
         expect(await store.stream(streamId)).toEqual(summary);
         for (const { revision, position } of mine) expect(await store.positionOf(streamId, revision)).toBe(position);
         expect(await store.positionOf(streamId, mine.length)).toBeNull();
-        streams.set(streamId, [...mine.map(({ id }) => id), eventId(1_000_000), log[0]?.id ?? '']);
+        streams.set(streamId, [...mine, { id: eventId(1_000_000) }, { id: log[0]?.id ?? '' }]);
       }
       const { heads, revisions } = await store.loadForDecision({ streams } satisfies DecisionNeed);
       for (const streamId of streams.keys()) {

@@ -66,7 +66,7 @@ export function storeContract(
           expect(await collect(store.readQuery({ items: [{ types: ['t'], tags: [] }] }, from, direction))).toEqual([]);
         }
       }
-      const streams = new Map([['a', [eventId(1)]]]);
+      const streams = new Map([['a', [{ id: eventId(1) }]]]);
       expect(await store.loadForDecision({ streams })).toMatchObject({ heads: new Map(), revisions: new Map() });
     });
 
@@ -109,7 +109,7 @@ export function storeContract(
       for (let i = 0; i < 30; i += 1) {
         await subject.write({ streamId: 's', events: [event()] });
         await subject.store.awaitLinearizable(AbortSignal.timeout(20_000));
-        const need = { streams: new Map([['s', [eventId(i)]]]) };
+        const need = { streams: new Map([['s', [{ id: eventId(i) }]]]) };
         const { heads, revisions } = await subject.store.loadForDecision(need);
         expect(heads.get('s')?.lastRevision).toBe(i);
         expect(revisions.get('s')?.get(eventId(i))).toBe(i);

@@ -61,9 +61,10 @@ export interface ToCore extends Lending {
   begin(call: number, session: number, method: number, deadline: number): void;
   /**
    * `isLast`: the worker reads no more until {@link ToWorker.read}. `taken`: the memory that it has
-   * taken for the message, which the core must release.
+   * taken for the message, which the core must release. `isChecked`: the worker has validated all
+   * appends in it (`../canonical/checked-messages.ts`).
    */
-  message(call: number, message: Uint8Array, isLast: boolean, taken: number): void;
+  message(call: number, message: Uint8Array, isLast: boolean, taken: number, isChecked: boolean): void;
   halfClose(call: number): void;
   /** Whether the next message waits for memory. */
   heldBack(call: number, isHeldBack: boolean): void;

@@ -9,7 +9,6 @@
 import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { StoreError } from '../../domain/errors.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
-import { asBuffer } from '../../wire/request-reader.ts';
 import type { KeepingCall } from '../admission/kept-requests.ts';
 import type { CallListener } from '../admission/paced-listener.ts';
 import type { CallIntake, CallMemory } from '../call-context.ts';
@@ -240,7 +239,7 @@ export class RelayedCall implements Base, CallStream, KeepingCall {
     }
     this.#handed += COPIES * message.length;
     this.#keepUnasked();
-    this.#listener?.onReceiveMessage(asBuffer(message));
+    this.#listener?.onReceiveMessage(message);
   }
 
   #send(bytes: Uint8Array, isFramed: boolean, flushed: () => void): void {

@@ -7,7 +7,10 @@ import { constants } from 'node:http2';
 import { Metadata } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
 import { defined } from '../../lib/assert.ts';
+import { ChurningMap } from '../../lib/churning-map.ts';
+import { asBuffer } from '../../wire/request-reader.ts';
 import { beginInTurn } from '../admission/new-calls.ts';
+import { markChecked } from '../canonical/checked-messages.ts';
 import { startCall } from '../direct-methods.ts';
 import type { DirectMethod, InterceptorOptions } from '../direct-methods.ts';
 import type { Link } from './link.ts';
@@ -31,7 +34,7 @@ export function readsAtOnce({ context }: CallHandlers): boolean {
 export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [CallEvents, () => void] {
   const { context, methods, called } = handlers;
   const sessions = new Map<number, RelayedSession & EventEmitter & { closed: boolean }>();
-  const calls = new Map<number, RelayedCall>();
+  const calls = new ChurningMap<number, RelayedCall>();
   const memory = defined(context.memory, 'the memory accounts of calls');
   let origin: CallOrigin = { worker, memory, readsAtOnce: readsAtOnce(handlers), host: '', metadata: new Metadata() };
   const events: CallEvents = {
@@ -61,10 +64,13 @@ export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [C
       });
       if (!isTaken) call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     },
-    message: (id, message, isLast, taken) => {
+    message: (id, message, isLast, taken, isChecked) => {
       const call = calls.get(id);
+      // A message that was moved here is no Buffer any more, and the mark belongs to one object.
+      const bytes = asBuffer(message);
+      if (isChecked) markChecked(bytes);
       if (call === undefined) memory.requests.release(taken);
-      else call.arrived(message, isLast, taken);
+      else call.arrived(bytes, isLast, taken);
     },
     halfClose: (id) => calls.get(id)?.arrived(null, false, 0),
     heldBack: (id, isHeldBack) => {
@@ -84,7 +90,8 @@ export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [C
     },
   };
   const closeAll = (): void => {
-    for (const id of [...calls.keys()]) events.closed(id);
+    for (const call of calls.values()) call.streamClosed();
+    calls.clear();
     for (const id of [...sessions.keys()]) events.sessionClosed(id);
   };
   return [events, closeAll];

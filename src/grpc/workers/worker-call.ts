@@ -1,6 +1,6 @@
 /**
  * One call in a worker. It passes the events of grpc-js to the core, and does what the core says.
- * Its counterpart is `relayed-call.ts`. Must not know what messages mean.
+ * It also validates appends. Its counterpart is `relayed-call.ts`. Must not know the pipeline.
  *
  * Invariant: after the core has asked for a message, the worker reads at most
  * {@link READ_AHEAD_BYTES} and one message more.
@@ -12,6 +12,9 @@ import type { StoreError } from '../../domain/errors.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
 import { decodeWith, http2StreamOf, isCallerGone, isKeptOpen, writeFramed } from '../call-stream.ts';
 import type { MessageDecoder } from '../call-stream.ts';
+import type { MethodShape } from '../call-transport.ts';
+import { MESSAGE_CHECKS } from '../canonical/checked-messages.ts';
+import type { MessageCheck } from '../canonical/checked-messages.ts';
 import type { IntakeCall, RequestIntake } from '../request-intake.ts';
 import { MOVED_BYTES, surrender } from './link.ts';
 import type { Link } from './link.ts';
@@ -39,19 +42,21 @@ export class WorkerCall implements IntakeCall {
   readonly #base: ServerInterceptingCallInterface;
   readonly #parts: WorkerParts;
   readonly #hasManyRequests: boolean;
+  readonly #check: MessageCheck | undefined;
   /** How many more bytes may be read. */
   #credit = 0;
   #isHeldBack = false;
   #isAnswered = false;
 
-  constructor(id: number, base: ServerInterceptingCallInterface, hasManyRequests: boolean, parts: WorkerParts) {
+  constructor(id: number, base: ServerInterceptingCallInterface, method: MethodShape, parts: WorkerParts) {
     this.#id = id;
     this.#base = base;
     this.#parts = parts;
-    this.#hasManyRequests = hasManyRequests;
+    this.#hasManyRequests = method.requestStream;
+    this.#check = MESSAGE_CHECKS.get(method.path);
     this.stream = http2StreamOf(base);
     parts.intake.follow(this.stream, this);
-    if (!hasManyRequests) return;
+    if (!method.requestStream) return;
     const compare = (): void => {
       if (parts.intake.holdsBack(this.stream) === this.#isHeldBack) return;
       this.#isHeldBack = !this.#isHeldBack;
@@ -71,7 +76,8 @@ export class WorkerCall implements IntakeCall {
     this.#credit -= MESSAGE_BYTES + message.length;
     const { core, intake, budget } = this.#parts;
     const taken = budget.withhold(() => intake.delivered(this.stream));
-    core.call('message', this.#id, surrender(message), this.#credit <= 0, taken);
+    const isChecked = this.#check?.(message) ?? false;
+    core.call('message', this.#id, surrender(message), this.#credit <= 0, taken, isChecked);
     if (this.#credit > 0) this.#base.startRead();
   }
 

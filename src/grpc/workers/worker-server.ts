@@ -1,6 +1,6 @@
 /**
  * What runs in a worker: TLS, HTTP/2 and grpc-js for the connections that the core hands over. It
- * knows the paths of methods, but no message, user or store.
+ * knows the paths of methods and what a valid append is, but no user or store.
  */
 import type { Http2Session } from 'node:http2';
 import type { MessagePort } from 'node:worker_threads';
@@ -8,6 +8,7 @@ import { ServerInterceptingCall } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
 import type { Socket } from 'node:net';
 import { defined } from '../../lib/assert.ts';
+import { ChurningMap } from '../../lib/churning-map.ts';
 import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
 import { ConnectionGate } from '../../net/connection-gate.ts';
 import { CallTurns } from '../admission/call-turns.ts';
@@ -85,7 +86,7 @@ function linkToCore(port: MessagePort, { backlog }: WorkerSetup): Link<ToCore> {
 
 /** Announces new calls to the core, and knows them until their streams close. */
 class CallRelay {
-  readonly calls = new Map<number, WorkerCall>();
+  readonly calls = new ChurningMap<number, WorkerCall>();
   readonly #setup: WorkerSetup;
   readonly #parts: WorkerParts;
   readonly #methods: ReadonlyMap<string, number>;
@@ -101,22 +102,22 @@ class CallRelay {
     this.#methods = new Map(setup.methods.map(({ path }, index) => [path, index]));
   }
 
-  readonly interceptor: ServerInterceptor = ({ path, requestStream }, base) => {
+  readonly interceptor: ServerInterceptor = ({ path }, base) => {
     const intercepted = new ServerInterceptingCall(base);
     intercepted.start = () => {
-      this.#begin(base, defined(this.#methods.get(path), `the method ${path}`), requestStream);
+      this.#begin(base, defined(this.#methods.get(path), `the method ${path}`));
     };
     return intercepted;
   };
 
-  #begin(base: ServerInterceptingCallInterface, method: number, hasManyRequests: boolean): void {
+  #begin(base: ServerInterceptingCallInterface, method: number): void {
     const { core } = this.#parts;
     const stream = http2StreamOf(base);
     // The client has reset the call already. The library would never report its end.
     if (stream.destroyed || stream.closed || stream.session === undefined) return;
     const session = this.#sessions.get(stream.session) ?? this.#open(stream.session, base);
     const id = ++this.#newestId;
-    const call = new WorkerCall(id, base, hasManyRequests, this.#parts);
+    const call = new WorkerCall(id, base, defined(this.#setup.methods[method], 'a method'), this.#parts);
     this.calls.set(id, call);
     stream.on('close', () => {
       this.calls.delete(id);

@@ -4,22 +4,19 @@
  */
 import type { DecisionNeed } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/decide-metadata.ts';
-import type { EventId } from '../../domain/event.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /** The combined need of all appends. */
 export function needOf(group: readonly PendingAppend[]): DecisionNeed {
-  const streams = new Map<string, EventId[]>();
+  const streams = new Map<string, ProposedEvent[]>();
   const documents: string[] = [];
   for (const { append } of group) {
     for (const part of append.streams) {
       const { streamId, events } = part;
-      let ids = streams.get(streamId);
-      if (ids === undefined) {
-        ids = [];
-        streams.set(streamId, ids);
-      }
-      for (const event of events) ids.push(event.id);
+      const known = streams.get(streamId);
+      if (known === undefined) streams.set(streamId, [...events]);
+      else for (const event of events) known.push(event);
       if (part.change === undefined && part.erasure === undefined) continue;
       const subject = subjectOfPart(part);
       if (!streams.has(subject)) streams.set(subject, []);

@@ -7,8 +7,8 @@ import type { EventId, ProposedEvent } from '../../domain/event.ts';
 import { defined } from '../../lib/assert.ts';
 
 /**
- * Up to this many events are searched linearly; for more, a map is built. Most streams have one or
- * two events in flight.
+ * Up to this many events are searched linearly; for more, the first search builds a map. Most
+ * streams have one or two events in flight, and many are never searched.
  */
 const MAP_FROM = 16;
 
@@ -35,7 +35,6 @@ export class InFlightStream {
     this.#appends.push(decided);
     this.#events += decided.events.length;
     if (this.#revisions !== null) addRevisions(this.#revisions, decided);
-    else if (this.#events > MAP_FROM) this.#revisions = revisionsOf(this.#appends);
   }
 
   /** Drops the appends below the position. At least one append must remain. */
@@ -55,6 +54,7 @@ export class InFlightStream {
    * can occur twice when the stream was deleted in between.
    */
   revisionOf(eventId: EventId): number | undefined {
+    if (this.#events > MAP_FROM) this.#revisions ??= revisionsOf(this.#appends);
     if (this.#revisions !== null) return this.#revisions.get(eventId);
     for (let i = this.#appends.length - 1; i >= 0; i--) {
       const { events, firstRevision } = defined(this.#appends[i], 'an append in flight');

@@ -119,7 +119,7 @@ export class BatchBuilder {
 function joined(pieces: readonly Piece[]): Uint8Array {
   const views = pieces.map(({ append, from, to }) => append.wire(from, to));
   if (views.length === 1) return defined(views[0], 'the piece');
-  const whole = new Uint8Array(views.reduce((sum, { length }) => sum + length, 0));
+  const whole = Buffer.allocUnsafeSlow(views.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const view of views) {
     whole.set(view, at);

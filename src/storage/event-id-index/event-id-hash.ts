@@ -5,7 +5,8 @@
  * against an adversary: a client that may append could craft colliding ids, which would slow down
  * lookups of its own ids. Every hit is verified against the record.
  */
-import type { EventId } from '../../domain/event.ts';
+import { CanonicalEvent } from '../../domain/canonical-event.ts';
+import type { EventId, ProposedEvent } from '../../domain/event.ts';
 
 /** The two halves. `high` selects the bucket. */
 export interface EventIdHash {
@@ -43,6 +44,22 @@ export function hashIdBytes(streamNumber: number, bytes: Uint8Array, at: number,
 export function hashId(streamNumber: number, id: EventId, hash: EventIdHash): void {
   for (let i = 0; i < TEXT_LENGTH; i += 1) text[i] = id.charCodeAt(i);
   hashIdBytes(streamNumber, text, 0, hash);
+}
+
+/** The same for the id of an event. A canonical event keeps its hash, for the next call. */
+export function hashIdOf(streamNumber: number, event: Pick<ProposedEvent, 'id'>, hash: EventIdHash): void {
+  if (!(event instanceof CanonicalEvent)) {
+    hashId(streamNumber, event.id, hash);
+  } else if (event.hashedFor === streamNumber) {
+    hash.high = event.hashHigh >>> 0;
+    hash.low = event.hashLow >>> 0;
+  } else {
+    hashIdBytes(streamNumber, event.source, event.idAt, hash);
+    event.hashedFor = streamNumber;
+    // V8 stores signed 32-bit integers in the object itself.
+    event.hashHigh = hash.high | 0;
+    event.hashLow = hash.low | 0;
+  }
 }
 
 /** Writes the hash of a text into `hash`. The words are pairs of its UTF-16 units. */

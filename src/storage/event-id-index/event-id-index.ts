@@ -13,7 +13,7 @@
  * start can rebuild the memory from the records after the last run. Lookups return candidates by
  * hash: all matches are among them, and the caller verifies them against the records.
  */
-import type { EventId } from '../../domain/event.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
 import { assert, defined } from '../../lib/assert.ts';
 import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';
 import { eventIdBucketKey, metaKeys } from '../keys.ts';
@@ -21,7 +21,7 @@ import { StoredRecord } from '../record.ts';
 import { RecordStub, RemovedRange } from '../removed-records.ts';
 import type { PageItem } from '../removed-records.ts';
 import { BucketFilters } from './bucket-filters.ts';
-import { hashId, hashIdBytes } from './event-id-hash.ts';
+import { hashId, hashIdBytes, hashIdOf } from './event-id-hash.ts';
 import type { EventIdHash } from './event-id-hash.ts';
 import { BucketFetches } from './bucket-fetches.ts';
 import type { Fetch } from './bucket-fetches.ts';
@@ -40,7 +40,7 @@ import { addRuns } from './run-ranges.ts';
 /** An event id to look up. */
 export interface WantedId {
   readonly streamNumber: number;
-  readonly id: EventId;
+  readonly event: Pick<ProposedEvent, 'id'>;
 }
 
 /** The changes that one write of the state makes to the index. */
@@ -120,9 +120,13 @@ export class EventIdIndex {
       return;
     }
     for (let ordinal = first; ordinal < append.count; ordinal += 1) {
-      if (append instanceof StoredRecord) {
+      if (!(append instanceof StoredRecord)) hashId(append.streamNumber, append.eventId(ordinal), hash);
+      else if (append.idHashes === null)
         hashIdBytes(append.streamNumber, append.bytes, append.eventIdOffset(ordinal), hash);
-      } else hashId(append.streamNumber, append.eventId(ordinal), hash);
+      else {
+        hash.high = (append.idHashes[2 * ordinal] ?? 0) >>> 0;
+        hash.low = (append.idHashes[2 * ordinal + 1] ?? 0) >>> 0;
+      }
       this.#recent.add(hash.high, hash.low);
     }
   }
@@ -164,7 +168,7 @@ export class EventIdIndex {
       },
       done: () => {
         this.#draft = null;
-        this.#recent.drop(recentFrom);
+        if (recentFrom > this.#recent.first) this.#recent.drop(recentFrom);
         this.#progress = progress;
         this.#version += 1;
         const before = this.#runs;
@@ -256,10 +260,10 @@ export class EventIdIndex {
     const hash: EventIdHash = { high: 0, low: 0 };
     const runs = this.#runs;
     for (let index = 0; index < wanted.length; index += 1) {
-      const { streamNumber, id } = defined(wanted[index], 'a wanted id');
-      hashId(streamNumber, id, hash);
+      const { streamNumber, event } = defined(wanted[index], 'a wanted id');
+      hashIdOf(streamNumber, event, hash);
       const { high, low } = hash;
-      this.#recent.find(high, low, (position) => found.push(index, position));
+      this.#recent.find(high, low, index, found);
       for (const run of runs) {
         const bucket = high >>> run.shift;
         if (bucket < run.fromBucket || bucket >= run.toBucket) continue;

@@ -68,13 +68,14 @@ export class RecentIds {
     this.#end += count;
   }
 
-  /** Calls `visit` with the position of each event that has this hash. */
-  find(high: number, low: number, visit: (position: number) => void): void {
+  /** Adds `index` and the position to `found`, for each event that has this hash. */
+  find(high: number, low: number, index: number, found: number[]): void {
     const mask = this.#slots.length - 1;
     for (let slot = low & mask; ; slot = (slot + 1) & mask) {
       const number = this.#slots[slot] ?? 0;
       if (number === 0) return;
-      if (this.#lows[number - 1] === low && this.#highs[number - 1] === high) visit(this.#positions[number - 1] ?? 0);
+      if (this.#lows[number - 1] === low && this.#highs[number - 1] === high)
+        found.push(index, this.#positions[number - 1] ?? 0);
     }
   }
 

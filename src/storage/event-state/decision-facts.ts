@@ -31,7 +31,7 @@ interface WantedEvent extends WantedId {
 
 interface Candidate {
   readonly position: number;
-  readonly event: WantedEvent;
+  readonly wanted: WantedEvent;
 }
 
 /** Access to the event id index. */
@@ -99,14 +99,15 @@ async function loadRevisions(
 ): Promise<Map<string, Map<EventId, number>>> {
   const wanted: WantedEvent[] = [];
   for (const [streamId, { streamNumber }] of heads) {
-    for (const id of need.streams.get(streamId) ?? []) wanted.push({ streamId, streamNumber, id });
+    for (const event of need.streams.get(streamId) ?? []) wanted.push({ streamId, streamNumber, event });
   }
   const revisions = new Map<string, Map<EventId, number>>();
   if (wanted.length === 0) return revisions;
   const candidates: Candidate[] = [];
   await index.find(wanted, view.end, settle, (i, position) => {
-    candidates.push({ position, event: defined(wanted[i], 'the wanted event id') });
+    candidates.push({ position, wanted: defined(wanted[i], 'the wanted event id') });
   });
+  if (candidates.length === 0) return revisions;
   candidates.sort((a, b) => a.position - b.position);
   await Promise.all((await sharesOf(view, candidates)).map((share) => verify(view, share, revisions)));
   return revisions;
@@ -135,13 +136,14 @@ async function verify(
   revisions: Map<string, Map<EventId, number>>,
 ): Promise<void> {
   let item: PageItem | null = null;
-  for (const { position, event } of candidates) {
+  for (const { position, wanted } of candidates) {
+    const { streamId, streamNumber, event } = wanted;
     if (item === null || position >= item.firstPosition + item.count) item = await itemWith(view, position);
     if (item instanceof RemovedRange || (item instanceof RecordStub && !item.hasIds)) continue;
     const ordinal = position - item.firstPosition;
-    if (item.streamNumber !== event.streamNumber || item.eventId(ordinal) !== event.id) continue;
-    const ofStream = revisions.get(event.streamId) ?? new Map<EventId, number>();
+    if (item.streamNumber !== streamNumber || item.eventId(ordinal) !== event.id) continue;
+    const ofStream = revisions.get(streamId) ?? new Map<EventId, number>();
     ofStream.set(event.id, Math.max(ofStream.get(event.id) ?? 0, item.firstRevision + ordinal));
-    revisions.set(event.streamId, ofStream);
+    revisions.set(streamId, ofStream);
   }
 }

@@ -151,7 +151,7 @@ async function checkIndexes(store: Store, log: readonly LogEvent[]): Promise<voi
       const ids = events.map(({ id }) => id);
       const read = await eventsIn(store.readStream(stream, 0, 'forwards'));
       ensure(read.map(({ id }) => id).join() === ids.join(), 'streams agree with the log', () => stream);
-      const { revisions } = await store.loadForDecision({ streams: new Map([[stream, ids]]) });
+      const { revisions } = await store.loadForDecision({ streams: new Map([[stream, events]]) });
       ensure(revisions.get(stream)?.size === ids.length, 'no event id is forgotten', () => stream);
     },
   );

@@ -5,17 +5,9 @@ import fc from 'fast-check';
 import type { Append } from '../../../src/domain/append.ts';
 import type { AppendEventRequest, ExpectedVersion } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 
-const text = (max: number): fc.Arbitrary<string> => fc.string({ unit: 'grapheme', minLength: 1, maxLength: max });
-const clean = text(30).filter((value) => !/[\p{Cc}]/u.test(value) && value.isWellFormed());
-const bytes = fc.uint8Array({ maxLength: 300 }).map((value) => Buffer.from(value));
-const event = fc.record({
-  id: fc.uuid(),
-  type: clean,
-  data: bytes,
-  contentType: fc.constantFrom('', 'application/json'),
-  metadata: bytes,
-  tags: fc.uniqueArray(clean, { maxLength: 4 }),
-});
+const bytes = fc
+  .oneof(fc.uint8Array(), fc.uint8Array({ maxLength: 300, size: 'max' }))
+  .map((value) => Buffer.from(value));
 const version: fc.Arbitrary<ExpectedVersion | undefined> = fc.oneof(
   fc.constant(undefined),
   fc.constantFrom<ExpectedVersion>(
@@ -25,12 +17,31 @@ const version: fc.Arbitrary<ExpectedVersion | undefined> = fc.oneof(
   ),
   fc.maxSafeNat().map((revision): ExpectedVersion => ({ kind: { $case: 'revision', revision } })),
 );
+
+function requestsWith(unit: 'grapheme' | 'grapheme-ascii', eventsMax: number) {
+  const text = fc.string({ unit, minLength: 1, maxLength: 40, size: 'medium' });
+  const clean = text.filter(
+    (value) => !/[\p{Cc}]/u.test(value) && value.isWellFormed() && Buffer.byteLength(value) <= 256,
+  );
+  const event = fc.record({
+    id: fc.uuid(),
+    type: clean,
+    data: bytes,
+    contentType: fc.constantFrom('', 'application/json'),
+    metadata: bytes,
+    tags: fc.uniqueArray(clean, { maxLength: 4 }),
+  });
+  return fc.record({
+    streamId: clean.filter((id) => !id.startsWith('$')),
+    events: fc.uniqueArray(event, { minLength: 1, maxLength: eventsMax, size: 'max', selector: ({ id }) => id }),
+    expectedVersion: version,
+  });
+}
+
+/** Valid AppendEventRequest messages whose text is ASCII. */
+export const asciiAppendRequest = requestsWith('grapheme-ascii', 20);
 /** Valid AppendEventRequest messages. */
-export const appendRequest = fc.record({
-  streamId: clean.filter((id) => !id.startsWith('$')),
-  events: fc.uniqueArray(event, { minLength: 1, maxLength: 5, selector: ({ id }) => id }),
-  expectedVersion: version,
-});
+export const appendRequest = fc.oneof(requestsWith('grapheme', 5), requestsWith('grapheme-ascii', 5));
 
 const kinds = { any: 'any', noStream: 'no-stream', streamExists: 'stream-exists', revision: 'revision' } as const;
 
@@ -54,6 +65,8 @@ function hex(value: Uint8Array): string {
 export function plainAppend(append: Append): object[] {
   return append.streams.map((stream) => ({
     ...stream,
-    events: stream.events.map((each) => ({ ...each, data: hex(each.data), metadata: hex(each.metadata) })),
+    events: stream.events.map(({ id, type, data, contentType, metadata, tags }) => {
+      return { id, type, data: hex(data), contentType, metadata: hex(metadata), tags };
+    }),
   }));
 }

@@ -233,7 +233,7 @@ export class ControlledStore implements Store {
       const ids = need.streams.get(streamId);
       if (ids === undefined) continue;
       heads.set(streamId, { streamNumber, lastRevision: revision, lastPosition: position });
-      if (ids.includes(id))
+      if (ids.some((wanted) => wanted.id === id))
         revisions.set(streamId, (revisions.get(streamId) ?? new Map<string, number>()).set(id, revision));
     }
     return { heads, retentions: new Map(), documents: new Map(), revisions };

@@ -247,8 +247,7 @@ export async function answersOf(state: AnsweringState, ids: readonly RecordedEve
       answers.push(tagged.filter((event) => (event as RecordedEvent).tags.includes(streamId)));
     }
   }
-  const wanted = Map.groupBy(ids, ({ streamId }) => streamId);
-  const streams = new Map([...wanted].map(([streamId, events]) => [streamId, events.map(({ id }) => id)]));
+  const streams = Map.groupBy(ids, ({ streamId }) => streamId);
   const facts = await state.loadForDecision({ streams });
   for (const streamId of [...facts.revisions.keys()].sort()) {
     const found = facts.revisions.get(streamId) ?? [];

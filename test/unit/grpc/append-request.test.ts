@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { readAppendEvent, readAppendTransaction } from '../../../src/grpc/append-request.ts';
+import { decodeAppendEvent, readAppendEvent, readAppendTransaction } from '../../../src/grpc/append-request.ts';
 import { EVENT_PATHS, prepareEvents } from '../../../src/grpc/prepared-events.ts';
 import { AppendEventRequest, AppendTransactionRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { appendRequest, expectedAppend, plainAppend } from '../../support/grpc/append-requests.ts';
@@ -138,7 +138,7 @@ describe('events that were prepared', () => {
     await fc.assert(
       fc.asyncProperty(appendRequest, appendRequest, damage, async (first, second, damaged) => {
         const wires = [
-          { read: readAppendEvent, path: EVENT_PATHS.append, wire: AppendEventRequest.encode(first).finish() },
+          { read: decodeAppendEvent, path: EVENT_PATHS.append, wire: AppendEventRequest.encode(first).finish() },
           {
             read: readAppendTransaction,
             path: EVENT_PATHS.transaction,

@@ -40,7 +40,7 @@ it('gives database advice in reads and decisions', async () => {
   const { leader, append } = await start();
   await append();
   await expect(Array.fromAsync(leader.readAll(0, 'forwards'))).rejects.toMatchObject(DAMAGE);
-  await expect(leader.loadForDecision({ streams: new Map([['s', [EVENT.id]]]) })).rejects.toMatchObject(DAMAGE);
+  await expect(leader.loadForDecision({ streams: new Map([['s', [EVENT]]]) })).rejects.toMatchObject(DAMAGE);
 });
 
 it('gives database advice in the log of a follower', async () => {

@@ -65,7 +65,7 @@ it('writes the indexes that an earlier leader did not get to', async () => {
   const second = await begin(partsOf(tables, shown), 2);
   expect(shown).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
   expect(second.tail.nextPosition).toBe(8);
-  const need = { streams: new Map([['s1', [eventId(4)]]]) };
+  const need = { streams: new Map([['s1', [{ id: eventId(4) }]]]) };
   const { heads, revisions } = await second.state.loadForDecision(need);
   expect(heads.get('s1')?.lastRevision).toBe(2);
   expect(revisions.get('s1')?.get(eventId(4))).toBe(1);
@@ -142,7 +142,7 @@ it('deletes rows only when a later leader cannot need them', async () => {
   const before = deleted.length;
   expect(await first.commit(group())).toBe('lost-race');
   expect(deleted.length).toBe(before);
-  const need = { streams: new Map([['s', [eventId(5), eventId(9000 * commits - 1)]]]) };
+  const need = { streams: new Map([['s', [{ id: eventId(5) }, { id: eventId(9000 * commits - 1) }]]]) };
   const { revisions } = await second.state.loadForDecision(need);
   expect(revisions.get('s')?.size).toBe(2);
 });

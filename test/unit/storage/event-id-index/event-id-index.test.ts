@@ -58,7 +58,10 @@ class Subject {
   async verify(): Promise<void> {
     const streamIds = [...new Set(this.decider.log.map(({ streamId }) => streamId))];
     const ids = [...this.decider.log.map(({ id }) => id), eventId(1_000_000), eventId(1_000_001)];
-    const need = { streams: new Map(streamIds.map((streamId) => [streamId, ids])), conditions: [] };
+    const need = {
+      streams: new Map(streamIds.map((streamId) => [streamId, ids.map((id) => ({ id }))])),
+      conditions: [],
+    };
     const { revisions } = await this.state.loadForDecision(need);
     for (const streamId of streamIds) {
       const own = this.decider.log.filter((event) => event.streamId === streamId);
@@ -197,8 +200,9 @@ describe('parts of the event id index', () => {
         const dropped = cut % (lows.length + 1);
         recent.drop(100 + dropped);
         for (let low = 0; low <= 5; low += 1) {
-          const found: number[] = [];
-          recent.find(low % 2, low, (position) => found.push(position));
+          const pairs: number[] = [];
+          recent.find(low % 2, low, -1, pairs);
+          const found = pairs.filter((value) => value !== -1);
           const wanted = lows.flatMap((one, i) => (one === low && i >= dropped ? [100 + i] : []));
           expect(found).toEqual(wanted);
         }

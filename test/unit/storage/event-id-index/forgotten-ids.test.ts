@@ -45,9 +45,7 @@ class Snapshot {
 
   async expectFoundIn(state: EventState): Promise<void> {
     const kept = this.#decider.log.filter(({ streamId }) => !streamId.startsWith('gone'));
-    const streams = new Map(
-      [...Map.groupBy(kept, ({ streamId }) => streamId)].map(([id, events]) => [id, events.map((event) => event.id)]),
-    );
+    const streams = Map.groupBy(kept, ({ streamId }) => streamId);
     const { revisions } = await state.loadForDecision({ streams });
     const found = [...revisions.values()].reduce((sum, ofStream) => sum + ofStream.size, 0);
     expect(found).toBe(kept.length);
@@ -124,7 +122,7 @@ describe('forgotten event ids', () => {
     expect((await readMeta(keyValue, 'here'))?.format).toBe(FORMAT_WITHOUT_STREAM_RUNS);
     for (const one of [state, await EventState.open(keyValue)]) {
       const { revisions } = await one.loadForDecision({
-        streams: new Map([['a', decided.events.map(({ id }) => id)]]),
+        streams: new Map([['a', decided.events]]),
       });
       expect(revisions.get('a')?.size).toBe(2);
     }
@@ -202,7 +200,7 @@ describe('forgotten event ids', () => {
               ({ streamId, position }) => streamId === 'kept' && position < state.appliedEnd,
             );
             const { revisions } = await state.loadForDecision({
-              streams: new Map([['kept', kept.map(({ id }) => id)]]),
+              streams: new Map([['kept', kept]]),
             });
             expect(revisions.get('kept')?.size ?? 0).toBe(kept.length);
           };

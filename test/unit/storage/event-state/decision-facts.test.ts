@@ -47,7 +47,7 @@ describe('facts for decisions', () => {
     const group = encodeGroup([new Decider().decide({ streamId: 'a', createdAt: 1, events })]);
     await state.apply([{ index: 1, term: 1, group }]);
     const ids = events.map((_, i) => group.appends[0]?.eventId(i) ?? '');
-    const { revisions } = await state.loadForDecision({ streams: new Map([['a', ids]]) });
+    const { revisions } = await state.loadForDecision({ streams: new Map([['a', ids.map((id) => ({ id }))]]) });
     expect(revisions.get('a')?.size).toBe(200);
     expect(keyValue.largeReads).toBe(1);
   });

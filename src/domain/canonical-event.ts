@@ -1,18 +1,19 @@
 /**
- * An event that is still in the bytes of its request, so that its fields can be copied into a
- * record without decoding them. Only the id is decoded at once. Must not know requests or records.
+ * A view of an event in its request buffer, whose fields can be copied into a record without
+ * decoding them. Only the id is decoded at once. Knows the wire format of an event, but must not
+ * know the request around it.
  *
  * Invariant: the event is valid, and its fields are canonical. They are in the order id, type,
  * data, content type, metadata, tags. Each is a tag byte, a varint length in its shortest form, and
  * the value. Empty values are left out. Text is ASCII, and the id is in lower case.
  */
 import { readRepeatedText } from '../lib/repeated-text.ts';
-import { readVarint, varintEnd } from '../lib/varint.ts';
+import { fieldEnd, readVarint, varintEnd } from '../lib/varint.ts';
 import type { EventId, ProposedEvent } from './event.ts';
+import { UUID_LENGTH } from './validate-text.ts';
 
 /** The id's tag byte and length. */
 const ID_PREFIX_BYTES = 2;
-const ID_BYTES = 36;
 
 /** The offsets of the fields in the source. A field that is left out begins where the next does. */
 export interface FieldOffsets {
@@ -48,7 +49,7 @@ export class CanonicalEvent implements ProposedEvent, Readonly<FieldOffsets> {
     this.metadataAt = offsets.metadataAt;
     this.tagsAt = offsets.tagsAt;
     this.end = offsets.end;
-    this.id = source.toString('latin1', this.idAt, this.idAt + ID_BYTES);
+    this.id = source.toString('latin1', this.idAt, this.idAt + UUID_LENGTH);
   }
 
   /** The offset of the id's text. */
@@ -59,13 +60,13 @@ export class CanonicalEvent implements ProposedEvent, Readonly<FieldOffsets> {
   /** The bytes of all values except the id. */
   get valueBytes(): number {
     let bytes = 0;
-    for (let at = this.idAt + ID_BYTES; at < this.end; at = this.#fieldEnd(at))
+    for (let at = this.idAt + UUID_LENGTH; at < this.end; at = fieldEnd(this.source, at))
       bytes += readVarint(this.source, at + 1);
     return bytes;
   }
 
   get type(): string {
-    return this.#text(this.idAt + ID_BYTES, this.dataAt);
+    return this.#text(this.idAt + UUID_LENGTH, this.dataAt);
   }
 
   get data(): Uint8Array {
@@ -82,12 +83,9 @@ export class CanonicalEvent implements ProposedEvent, Readonly<FieldOffsets> {
 
   get tags(): readonly string[] {
     const tags: string[] = [];
-    for (let at = this.tagsAt; at < this.end; at = this.#fieldEnd(at)) tags.push(this.#text(at, this.#fieldEnd(at)));
+    for (let at = this.tagsAt; at < this.end; at = fieldEnd(this.source, at))
+      tags.push(this.#text(at, fieldEnd(this.source, at)));
     return tags;
-  }
-
-  #fieldEnd(at: number): number {
-    return varintEnd(this.source, at + 1) + readVarint(this.source, at + 1);
   }
 
   #valueStart(at: number, end: number): number {

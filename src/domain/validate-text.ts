@@ -9,7 +9,8 @@ import { limits } from './limits.ts';
 import { isSystemStream } from './stream-metadata.ts';
 
 const CONTROL_CHARACTER = /[\u0000-\u001f\u007f-\u009f]/u;
-const UUID_LENGTH = 36;
+/** The characters of an event id. */
+export const UUID_LENGTH = 36;
 /** By character code: 1 for a lower-case hexadecimal digit. */
 const UUID_DIGITS = new Uint8Array(128);
 for (const digit of '0123456789abcdef') UUID_DIGITS[digit.charCodeAt(0)] = 1;

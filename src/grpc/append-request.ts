@@ -3,7 +3,7 @@
  * written by hand on the library's reader and creates no intermediate objects. It knows the field
  * numbers of AppendEventRequest and AppendTransactionRequest (event_store.proto); a test checks
  * that it agrees with the generated code. Data and metadata are views into the message. The
- * requests of sessions: `session-request.ts`. Most requests take the shorter way of `canonical/`.
+ * requests of sessions: `session-request.ts`. Most requests take the fast path in `canonical/`.
  */
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../domain/append.ts';
 import type { ProposedEvent } from '../domain/event.ts';

@@ -29,7 +29,7 @@ export interface TransportSettings {
   readonly tlsOptional: boolean;
   readonly streamsPerConnectionMax: number;
   readonly requestBytesMax: number;
-  readonly windowBytes: number;
+  readonly uploadWindowBytes: number;
 }
 
 export interface TransportOptions extends TransportSettings {
@@ -59,7 +59,7 @@ export function openTransport(options: TransportOptions): CallTransport {
   const { turns } = options;
   const server = new Server({ ...channelOptions(options), interceptors: [options.interceptor] });
   registerMethods(server, options.methods);
-  receiveCalls(server, turns, new UploadWindows(options.clock, options.windowBytes));
+  receiveCalls(server, turns, new UploadWindows(options.clock, options.uploadWindowBytes));
   const injector = server.createConnectionInjector(serverCredentials(options.tls));
   followClientCertificates(server, options.clock, options.handshakeRefused);
   const plain = options.tlsOptional ? server.createConnectionInjector(serverCredentials(null)) : null;

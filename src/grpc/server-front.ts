@@ -38,11 +38,11 @@ export interface ServerFront {
 /** Creates the front, which does not run yet. */
 export function openFront(
   { clock, tls: source, access, workers = null, onFatal, ...limits }: FrontOptions,
-  { requestBytesMax, windowBytes = 0 }: ServerMemory,
+  { requestBytesMax, uploadWindowBytes = 0 }: ServerMemory,
   handlers: CallHandlers,
 ): ServerFront {
   const { tlsOptional = false, streamsPerConnectionMax = 10_000 } = limits;
-  const settings = { tlsOptional, streamsPerConnectionMax, requestBytesMax, windowBytes };
+  const settings = { tlsOptional, streamsPerConnectionMax, requestBytesMax, uploadWindowBytes };
   const handshakeRefused = (address: string, target: string): void => {
     access?.audit.refused({ caller: null, address, method: 'TLS handshake', target, forwarded: false, client: null });
   };

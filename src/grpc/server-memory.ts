@@ -15,7 +15,7 @@ export interface ServerMemory {
   /** The maximum number of calls at once. */
   readonly callsMax: number;
   /** For data that wide HTTP/2 windows let clients send ahead. Default 0: no window is wide. */
-  readonly windowBytes?: number;
+  readonly uploadWindowBytes?: number;
 }
 
 /** For a server without a memory plan. */
@@ -26,6 +26,6 @@ export function defaultMemory(): ServerMemory {
     responses: new ByteBudget('responses', GiB),
     requestBytesMax: limits.requestBytes,
     callsMax: 100_000,
-    windowBytes: GiB / 16,
+    uploadWindowBytes: GiB / 16,
   };
 }

@@ -49,3 +49,8 @@ export function varintEnd(bytes: Uint8Array, at: number): number {
   while ((bytes[last] ?? 0) >= 0x80) last += 1;
   return last + 1;
 }
+
+/** The offset after a length-delimited field whose tag is the byte at `at`. Checks nothing. */
+export function fieldEnd(bytes: Uint8Array, at: number): number {
+  return varintEnd(bytes, at + 1) + readVarint(bytes, at + 1);
+}

@@ -254,7 +254,7 @@ function grpcServer(
       ...accounts,
       requestBytesMax: memory.requestBytesMax,
       callsMax: memory.calls,
-      windowBytes: memory.windows,
+      uploadWindowBytes: memory.windows,
     },
     ...(tls.clients === null ? {} : { tls: tls.clients.forClients, tlsOptional: settings.tlsOptional }),
   });

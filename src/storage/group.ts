@@ -9,7 +9,7 @@ import { corruption } from './corruption.ts';
 import { hashIdOf } from './event-id-index/event-id-hash.ts';
 import type { EventIdHash } from './event-id-index/event-id-hash.ts';
 import { planRecord, StoredRecord, verifyRecord, writeRecord } from './record.ts';
-import type { KnownOfRecord } from './record.ts';
+import type { RecordHints } from './record.ts';
 import { decodeItem, recordsIn } from './removed-records.ts';
 import type { PageItem } from './removed-records.ts';
 import type { StoredAppend } from './stored-append.ts';
@@ -49,7 +49,7 @@ export function encodeGroup(appends: readonly DecidedAppend[]): EncodedGroup {
     writeU32(bytes, offset, plan.length);
     offset += RECORD_LENGTH_SIZE;
     writeRecord(bytes, offset, plan);
-    records.push(new StoredRecord(bytes.subarray(offset, offset + plan.length), knownOf(plan.append)));
+    records.push(new StoredRecord(bytes.subarray(offset, offset + plan.length), hintsOf(plan.append)));
     offset += plan.length;
   }
   checkOrder(records);
@@ -58,7 +58,7 @@ export function encodeGroup(appends: readonly DecidedAppend[]): EncodedGroup {
 
 const hash: EventIdHash = { high: 0, low: 0 };
 
-function knownOf({ streamId, streamNumber, events }: DecidedAppend): KnownOfRecord {
+function hintsOf({ streamId, streamNumber, events }: DecidedAppend): RecordHints {
   const idHashes = new Array<number>(2 * events.length);
   let at = 0;
   for (const event of events) {

@@ -3,9 +3,9 @@
  * to the thread pool per call. Only a write whose caller allows it runs on the calling thread.
  *
  * On Linux, files are opened with O_DSYNC (open(2)): a write is durable when it returns, as if
- * followed by fdatasync. A group of the log therefore takes one trip to the thread pool and one
- * system call instead of two. On other systems this flag does not flush the disk's cache but
- * libuv's fdatasync does, so write and sync stay separate there.
+ * followed by fdatasync. A group of the log therefore takes one system call instead of two. On
+ * other systems this flag does not flush the disk's cache but libuv's fdatasync does, so write and
+ * sync stay separate there.
  *
  * Invariants: a write returns only after the kernel has accepted all its bytes. Errors name the
  * path and explain the system's error code in plain words. Must not know what the files contain,

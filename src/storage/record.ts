@@ -110,7 +110,7 @@ export function writeRecord(target: Buffer, at: number, plan: RecordPlan): void 
 }
 
 /** What the encoder of a record knows, so that it need not be decoded again. */
-export interface KnownOfRecord {
+export interface RecordHints {
   readonly streamId: string;
   /** The high and the low half of each event id's hash, as signed integers. */
   readonly idHashes: readonly number[];
@@ -134,10 +134,10 @@ export class StoredRecord implements StoredAppend {
    * A view of `bytes`, which must be exactly one record. Throws STORAGE_CORRUPT if the header or a
    * length is impossible, or the version of the layout is unknown.
    */
-  constructor(bytes: Uint8Array, known?: KnownOfRecord) {
+  constructor(bytes: Uint8Array, hints?: RecordHints) {
     this.bytes = bytes;
-    this.#idHashes = known?.idHashes ?? null;
-    this.#streamId = known?.streamId;
+    this.#idHashes = hints?.idHashes ?? null;
+    this.#streamId = hints?.streamId;
     this.firstPosition = bytes.length < STREAM_ID ? NaN : readU64(bytes, FIRST_POSITION);
     if (Number.isNaN(this.firstPosition)) throw this.#corrupt('its header is truncated or damaged');
     const flags = bytes[FLAGS] ?? 0;
@@ -162,7 +162,7 @@ export class StoredRecord implements StoredAppend {
     return (this.#streamId ??= readUtf8(this.bytes, STREAM_ID, STREAM_ID + this.streamIdLength));
   }
 
-  /** See {@link KnownOfRecord}. Null for a record that was not encoded in this process. */
+  /** See {@link RecordHints}. Null for a record that was not encoded in this process. */
   get idHashes(): readonly number[] | null {
     return this.#idHashes;
   }

@@ -158,8 +158,8 @@ export interface Store {
   keepCurrent?(): () => void;
 
   /**
-   * Resolves when the appends that this member has gathered as the leader are visible. Null: they
-   * are. Rejects with the signal's reason. Absent if the store never gathers.
+   * Resolves when the appends that this member has gathered as the leader are visible. Returns null
+   * if they already are. Rejects with the signal's reason. Absent if the store never gathers.
    */
   applyGathered?(signal: AbortSignal): Promise<void> | null;
 

@@ -158,7 +158,7 @@ export class Applier {
 
   /** Resolves when `appliedEnd` is at least `end`. Rejects as {@link waitForIndex} does. */
   waitForEnd(end: number, signal?: AbortSignal): Promise<void> {
-    this.#gathering.read();
+    this.#gathering.recordRead();
     return this.#wait(this.#ends, end, signal);
   }
 
@@ -168,11 +168,11 @@ export class Applier {
   }
 
   /**
-   * Records that a reader needs the state. Returns the index that it must wait for, to see what a
-   * leader that does not gather would show.
+   * Records that a reader needs the state. Returns the last index that this member has gathered as
+   * the leader; the reader must wait until it is applied.
    */
   announceReader(): number {
-    this.#gathering.read();
+    this.#gathering.recordRead();
     return this.#gatheredIndex;
   }
 
@@ -232,7 +232,7 @@ export class Applier {
           await this.#gathering.wait();
         }
         await this.#step();
-        this.#gathering.applied();
+        this.#gathering.recordApply();
       }
     } catch (error) {
       this.#failed = true;
@@ -241,7 +241,7 @@ export class Applier {
     this.#running = null;
   }
 
-  /** A new leader waits for its no-op, and changes of users and permissions must not lag. */
+  /** A new leader waits for its no-op, and system streams hold users and permissions. */
   #isUrgent({ data }: Entry): boolean {
     return data.length === 0 || this.#groups.get(data)?.appends.some(({ isSystem }) => isSystem) === true;
   }

@@ -1,9 +1,9 @@
 /**
- * Decides whether committed entries wait for more before they are applied. A write to the state
- * costs much more than an entry in it. Must not know what entries contain.
+ * Decides whether to delay committed entries and apply them as one batch, because a write to the
+ * state has a high fixed cost. Must not know what entries contain.
  *
- * Nothing is gathered while somebody needs the state to be current. A leader also stops for a while
- * after each reader, because the clients of a leader often read what they have just appended.
+ * Nothing is gathered while a read or subscription needs the current state. A leader also stops for
+ * a while after each read, because its clients often read what they have just appended.
  */
 import type { Clock } from '../../lib/clock.ts';
 import { StateType } from '../../raft/ready.ts';
@@ -72,13 +72,13 @@ export class Gathering {
   }
 
   /** Records that a reader needs the state. */
-  read(): void {
+  recordRead(): void {
     this.#readAt = this.#clock.monotonicMillis();
     if (this.isLeading) this.stop();
   }
 
   /** Records that entries were applied. */
-  applied(): void {
+  recordApply(): void {
     this.#appliedAt = this.#clock.monotonicMillis();
   }
 }

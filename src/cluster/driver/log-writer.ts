@@ -96,12 +96,12 @@ export class LogWriter {
     let bytes = 0;
     for (const { data } of entries) bytes += data.length;
     this.#appendedBytes += bytes;
-    const mayBlock = this.#pending.length === 1 && snapshot === null && blocking?.take(bytes) === true;
+    const mayBlock = this.#pending.length === 1 && snapshot === null && blocking?.tryAcquire(bytes) === true;
     log.persist({ hardState, entries, snapshot, mayBlock }).then(
       () => {
         pending.written = true;
         const millis = clock.monotonicMillis() - pending.since;
-        blocking?.written(millis);
+        blocking?.recordWrite(millis);
         observer.logSynced(millis, entries.length);
         this.#complete();
       },

@@ -67,7 +67,7 @@ export class RaftDriver {
     const gathering = new Gathering(clock, settings.gatherMillis, () => this.role);
     const applier = new Applier(state, failure, nextTurn, gathering);
     const role = new RoleState(node, applier, configuration);
-    const blocking = new BlockingWrites(clock, () => role.isAlone, nextTurn);
+    const blocking = new BlockingWrites(clock, () => role.isSoleMember, nextTurn);
     const writer = new LogWriter({ ...parts, blocking });
     const proposals = new PendingProposals(settings.electionTicks);
     const reads = new ReadIndex(id, Math.floor(random() * READ_SALTS));

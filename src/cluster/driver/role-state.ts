@@ -75,7 +75,7 @@ export class RoleState {
   }
 
   /** Whether this member leads a cluster that has no other member, not even a learner. */
-  get isAlone(): boolean {
+  get isSoleMember(): boolean {
     const { voters, votersOutgoing, learners } = this.configuration.confState;
     return this.leading && voters.length + votersOutgoing.length + learners.length === 1;
   }

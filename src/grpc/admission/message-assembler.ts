@@ -1,8 +1,8 @@
 /**
  * Assembles the messages of a call from the chunks in which they arrive. The library's own decoder
  * keeps the chunks and joins them at the end, which blocks the event loop when a message has many
- * megabytes. This one copies each chunk when it arrives. Source: gRPC over HTTP/2,
- * "Length-Prefixed-Message".
+ * megabytes, and fills the memory when the chunks are tiny. This one copies each chunk when it
+ * arrives. Source: gRPC over HTTP/2, "Length-Prefixed-Message".
  */
 
 /** Compression flag and length. */
@@ -12,6 +12,9 @@ const HEADER_BYTES = 5;
  * length is only a claim.
  */
 const TRUSTED_BYTES = 256 * 1024;
+/** The first buffer of a message is at most this large. Most messages fit. */
+const FIRST_BYTES = 64 * 1024;
+const NO_BYTES = Buffer.alloc(0);
 
 /**
  * The library queues an object for each message of a chunk, and a chunk may hold thousands. So
@@ -23,10 +26,9 @@ export class MessageAssembler {
   readonly #bytesMax: number;
   /** Length of the current message with its header; null until the header is complete. */
   #length: number | null = null;
-  /** How many of its bytes have arrived. They are in `#whole`, or else in `#chunks`. */
+  /** How many of its bytes have arrived. They are at the beginning of `#bytes`. */
   #arrived = 0;
-  #chunks: Buffer[] = [];
-  #whole: Buffer | null = null;
+  #bytes: Buffer = NO_BYTES;
 
   /** `bytesMax`: the largest message. */
   constructor(bytesMax: number) {
@@ -51,29 +53,29 @@ export class MessageAssembler {
 
   #readLength(next: Buffer): number | null {
     if (this.#arrived + next.length < HEADER_BYTES) return null;
-    const header = this.#arrived === 0 ? next : Buffer.concat([...this.#chunks, next], HEADER_BYTES);
+    const header =
+      this.#arrived === 0 ? next : Buffer.concat([this.#bytes.subarray(0, this.#arrived), next], HEADER_BYTES);
     const length = header.readUInt32BE(1);
     if (length <= this.#bytesMax) return HEADER_BYTES + length;
     throw new Error(`the message has ${length} bytes, but at most ${this.#bytesMax} are allowed`);
   }
 
   #add(part: Buffer): void {
-    if (this.#whole === null) this.#chunks.push(part);
-    else part.copy(this.#whole, this.#arrived);
-    this.#arrived += part.length;
-    if (this.#whole !== null || this.#length === null || this.#arrived < TRUSTED_BYTES) return;
-    this.#whole = Buffer.allocUnsafeSlow(this.#length);
-    let at = 0;
-    for (const chunk of this.#chunks) at += chunk.copy(this.#whole, at);
-    this.#chunks = [];
+    const needed = this.#arrived + part.length;
+    if (needed > this.#bytes.length) {
+      const trusted = [FIRST_BYTES, TRUSTED_BYTES].find((bytes) => needed <= bytes) ?? Infinity;
+      const larger = Buffer.allocUnsafe(Math.min(this.#length ?? HEADER_BYTES, trusted));
+      this.#bytes.copy(larger, 0, 0, this.#arrived);
+      this.#bytes = larger;
+    }
+    this.#arrived += part.copy(this.#bytes, this.#arrived);
   }
 
   #take(): Buffer {
-    const message = this.#whole ?? Buffer.concat(this.#chunks, this.#arrived);
+    const message = this.#bytes;
     this.#length = null;
     this.#arrived = 0;
-    this.#chunks = [];
-    this.#whole = null;
+    this.#bytes = NO_BYTES;
     return message;
   }
 }

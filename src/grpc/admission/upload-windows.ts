@@ -4,15 +4,15 @@
  * Source: RFC 9113, 6.9.
  *
  * Node can only set one window for all streams of a connection, and buffers a whole window for each
- * stream that is not read. A connection is therefore narrowed again when too many are not read.
+ * stream that is not read. So the window shrinks again when too many streams have unread data.
  *
  * Invariant: a wide connection buffers at most {@link WIDE_CONNECTION_BYTES} more than a narrow
- * one, and keeps its place until that memory is free.
+ * one, and keeps its slot until that memory is free.
  */
 import { constants } from 'node:http2';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
-import { Duplex } from 'node:stream';
 import type { Clock } from '../../lib/clock.ts';
+import { pushCompactly } from './unread-data.ts';
 
 const KiB = 1024;
 /** The default of HTTP/2. */
@@ -21,18 +21,18 @@ const NARROW_WINDOW = 65_535;
 export const WIDE_WINDOW = 1024 * KiB;
 /** How many streams of a wide connection may have a backlog. */
 const BACKLOGS_MAX = 2;
-/** The backlogs, and the data that is on its way when the connection is narrowed. */
+/** The backlogs, and the data in flight when the connection is narrowed. */
 export const WIDE_CONNECTION_BYTES = (BACKLOGS_MAX + 1) * WIDE_WINDOW;
-/** More than a narrow stream can buffer: its window, Node's high-water mark, and two frames. */
-export const BACKLOG_BYTES = 160 * KiB;
+/** A stream has a backlog beyond this. A narrow one can buffer as much. */
+export const BACKLOG_BYTES = NARROW_WINDOW;
 
-/** Smaller chunks come from clients that no window holds back. */
+/** Clients that send smaller chunks are not limited by flow control. */
 const BULK_CHUNK_BYTES = 8 * KiB;
 /** A connection is wide while it sends this much in large chunks in each period. */
 export const BULK_BYTES = 256 * KiB;
 export const PERIOD_MILLIS = 5_000;
 
-/** A connection that has a place. */
+/** A connection that holds one of the slots for wide windows. */
 interface WideConnection {
   /** `narrowing`: the client has not acknowledged the narrow window yet. */
   state: 'wide' | 'narrowing' | 'narrow';
@@ -43,7 +43,7 @@ interface WideConnection {
 
 export class UploadWindows {
   readonly #clock: Clock;
-  readonly #places: number;
+  readonly #slots: number;
   readonly #wide = new Map<Http2Session, WideConnection>();
   /** The bytes that each connection has sent in large chunks in this period. */
   #bulk = new WeakMap<Http2Session, number>();
@@ -53,18 +53,18 @@ export class UploadWindows {
   /** `bytes`: the memory for all wide connections together. */
   constructor(clock: Clock, bytes: number) {
     this.#clock = clock;
-    this.#places = Math.floor(bytes / WIDE_CONNECTION_BYTES);
+    this.#slots = Math.floor(bytes / WIDE_CONNECTION_BYTES);
     const arrived = this.#arrived.bind(this);
     this.#push = function (this: ServerHttp2Stream, chunk: Buffer | null) {
-      const wantsMore = Duplex.prototype.push.call(this, chunk);
+      const wantsMore = pushCompactly(this, chunk);
       if (chunk !== null) arrived(this, chunk.length);
       return wantsMore;
     };
   }
 
-  /** Watches the data of a new stream. No event would tell of data that is only buffered. */
+  /** Watches and compacts the data of a new stream. Node emits no event for buffered data. */
   follow(stream: ServerHttp2Stream): void {
-    if (this.#places > 0) stream.push = this.#push;
+    stream.push = this.#push;
   }
 
   #arrived(stream: ServerHttp2Stream, bytes: number): void {
@@ -81,7 +81,8 @@ export class UploadWindows {
     } else if (connection.state === 'narrowing') {
       // The window of the connection limits what was sent before the client got the new setting.
       connection.lateBytes += bytes;
-      if (connection.lateBytes > WIDE_WINDOW) session.destroy(undefined, constants.NGHTTP2_FLOW_CONTROL_ERROR);
+      if (connection.lateBytes <= WIDE_WINDOW) return;
+      session.destroy(new Error('the client ignores the window'), constants.NGHTTP2_FLOW_CONTROL_ERROR);
     }
   }
 
@@ -89,7 +90,7 @@ export class UploadWindows {
     const sum = (this.#bulk.get(session) ?? 0) + bytes;
     this.#bulk.set(session, sum);
     if (!this.#isPeriodRunning) this.#beginPeriod();
-    if (sum < BULK_BYTES || this.#wide.size >= this.#places || this.#wide.has(session)) return;
+    if (sum < BULK_BYTES || this.#wide.size >= this.#slots || this.#wide.has(session)) return;
     this.#wide.set(session, { state: 'wide', backlogs: new Set(), lateBytes: 0 });
     session.settings({ initialWindowSize: WIDE_WINDOW });
     session.setLocalWindowSize(WIDE_WINDOW);

@@ -3,14 +3,15 @@
  * Nearly all requests are: protobuf libraries write fields in the order of their numbers, and most
  * names are ASCII. Knows the field numbers of event_store.proto.
  *
- * Invariant: it accepts only what `append-request.ts` accepts. It never rejects a request: all
- * others go there, and get their errors there.
+ * Invariant: it accepts only what `append-request.ts` accepts. Every other request falls back to
+ * that decoder, which reports the errors.
  */
 import { limits } from '../../domain/limits.ts';
+import { UUID_LENGTH } from '../../domain/validate-text.ts';
 import { assert } from '../../lib/assert.ts';
 import { readVarint } from '../../lib/varint.ts';
 
-/** Larger requests take more than a slice of the event loop. */
+/** Checking a larger request would block the event loop for too long. */
 export const CANONICAL_BYTES_MAX = 256 * 1024;
 
 /** Tag bytes of AppendEventRequest, of ExpectedVersion and of Event. */
@@ -18,11 +19,10 @@ export const REQUEST = { streamId: 0x0a, events: 0x12, expectedVersion: 0x1a } a
 export const VERSION = { any: 0x0a, noStream: 0x12, streamExists: 0x1a, revision: 0x20 } as const;
 export const EVENT = { id: 0x0a, type: 0x12, data: 0x1a, contentType: 0x22, metadata: 0x2a, tag: 0x32 } as const;
 
-const ID_BYTES = 36;
 /** The tag and length of the event and of its id, the id, and a type of one character. */
-const EVENT_BYTES_MIN = 4 + ID_BYTES + 3;
-/** A revision with at most 49 bits is a safe integer. */
-const REVISION_BYTES_MAX = 7;
+const EVENT_BYTES_MIN = 4 + UUID_LENGTH + 3;
+/** A varint of this length has at most 49 bits, so it is a safe integer. */
+export const NUMBER_BYTES_MAX = 7;
 const DOLLAR = 0x24;
 
 assert(CANONICAL_BYTES_MAX <= limits.eventBytes, 'no event of a canonical request is too large');
@@ -41,7 +41,7 @@ function kindOf(character: string): number {
 const idHashes = new Int32Array(limits.eventsPerAppend);
 const tagHashes = new Int32Array(limits.tagsPerEvent);
 
-/** A place in a message. A check that fails moves it to {@link FAILED}, and later ones fail too. */
+/** The read cursor. A check that fails moves it to {@link FAILED}, and later ones fail too. */
 let at = 0;
 const FAILED = 2 ** 30;
 
@@ -57,14 +57,14 @@ export function isCanonicalAppend(bytes: Uint8Array, start: number, end: number)
     idHashes[count++] = passEvent(bytes, enter(bytes, REQUEST.events, CANONICAL_BYTES_MAX, end));
   }
   if (has(bytes, REQUEST.expectedVersion, end)) {
-    passVersion(bytes, enter(bytes, REQUEST.expectedVersion, 1 + REVISION_BYTES_MAX, end));
+    passVersion(bytes, enter(bytes, REQUEST.expectedVersion, 1 + NUMBER_BYTES_MAX, end));
   }
   return at === end && count > 0 && areDistinct(idHashes, count);
 }
 
 /** Returns a hash of the id. */
 function passEvent(bytes: Uint8Array, end: number): number {
-  const idHash = passId(bytes, enter(bytes, EVENT.id, ID_BYTES, end));
+  const idHash = passId(bytes, enter(bytes, EVENT.id, UUID_LENGTH, end));
   passText(bytes, enter(bytes, EVENT.type, limits.eventTypeBytes, end));
   if (has(bytes, EVENT.data, end)) at = enter(bytes, EVENT.data, CANONICAL_BYTES_MAX, end);
   if (has(bytes, EVENT.contentType, end))
@@ -125,10 +125,10 @@ function passText(bytes: Uint8Array, end: number): number {
 function passId(bytes: Uint8Array, end: number): number {
   const start = at;
   at = FAILED;
-  if (end - start !== ID_BYTES) return 0;
+  if (end - start !== UUID_LENGTH) return 0;
   let hash = 0;
   let wrong = 0;
-  for (let i = 0; i < ID_BYTES; i += 1) {
+  for (let i = 0; i < UUID_LENGTH; i += 1) {
     const byte = bytes[start + i] ?? 0;
     wrong |= (ID_KINDS[byte] ?? 0) ^ (ID_PATTERN[i] ?? 0);
     hash = Math.imul(hash ^ byte, FNV_PRIME);
@@ -141,12 +141,15 @@ const FNV_PRIME = 0x0100_0193;
 /** Up to this many hashes, comparing all pairs is faster than sorting. */
 const PAIRWISE_MAX = 16;
 
-/** Different values with equal hashes only make the request take the usual way. */
+/** A hash collision only sends the request down the slow path. */
 function areDistinct(hashes: Int32Array, count: number): boolean {
-  const reach = count <= PAIRWISE_MAX ? count : 1;
-  if (reach < count) hashes.subarray(0, count).sort();
+  if (count > PAIRWISE_MAX) {
+    const sorted = hashes.subarray(0, count).sort();
+    for (let i = 1; i < count; i += 1) if (sorted[i - 1] === sorted[i]) return false;
+    return true;
+  }
   for (let i = 1; i < count; i += 1) {
-    for (let before = Math.max(0, i - reach); before < i; before += 1) if (hashes[before] === hashes[i]) return false;
+    for (let before = 0; before < i; before += 1) if (hashes[before] === hashes[i]) return false;
   }
   return true;
 }

@@ -4,9 +4,9 @@
  */
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { readVarint, varintEnd } from '../../lib/varint.ts';
-import { CANONICAL_BYTES_MAX, isCanonicalAppend } from './check-append.ts';
+import { CANONICAL_BYTES_MAX, isCanonicalAppend, NUMBER_BYTES_MAX } from './check-append.ts';
 
-/** Tag bytes of AppendSessionRequest. An append in its list has the first two as well. */
+/** Tag bytes of AppendSessionRequest. Items of `appends` use the first two too. */
 export const SESSION = { correlationId: 0x08, append: 0x12, appends: 0x1a } as const;
 
 /** Says whether all appends in a message are valid and canonical. Never throws. */
@@ -21,9 +21,8 @@ export const MESSAGE_CHECKS: ReadonlyMap<string, MessageCheck> = new Map<string,
   [appendUnordered.path, isCanonicalSessionRequest],
 ]);
 
-/** Longer varints are left to the core, whose reader may take them differently. */
+/** Longer varints are left to the core, whose reader may decode them differently. */
 const LENGTH_BYTES_MAX = 3;
-const NUMBER_BYTES_MAX = 7;
 
 function isCanonicalSessionRequest(message: Uint8Array): boolean {
   if (message.length > CANONICAL_BYTES_MAX) return false;

@@ -6,7 +6,7 @@ import type { Append, ExpectedVersion } from '../../domain/append.ts';
 import { CanonicalEvent } from '../../domain/canonical-event.ts';
 import type { FieldOffsets } from '../../domain/canonical-event.ts';
 import { readRepeatedText } from '../../lib/repeated-text.ts';
-import { readVarint, varintEnd } from '../../lib/varint.ts';
+import { fieldEnd, readVarint, varintEnd } from '../../lib/varint.ts';
 import { EVENT, REQUEST, VERSION } from './check-append.ts';
 
 /** The expected versions that have no value. */
@@ -28,9 +28,9 @@ export function readCanonicalAppend(message: Buffer, start: number, end: number)
     offsets.start = varintEnd(message, at + 1);
     offsets.end = at = fieldEnd(message, at);
     offsets.dataAt = fieldEnd(message, fieldEnd(message, offsets.start));
-    offsets.contentTypeAt = after(message, offsets.dataAt, EVENT.data);
-    offsets.metadataAt = after(message, offsets.contentTypeAt, EVENT.contentType);
-    offsets.tagsAt = after(message, offsets.metadataAt, EVENT.metadata);
+    offsets.contentTypeAt = after(message, offsets.dataAt, at, EVENT.data);
+    offsets.metadataAt = after(message, offsets.contentTypeAt, at, EVENT.contentType);
+    offsets.tagsAt = after(message, offsets.metadataAt, at, EVENT.metadata);
     events.push(new CanonicalEvent(message, offsets));
   }
   const expectedVersion = at < end ? readVersion(message, varintEnd(message, at + 1)) : VERSIONS.any;
@@ -43,12 +43,7 @@ function readVersion(message: Buffer, at: number): ExpectedVersion {
   return message[at] === VERSION.streamExists ? VERSIONS.streamExists : VERSIONS.any;
 }
 
-/** The offset after the length-delimited field at `at`. */
-function fieldEnd(message: Buffer, at: number): number {
-  return varintEnd(message, at + 1) + readVarint(message, at + 1);
-}
-
-/** The same for a field that the current event may leave out. */
-function after(message: Buffer, at: number, tag: number): number {
-  return at < offsets.end && message[at] === tag ? fieldEnd(message, at) : at;
+/** The offset after a field that an event may leave out. The event ends at `end`. */
+function after(message: Buffer, at: number, end: number, tag: number): number {
+  return at < end && message[at] === tag ? fieldEnd(message, at) : at;
 }

@@ -66,7 +66,7 @@ export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [C
     },
     message: (id, message, isLast, taken, isChecked) => {
       const call = calls.get(id);
-      // A message that was moved here is no Buffer any more, and the mark belongs to one object.
+      // A transferred message arrives as a Uint8Array. Wrap it first: marks go by identity.
       const bytes = asBuffer(message);
       if (isChecked) markChecked(bytes);
       if (call === undefined) memory.requests.release(taken);

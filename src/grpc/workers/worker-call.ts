@@ -1,6 +1,7 @@
 /**
  * One call in a worker. It passes the events of grpc-js to the core, and does what the core says.
- * It also validates appends. Its counterpart is `relayed-call.ts`. Must not know the pipeline.
+ * It also validates canonical appends. Its counterpart is `relayed-call.ts`. Must not know the
+ * pipeline.
  *
  * Invariant: after the core has asked for a message, the worker reads at most
  * {@link READ_AHEAD_BYTES} and one message more.

@@ -49,7 +49,7 @@ export class WorkerPool {
     const lender = new BudgetLender(requests);
     const setup = {
       ...settings,
-      windowBytes: settings.windowBytes / count,
+      uploadWindowBytes: settings.uploadWindowBytes / count,
       methods: methods.map(({ path, requestStream, responseStream }) => ({ path, requestStream, responseStream })),
       tls: tls === null ? null : cloneTls(tls),
       readsAtOnce: readsAtOnce(this.#options),

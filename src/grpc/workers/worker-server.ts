@@ -14,6 +14,7 @@ import { ConnectionGate } from '../../net/connection-gate.ts';
 import { CallTurns } from '../admission/call-turns.ts';
 import { http2StreamOf } from '../call-stream.ts';
 import { openTransport } from '../call-transport.ts';
+import type { MethodShape } from '../call-transport.ts';
 import { RequestIntake } from '../request-intake.ts';
 import { awaitCore } from './backlog.ts';
 import { deliver, Link } from './link.ts';
@@ -102,22 +103,23 @@ class CallRelay {
     this.#methods = new Map(setup.methods.map(({ path }, index) => [path, index]));
   }
 
-  readonly interceptor: ServerInterceptor = ({ path }, base) => {
+  readonly interceptor: ServerInterceptor = (shape, base) => {
     const intercepted = new ServerInterceptingCall(base);
     intercepted.start = () => {
-      this.#begin(base, defined(this.#methods.get(path), `the method ${path}`));
+      this.#begin(base, shape);
     };
     return intercepted;
   };
 
-  #begin(base: ServerInterceptingCallInterface, method: number): void {
+  #begin(base: ServerInterceptingCallInterface, shape: MethodShape): void {
     const { core } = this.#parts;
+    const method = defined(this.#methods.get(shape.path), `the method ${shape.path}`);
     const stream = http2StreamOf(base);
     // The client has reset the call already. The library would never report its end.
     if (stream.destroyed || stream.closed || stream.session === undefined) return;
     const session = this.#sessions.get(stream.session) ?? this.#open(stream.session, base);
     const id = ++this.#newestId;
-    const call = new WorkerCall(id, base, defined(this.#setup.methods[method], 'a method'), this.#parts);
+    const call = new WorkerCall(id, base, shape, this.#parts);
     this.calls.set(id, call);
     stream.on('close', () => {
       this.calls.delete(id);

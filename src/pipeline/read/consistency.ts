@@ -96,7 +96,7 @@ export async function awaitCatchUp(parts: ConsistencyParts, signal: AbortSignal)
 /** A local read promises nothing about new events, so a stalled disk must not hold it up. */
 export const GATHERED_WAIT_MILLIS = 100;
 
-/** Lets a local read at the leader see the appends that it has just acknowledged. */
+/** On the leader, waits briefly until the entries that it has gathered are applied. */
 async function awaitGathered({ store, clock }: ConsistencyParts, signal: AbortSignal): Promise<void> {
   const applied = store.applyGathered?.(signal) ?? null;
   if (applied === null) return;

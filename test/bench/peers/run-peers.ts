@@ -1,6 +1,6 @@
 /**
  * `npm run bench:peers`: compares us with other systems on this machine. All sync every write to
- * disk. They run side by side and take turns, so both sides of a comparison meet the same machine.
+ * disk. They run side by side and take turns, so both sides meet the same conditions.
  * Prints the median round of each comparison. A ratio above 1 means that we are better.
  *
  * npm run bench:peers -- [--seconds 2] [--rounds 3] [--warm-up 20]
@@ -32,11 +32,11 @@ const { values } = parseArgs({
 });
 const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 500 };
 const rounds = Number(values.rounds);
-/** For each kind of client. Programs that are compiled ahead need only a moment. */
+/** For each kind of client. Programs that are compiled ahead of time need only a moment. */
 const warmUpMillis = (system: SystemName): number => (isOurs(system) ? Number(values['warm-up']) * 1000 : 2000);
-/** A system counts as quiet below this share of a core, ... */
+/** A system counts as quiet below this share of a core. */
 const QUIET_SHARE = 0.15;
-/** ... or after this long. */
+/** The longest wait for that. */
 const QUIET_WAIT_MILLIS = 10_000;
 
 const comparisons = COMPARISONS.filter(({ theirs }) => values.only?.includes(theirs.system) ?? true);
@@ -46,17 +46,20 @@ if (comparisons.length === 0 || !(timing.millis > 0 && rounds >= 1 && warmUpMill
   );
   process.exit(2);
 }
-const cases = Map.groupBy(new Set(comparisons.flatMap(({ ours, theirs }) => [ours, theirs])), ({ system }) => system);
+const allCases = new Set(comparisons.flatMap(({ ours, theirs }) => [ours, theirs]));
+const cases = Map.groupBy(allCases, ({ system }) => system);
 const results = new Map<Case, Figures[]>();
 const running = new Map<SystemName, RunningPeer & Servers>();
 const directory = mkdtempSync(join(tmpdir(), 'graveyar-peers-'));
+// PostgreSQL runs as a user of its own.
+chmodSync(directory, 0o755);
 
 await installPackages();
 try {
   for (const [system, ofSystem] of cases) await startAndWarmUp(system, ofSystem);
   for (let round = 1; round <= rounds; round++) {
     console.error(`round ${round} of ${rounds}`);
-    for (const one of new Set(comparisons.flatMap(({ ours, theirs }) => [ours, theirs]))) await measureCase(one);
+    for (const one of allCases) await measureCase(one);
   }
 } finally {
   for (const { end } of running.values()) await end();
@@ -88,12 +91,10 @@ async function startAndWarmUp(system: SystemName, ofSystem: readonly Case[]): Pr
   const before = childUsage().map(({ pid }) => pid);
   const own = join(directory, system);
   mkdirSync(own);
-  // PostgreSQL runs as a user of its own.
-  chmodSync(directory, 0o755);
   const peer = await SYSTEMS[system](own);
   const servers = { ...peer, pids: childUsage().flatMap(({ pid }) => (before.includes(pid) ? [] : pid)) };
   running.set(system, servers);
-  // V8 optimizes a function after many calls. Small groups give the code of groups the most.
+  // V8 optimizes a function after many calls. Low concurrency runs the per-group code most often.
   for (const load of new Set(ofSystem.map((one) => one.load))) {
     const shape = { inFlight: 4, eventsEach: 1, warmUpMillis: 0, millis: warmUpMillis(system) };
     await measure(load, servers, shape);
@@ -130,7 +131,8 @@ function print({ what, goal, ...sides }: Comparison): void {
       sides.ours.halfOf === undefined ? ours.perSecond / theirs.perSecond : theirs.p99Millis / ours.p99Millis;
     return { ours, theirs, ratio };
   });
-  const ratios = all.sort((a, b) => a.ratio - b.ratio).map(({ ratio }) => ratio);
+  all.sort((a, b) => a.ratio - b.ratio);
+  const ratios = all.map(({ ratio }) => ratio);
   const { ours, theirs, ratio } = defined(all[Math.floor((all.length - 1) / 2)], 'a round');
   const against = running.get(sides.theirs.system)?.version;
   if (values.json) {

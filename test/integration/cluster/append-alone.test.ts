@@ -27,13 +27,13 @@ it.each([
   [['a'], true],
   [['a', 'b', 'c'], false],
 ])('with the members %j, a write to a fast disk blocks: %s', async (names, blocks) => {
-  const written = vi.spyOn(BlockingWrites.prototype, 'written');
+  const written = vi.spyOn(BlockingWrites.prototype, 'recordWrite');
   const persist = vi.spyOn(RaftLogStore.prototype, 'persist');
   const cluster = await start(names);
   for (let id = 0; id < 5; id++) {
     // The disks of tests are as slow as the machine is busy.
     for (const member of new Set(written.mock.contexts as BlockingWrites[])) {
-      for (let i = 0; i < 100; i++) member.written(0);
+      for (let i = 0; i < 100; i++) member.recordWrite(0);
     }
     await cluster.append(id);
   }
@@ -68,7 +68,7 @@ it.each(['local', 'linearizable'] as const)('a %s read at the leader sees what i
   expect(store.appliedEnd).toBe(end);
 });
 
-it('a local read does not wait long for a state that stalls', async () => {
+it('a local read waits only briefly when applying stalls', async () => {
   const { store, end, clock, read } = await gatheringLeader();
   const stalled = Promise.withResolvers<undefined>();
   vi.spyOn(EventState.prototype, 'apply').mockImplementationOnce(async function (this: EventState, entries) {

@@ -5,6 +5,7 @@ import type { ClientHttp2Session, ServerHttp2Stream } from 'node:http2';
 import { connect } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
+import { BLOCK_BYTES } from '../../../src/grpc/admission/unread-data.ts';
 import {
   BACKLOG_BYTES,
   BULK_BYTES,
@@ -27,13 +28,15 @@ const windowOf = (session: ClientHttp2Session): number | undefined => session.re
 const roundTrip = (session: ClientHttp2Session): Promise<unknown> => new Promise((resolve) => session.ping(resolve));
 
 /** A server that reads the streams of POST requests, and leaves those of PUT requests unread. */
-async function start(places: number) {
+async function start(slots: number) {
   const clock = new ManualClock();
-  const windows = new UploadWindows(clock, places * WIDE_CONNECTION_BYTES);
+  const windows = new UploadWindows(clock, slots * WIDE_CONNECTION_BYTES);
   const unread: ServerHttp2Stream[] = [];
   const server = createServer({ maxSessionMemory: 1_000 }).on('stream', (stream: ServerHttp2Stream, headers) => {
     windows.follow(stream);
-    stream.on('error', () => undefined).once('end', () => stream.destroyed || stream.respond({}, { endStream: true }));
+    stream
+      .on('error', () => undefined)
+      .once('end', () => stream.destroyed || stream.closed || stream.respond({}, { endStream: true }));
     if (headers[':method'] === 'PUT') unread.push(stream);
     else stream.resume();
   });
@@ -72,7 +75,7 @@ it('widens a connection after a large append, and leaves one with a small append
   expect(await append(BULK_BYTES)).toEqual([0, WIDE_WINDOW]);
 });
 
-it('gives the place of a connection that has become quiet, or has closed, to another', async () => {
+it('gives the slot of a connection that has become quiet, or has closed, to another', async () => {
   const { clock, open } = await start(1);
   const [first, second, third] = [await open(), await open(), await open()];
   for (const session of [first, second]) await upload(session, 2 * BULK_BYTES);
@@ -86,7 +89,7 @@ it('gives the place of a connection that has become quiet, or has closed, to ano
   await upload(second, 2 * BULK_BYTES);
   expect(windowOf(second)).toBe(WIDE_WINDOW);
   second.destroy();
-  await eventually('the place to be free', async () => {
+  await eventually('the slot to be free', async () => {
     clock.advance(PERIOD_MILLIS);
     await upload(third, 2 * BULK_BYTES);
     return windowOf(third) === WIDE_WINDOW;
@@ -98,17 +101,17 @@ it('narrows a connection with three unread streams, which all finish once they a
   const [session, other] = [await open(), await open()];
   await upload(session, 2 * BULK_BYTES);
   const uploads = [1, 2].map(() => upload(session, 2 * WIDE_WINDOW, 'PUT'));
-  await eventually('two whole windows to arrive', () => buffered() >= 2 * WIDE_WINDOW);
+  await eventually('two whole windows to arrive', () => buffered() >= 2 * (WIDE_WINDOW - BLOCK_BYTES));
   await roundTrip(session);
   expect(windowOf(session)).toBe(WIDE_WINDOW);
   uploads.push(...Array.from({ length: 30 }, () => upload(session, 2 * WIDE_WINDOW, 'PUT')));
   await eventually('the narrow window', () => windowOf(session) === NARROW_WINDOW);
-  // The backlogs keep the place.
+  // The backlogs keep the slot.
   await roundTrip(session);
   clock.advance(PERIOD_MILLIS);
   await upload(other, 2 * BULK_BYTES);
   expect(windowOf(other)).toBe(NARROW_WINDOW);
-  expect(buffered()).toBeLessThan(WIDE_CONNECTION_BYTES + uploads.length * BACKLOG_BYTES);
+  expect(buffered()).toBeLessThan(WIDE_CONNECTION_BYTES + uploads.length * 2 * NARROW_WINDOW);
   for (const stream of unread) stream.resume();
   await Promise.all(uploads);
   expect([session.closed, unread.filter(({ readableEnded }) => readableEnded).length]).toEqual([false, uploads.length]);

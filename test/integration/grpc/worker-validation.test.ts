@@ -1,24 +1,24 @@
 // Workers validate canonical appends, so that the core does not have to.
-import { expect, it, vi } from 'vitest';
-import { isCanonicalAppend } from '../../../src/grpc/canonical/check-append.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { CanonicalEvent } from '../../../src/domain/canonical-event.ts';
+import { isChecked } from '../../../src/grpc/canonical/checked-messages.ts';
 import { planWorkers } from '../../../src/server/worker-plan.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 
-// Only this thread, the core, has the spy.
-vi.mock('../../../src/grpc/canonical/check-append.ts', { spy: true });
-
 it.each([
-  [0, 4],
-  [1, 0],
-])('with %i workers, the core checks %i of four valid appends, and rejects invalid ones', async (workers, checks) => {
-  const service = await serviceOfTest({ workers: planWorkers({ workers, garbage: 2 ** 28 }) });
-  const client = service.client();
+  [0, false],
+  [1, true],
+])('with %i workers, valid appends arrive checked: %s; invalid ones are rejected', async (workers, areChecked) => {
+  const client = (await serviceOfTest({ workers: planWorkers({ workers, garbage: 2 ** 28 }) })).client();
   const session = client.session();
-  vi.mocked(isCanonicalAppend).mockClear();
+  // The pipeline asks each event for its size.
+  const sized = vi.spyOn(CanonicalEvent.prototype, 'valueBytes', 'get');
+  onTestFinished(() => sized.mockRestore());
   await client.append('s', [{ type: 'unary' }]);
   await client.append('s', [{ type: 'moved to the core without a copy', data: Buffer.alloc(200_000) }]);
   await Promise.all([session.append('s', [{ type: 'first' }]), session.append('s', [{ type: 'second' }])]);
-  expect(isCanonicalAppend).toHaveBeenCalledTimes(checks);
+  const events = [...new Set(sized.mock.contexts as CanonicalEvent[])];
+  expect(events.map(({ source }) => isChecked(source))).toEqual(Array(4).fill(areChecked));
   const outcomes = await Promise.allSettled(['s', '$s'].map((streamId) => session.append(streamId, [{ type: 't' }])));
   expect(outcomes).toMatchObject([{ value: { firstRevision: 4 } }, { reason: { field: 'append.stream_id' } }]);
   await session.close();

@@ -34,3 +34,11 @@ describe('the message assembler', () => {
     expect(() => new MessageAssembler(BYTES_MAX).write(header(BYTES_MAX + 1))).toThrow('at most 1048576');
   });
 });
+
+it('keeps no chunk, which could be one byte of a large buffer', () => {
+  const assembler = new MessageAssembler(1_000_000);
+  const message = Buffer.concat([Buffer.of(0, 0, 0x05, 0, 0), Buffer.alloc(0x05_0000, 'abc')]);
+  const chunk = Buffer.alloc(1);
+  const complete = [...message].flatMap((byte) => assembler.write(chunk.fill(byte)));
+  expect(complete.map((one) => one.equals(message))).toEqual([true]);
+});

@@ -1,4 +1,4 @@
-// Canonical requests skip decoding and the validators, so nothing may tell the two ways apart.
+// Canonical requests skip decoding and the validators, so both paths must give identical results.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Append } from '../../../../src/domain/append.ts';
@@ -83,7 +83,7 @@ describe('a canonical request', () => {
     );
   });
 
-  it('is recognized after any change of one byte only if it is still valid', () => {
+  it('is accepted after a one-byte mutation only if it is still valid', () => {
     const full = event({ data: Buffer.of(1), contentType: 'c', metadata: Buffer.of(2), tags: ['a', 'b'] });
     const expectedVersion = { kind: { $case: 'revision', revision: 300 } } as const;
     const wire = encode({ streamId: 's', events: [full, event({ id: eventId(2) })], expectedVersion });
@@ -98,7 +98,7 @@ describe('a canonical request', () => {
     expect(accepted).toBeGreaterThan(1_000);
   });
 
-  it('is recognized after random damage only if it is still valid', () => {
+  it('is accepted after random mutations only if it is still valid', () => {
     fc.assert(
       fc.property(asciiAppendRequest, damages, (message, changes) => {
         expectSameEffects(damaged(encode({ ...message, events: message.events.slice(0, 2) }), changes));
@@ -119,7 +119,7 @@ describe('a canonical request', () => {
     expect([expectSameEffects(make(limit)), expectSameEffects(make(limit + 1))]).toEqual([true, false]);
   });
 
-  it.each([2, 16, 17, 32])('has no id and no tag twice among %i', (count) => {
+  it.each([2, 16, 17, 32])('falls back on a duplicate id or tag among %i', (count) => {
     const repeating = [...numbered(count - 1), eventId(0)];
     expect(isCanonical(request(numbered(count).map((id) => event({ id }))))).toBe(true);
     expect(isCanonical(request(repeating.map((id) => event({ id }))))).toBe(false);
@@ -147,7 +147,7 @@ describe('a message of a session that a worker has checked', () => {
     return appends;
   }
 
-  it('is read as by the generated code, even if it was damaged before', () => {
+  it('is decoded as by the generated code, even after mutations', () => {
     const listed = fc.record({ correlationId: fc.nat(), append: asciiAppendRequest });
     const messages = fc.array(listed, { minLength: 1, maxLength: 2 }).chain((appends) => {
       const short = appends.map((one) => ({ ...one, append: { ...one.append, events: [event()] } }));

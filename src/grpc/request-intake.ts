@@ -160,8 +160,10 @@ export class RequestIntake {
     if (stream[ASSEMBLED] === true) return arrival;
     stream[ASSEMBLED] = true;
     // The library's decoder is between messages: it gets this chunk only after this listener.
-    call.decodeWith(new MessageAssembler(this.#messageBytesMax));
+    const assembler = new MessageAssembler(this.#messageBytesMax);
+    call.decodeWith(assembler);
     stream.once('close', () => {
+      assembler.discard();
       this.#forget(stream);
     });
     return arrival;

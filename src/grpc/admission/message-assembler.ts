@@ -51,6 +51,15 @@ export class MessageAssembler {
     return complete;
   }
 
+  /**
+   * Drops the unfinished message. A large one is freed at once, because clients can abandon uploads
+   * faster than garbage is collected.
+   */
+  discard(): void {
+    const bytes = this.#take();
+    if (bytes.length > TRUSTED_BYTES) (bytes.buffer as ArrayBuffer).transfer(0);
+  }
+
   #readLength(next: Buffer): number | null {
     if (this.#arrived + next.length < HEADER_BYTES) return null;
     const header =

@@ -1,6 +1,6 @@
 // Messages are the same, however their bytes are divided into chunks.
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MessageAssembler } from '../../../../src/grpc/admission/message-assembler.ts';
 import { framed } from '../../../support/grpc/framed.ts';
 import { runs } from '../../../support/runs.ts';
@@ -41,4 +41,16 @@ it('keeps no chunk, which could be one byte of a large buffer', () => {
   const chunk = Buffer.alloc(1);
   const complete = [...message].flatMap((byte) => assembler.write(chunk.fill(byte)));
   expect(complete.map((one) => one.equals(message))).toEqual([true]);
+});
+
+it('frees a large unfinished message at once, but not one that it has returned', () => {
+  const assembler = new MessageAssembler(BYTES_MAX);
+  const message = framed(Buffer.alloc(BYTES_MAX, 1));
+  const transfer = vi.spyOn(ArrayBuffer.prototype, 'transfer');
+  onTestFinished(() => transfer.mockRestore());
+  const [complete] = assembler.write(message);
+  assembler.discard();
+  assembler.write(message.subarray(0, -1));
+  assembler.discard();
+  expect([complete?.equals(message), transfer.mock.calls]).toEqual([true, [[0]]]);
 });

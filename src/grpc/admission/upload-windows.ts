@@ -75,9 +75,13 @@ export class UploadWindows {
     if (isBulk) this.#countBulk(session, bytes);
     const connection = hasBacklog ? this.#wide.get(session) : undefined;
     if (connection === undefined) return;
-    connection.backlogs.add(stream);
+    if (!connection.backlogs.has(stream)) {
+      connection.backlogs.add(stream);
+      // In every state: the set must not keep the buffers of closed streams alive.
+      pruneBacklogs(connection);
+    }
     if (connection.state === 'wide') {
-      if (countBacklogs(connection) > BACKLOGS_MAX) narrow(session, connection);
+      if (connection.backlogs.size > BACKLOGS_MAX) narrow(session, connection);
     } else if (connection.state === 'narrowing') {
       // The window of the connection limits what was sent before the client got the new setting.
       connection.lateBytes += bytes;
@@ -100,7 +104,7 @@ export class UploadWindows {
     this.#isPeriodRunning = true;
     this.#clock.setTimer(PERIOD_MILLIS, () => {
       for (const [session, connection] of this.#wide) {
-        if (session.destroyed || (connection.state === 'narrow' && countBacklogs(connection) === 0)) {
+        if (session.destroyed || (connection.state === 'narrow' && pruneBacklogs(connection) === 0)) {
           this.#wide.delete(session);
         } else if (connection.state === 'wide' && (this.#bulk.get(session) ?? 0) < BULK_BYTES) {
           narrow(session, connection);
@@ -113,8 +117,8 @@ export class UploadWindows {
   }
 }
 
-/** Also forgets the streams that have caught up. */
-function countBacklogs({ backlogs }: WideConnection): number {
+/** Forgets the streams that have caught up or closed. Returns how many are left. */
+function pruneBacklogs({ backlogs }: WideConnection): number {
   for (const stream of backlogs)
     if (stream.destroyed || stream.readableLength <= BACKLOG_BYTES) backlogs.delete(stream);
   return backlogs.size;

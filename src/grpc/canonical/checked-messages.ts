@@ -6,7 +6,7 @@ import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { readVarint, varintEnd } from '../../lib/varint.ts';
 import { CANONICAL_BYTES_MAX, isCanonicalAppend, NUMBER_BYTES_MAX } from './check-append.ts';
 
-/** Tag bytes of AppendSessionRequest. Items of `appends` use the first two too. */
+/** Tag bytes of AppendSessionRequest. Items of `appends` also use the first two. */
 export const SESSION = { correlationId: 0x08, append: 0x12, appends: 0x1a } as const;
 
 /** Says whether all appends in a message are valid and canonical. Never throws. */

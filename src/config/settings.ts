@@ -145,7 +145,7 @@ export const settings = {
   workers: integerOrAutoSetting(
     "how many threads serve the connections of clients; 0 leaves that to the main thread; auto: the container's or the machine's cores minus 2, at most 4, and at most one for each 768MiB of memory",
     { min: 0, max: 64 },
-    'auto',
+    0,
   ),
   tlsDirectory: optionalTextSetting(
     'directory with ca.crt, tls.crt and tls.key (graveyar certs create), for clients and members; the other TLS settings override it',

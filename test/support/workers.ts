@@ -7,5 +7,5 @@ const setting = process.env['TEST_WORKERS'];
 /** The number of workers of a server that runs in the test's own process. */
 export const TEST_WORKERS = Number(setting ?? 0);
 
-/** For a server process. Always set, so that tests do not depend on the number of cores. */
+/** The same for a server process. */
 export const WORKERS_ENVIRONMENT: Readonly<Record<string, string>> = { GRAVEYAR_WORKERS: setting ?? '0' };

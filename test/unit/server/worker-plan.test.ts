@@ -22,9 +22,9 @@ describe('workers', () => {
     expect(countWorkers('auto', memory * MiB, machine(cores))).toBe(count);
   });
 
-  it('are set to auto or a number, and are auto by default', () => {
+  it('are set to auto or a number, and there are none by default', () => {
     const workers = (flags: Record<string, string>) => loadSettings({ flags, environment: {}, file: null }).workers;
-    expect([{}, { workers: 'auto' }, { workers: '64' }].map(workers)).toEqual(['auto', 'auto', 64]);
+    expect([{}, { workers: 'auto' }, { workers: '64' }].map(workers)).toEqual([0, 'auto', 64]);
     expect(() => workers({ workers: '65' })).toThrow('the configuration has an error');
   });
 

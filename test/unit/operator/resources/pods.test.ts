@@ -77,7 +77,7 @@ describe('pods', () => {
       const { reclaimRate, diskReserve } = spec.settings;
       if (reclaimRate !== undefined) expect(settings.reclaimRate).toBe(bytesOf(reclaimRate));
       expect(settings.diskReserve).toBe(diskReserve === undefined ? null : bytesOf(diskReserve));
-      expect(settings.workers).toBe(spec.settings.workers ?? 'auto');
+      expect(settings.workers).toBe(spec.settings.workers ?? 0);
     });
   });
 

@@ -11,7 +11,7 @@ import { cacheDirectory } from '../tooling/kubernetes/go-programs.ts';
 
 export const PROGRAMS = join(import.meta.dirname, 'programs');
 export const BUILD_MILLIS = 30 * 60_000;
-export const NPM_INSTALL = 'npm install --no-audit --no-fund';
+const NPM_INSTALL = 'npm install --no-audit --no-fund';
 const CACHE = join(cacheDirectory(), 'kurrent');
 
 /** The command line of a program. */
@@ -31,7 +31,7 @@ export async function run(cwd: string, [command = '', ...args]: readonly string[
 }
 
 /** A copy of the manifest's folder, in which `install` has run once. */
-export async function installed(manifest: string, install: string): Promise<string> {
+async function installed(manifest: string, install: string): Promise<string> {
   const hash = createHash('sha256')
     .update(readFileSync(join(PROGRAMS, manifest)))
     .digest('hex');
@@ -43,7 +43,7 @@ export async function installed(manifest: string, install: string): Promise<stri
 }
 
 /** The directory with the Python SDK, its dependencies and our programs. */
-export function installPython(): Promise<string> {
+function installPython(): Promise<string> {
   return installed('python/requirements.txt', 'python3 -m pip install --no-compile --target . -r requirements.txt');
 }
 

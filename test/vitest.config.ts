@@ -1,18 +1,48 @@
-// How the tests run. Deadlines are generous because machines are shared and busy.
+// Which test files form which project. `tooling/scripts/run-tests.ts` says which script runs which
+// projects. A file belongs to the first list that names it. Deadlines are generous because machines
+// are shared and busy.
 import { defineConfig } from 'vitest/config';
+import type { TestProjectInlineConfiguration } from 'vitest/config';
 
-/** Tests that need a Cassandra or other languages run on demand: `test:cql`, `test:kurrent`. */
-const ON_DEMAND = ['cql', 'kurrent']
-  .filter((name) => process.env[name.toUpperCase()] !== '1')
-  .map((name) => `test/${name}/**`);
-const SHARED_WORKERS = ['test/unit/**/*.test.ts', 'test/tidy/**/*.test.ts'];
-/** These run a second time, against servers with worker threads. `test:workers` runs many more. */
-const WITH_WORKER_THREADS = [
-  'test/contract/grpc/{calls,connections,forwarding,standard-services}.test.ts',
-  'test/contract/kurrent/{hostile-requests,protocol}.test.ts',
-  'test/contract/security/{certificates,groups,strangers,user-limits}.test.ts',
-  'test/integration/grpc/{broken-calls,kept-memory,reset-calls}.test.ts',
+/** These change nothing outside themselves, so they can share a worker. */
+const UNIT = ['test/unit/**', 'test/tidy/**'];
+/** These need the whole machine. */
+const END_TO_END = ['test/e2e/**'];
+/** These take long to set up, and run only when a filter names them. */
+const ON_DEMAND = ['test/cql/**', 'test/kurrent/**'];
+/** These need more than Node: root, Java, Kubernetes, openssl, or data outside the repository. */
+const SYSTEM = [
+  'test/{operator,chart,tooling,abuse,chaos}/**',
+  'test/**/full-disk',
+  'test/cli/{certs,serve,wrong-input}',
+  'test/cluster/cassandra',
+  'test/integration/server/offered-tls',
+  'test/raft/conformance',
 ];
+/** With the unit tests, these cover every layer in a few minutes. */
+const QUICK = [
+  'test/{contract,integration,raft}/**',
+  'test/cli/{commands,stream}',
+  'test/cluster/failover',
+  'test/simulation/{reach,regressions}',
+];
+/** These run a second time, against servers with a worker thread. */
+const WITH_WORKER_THREADS = [
+  'test/contract/grpc/{calls,connections,forwarding,standard-services}',
+  'test/contract/kurrent/{hostile-requests,protocol}',
+  'test/contract/security/{certificates,groups,strangers,user-limits}',
+  'test/integration/grpc/{broken-calls,kept-memory,reset-calls}',
+];
+
+const globs = (names: readonly string[]): string[] =>
+  names.map((name) => (name.endsWith('/**') ? `${name}/*.test.ts` : `${name}.test.ts`));
+
+type Options = NonNullable<TestProjectInlineConfiguration['test']>;
+
+function project(name: string, own: string[], others: string[], options: Options = {}): TestProjectInlineConfiguration {
+  const forks: Options = { pool: 'forks', globalSetup: ['test/tooling/native-libraries.ts'] };
+  return { extends: true, test: { name, include: globs(own), exclude: globs(others), ...forks, ...options } };
+}
 
 // The tests start the program hundreds of times. With this cache, a start takes less than half of
 // the processor time.
@@ -30,34 +60,14 @@ export default defineConfig({
     reporters: ['default'],
     passWithNoTests: false,
     projects: [
-      {
-        extends: true,
-        // These tests change nothing outside themselves, so files can share a worker. Starting a
-        // worker takes longer than most files.
-        test: { name: 'unit', include: SHARED_WORKERS, pool: 'threads', isolate: false },
-      },
-      {
-        extends: true,
-        // Each file gets its own process.
-        test: {
-          name: 'system',
-          include: ['test/**/*.test.ts'],
-          // Vitest does not apply --exclude to projects.
-          exclude: [...SHARED_WORKERS, ...ON_DEMAND, ...(process.env['END_TO_END'] === 'later' ? ['test/e2e/**'] : [])],
-          pool: 'forks',
-          globalSetup: ['test/tooling/native-libraries.ts'],
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'workers',
-          include: WITH_WORKER_THREADS,
-          env: { TEST_WORKERS: '1' },
-          pool: 'forks',
-          globalSetup: ['test/tooling/native-libraries.ts'],
-        },
-      },
+      // Starting a worker takes longer than most unit test files.
+      project('unit', UNIT, [], { pool: 'threads', isolate: false, globalSetup: [] }),
+      project('e2e', END_TO_END, []),
+      project('on-demand', ON_DEMAND, [], { fileParallelism: false }),
+      project('system', SYSTEM, UNIT),
+      project('quick', QUICK, SYSTEM),
+      project('long', ['test/**'], [...UNIT, ...END_TO_END, ...ON_DEMAND, ...SYSTEM, ...QUICK]),
+      project('workers', WITH_WORKER_THREADS, [], { env: { TEST_WORKERS: '1' } }),
     ],
   },
 });

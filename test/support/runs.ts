@@ -1,6 +1,6 @@
 /**
- * How many random cases a property is tested with. `npm test` runs all of them; a manual run only a
- * fifth, so the unit tests finish within seconds.
+ * How many random cases a property is tested with. A whole run takes all of them; a run with a
+ * filter only a fifth, so the unit tests finish within seconds.
  */
 
 const isThorough = process.env['THOROUGH'] === '1';

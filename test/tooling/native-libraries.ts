@@ -1,7 +1,6 @@
 /**
  * Ensures that the RocksDB binding loads before any test runs. It needs the system library
- * libatomic, which slim images lack. On Debian, root installs it; otherwise the error says what to
- * do.
+ * libatomic, which slim images lack. Only `npm run test:system` installs it.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -24,20 +23,21 @@ function run(command: string, ...args: string[]): void {
   if (result.status !== 0) throw new Error(`${command} ${args.join(' ')} failed`);
 }
 
+/** Installs libatomic if the binding lacks it, and this is root on Debian. */
+export function installNativeLibraries(): void {
+  if (process.getuid?.() !== 0 || !existsSync('/usr/bin/apt-get') || loadFailure()?.includes('libatomic') !== true)
+    return;
+  run('apt-get', 'update');
+  run('apt-get', 'install', '--yes', '--no-install-recommends', 'libatomic1');
+}
+
 /**
  * Throws if the binding cannot be loaded, and says what to do. Vitest calls it once before all
  * files.
  */
-export default function ensureNativeLibraries(): void {
+export default function checkNativeLibraries(): void {
   const failure = loadFailure();
   if (failure === null) return;
   if (!failure.includes('libatomic')) throw new Error(`the RocksDB binding does not load:\n${failure}`);
-  if (process.getuid?.() !== 0 || !existsSync('/usr/bin/apt-get')) {
-    throw new Error('the RocksDB binding needs libatomic; install it (Debian: apt-get install libatomic1)');
-  }
-  console.log('installing libatomic1, which the RocksDB binding needs');
-  run('apt-get', 'update');
-  run('apt-get', 'install', '--yes', '--no-install-recommends', 'libatomic1');
-  const still = loadFailure();
-  if (still !== null) throw new Error(`the RocksDB binding does not load, although libatomic1 is installed:\n${still}`);
+  throw new Error('the RocksDB binding needs libatomic; install it (Debian: apt-get install libatomic1)');
 }

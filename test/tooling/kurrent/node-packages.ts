@@ -1,14 +1,13 @@
 /**
  * Installs the published SDKs of other event stores for Node, at fixed versions. They are not
  * dependencies of the project, because only these tests use them, and one of them has a part with
- * terms of its own. A cache directory keeps them.
+ * terms of its own. A cache in `node_modules` keeps them.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { cacheDirectory } from '../kubernetes/go-programs.ts';
 
 /** The packages and their versions. */
 export const NODE_PACKAGES = {
@@ -18,19 +17,20 @@ export const NODE_PACKAGES = {
 
 export type NodePackage = keyof typeof NODE_PACKAGES;
 
+const CACHE = join(import.meta.dirname, '../../../node_modules/.cache/sdks');
 const INSTALL_MILLIS = 5 * 60_000;
 
 /** Loads a package, and installs it first if necessary. */
 export async function loadNodePackage(name: NodePackage): Promise<unknown> {
-  const directory = join(cacheDirectory(), `${name.replace(/\W+/gu, '-').slice(1)}-${NODE_PACKAGES[name]}`);
+  const directory = join(CACHE, `${name.replace(/\W+/gu, '-').slice(1)}-${NODE_PACKAGES[name]}`);
   if (!existsSync(directory)) await install(name, directory);
   return createRequire(join(directory, 'package.json'))(name);
 }
 
 /** Another test may install the same package. The first that is complete wins. */
 async function install(name: NodePackage, directory: string): Promise<void> {
-  mkdirSync(cacheDirectory(), { recursive: true });
-  const scratch = mkdtempSync(join(cacheDirectory(), 'installing-'));
+  mkdirSync(CACHE, { recursive: true });
+  const scratch = mkdtempSync(join(CACHE, 'installing-'));
   try {
     writeFileSync(
       join(scratch, 'package.json'),

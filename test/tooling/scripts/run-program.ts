@@ -1,0 +1,56 @@
+/**
+ * `npm run bench|chaos|simulate -- [NAME] [ARGUMENTS]`: becomes the program of that name. Lists the
+ * names if the name is unknown, or missing where there is no default.
+ */
+import { join } from 'node:path';
+
+type Programs = Readonly<Record<string, readonly [path: string, purpose: string]>>;
+
+/** The empty name is the default. */
+const SCRIPTS: Readonly<Record<string, Programs>> = {
+  bench: {
+    peers: ['bench/peers/run-peers.ts', 'appends, compared with etcd, NATS, UmaDB and PostgreSQL'],
+    reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],
+    failover: ['bench/failover.ts', 'time from killing the leader to the next append'],
+    recovery: ['bench/recovery.ts', 'time to recover from network partitions'],
+    growth: ['bench/growth.ts', 'a large store, compared with an empty one'],
+    reclaim: ['bench/reclaim.ts', 'disk space freed after deletions, and the cost to appends'],
+    import: ['bench/import.ts', 'a large import, and the restart after it'],
+    groups: ['bench/groups/run-groups.ts', 'consumer groups'],
+    kurrent: ['bench/kurrent.ts', 'the KurrentDB API, compared with our own'],
+    security: ['bench/security.ts', 'the cost of TLS, tokens and JWTs'],
+    'worst-delay': ['bench/worst-delay.ts', 'how long one caller can delay the appends of others'],
+    cql: ['bench/cql/run-cql-bench.ts', 'the CQL engine on three Cassandra nodes'],
+    stages: ['bench/stages.ts', 'processor time of each stage of an append, with and without workers'],
+    grpc: ['bench/grpc/append.ts', 'the API layer, compared with an empty handler'],
+    session: ['bench/grpc/session.ts', 'append sessions, batches and reads of the SDK'],
+    pipeline: ['bench/append-pipeline.ts', 'the append pipeline alone'],
+    subscriptions: ['bench/subscriptions.ts', 'subscriptions alone'],
+    state: ['bench/event-state.ts', 'the state in RocksDB alone'],
+    log: ['bench/segment-log.ts', 'the log alone'],
+    raft: ['raft/bench.ts', 'the Raft core alone'],
+  },
+  chaos: {
+    '': ['chaos/run-chaos.ts', 'faults on the members of a cluster'],
+    cql: ['chaos/cql/run-cql-chaos.ts', 'faults on servers and on their Cassandra nodes'],
+    groups: ['chaos/run-groups-soak.ts', 'restarts of consumers and members, for a long time'],
+  },
+  simulate: {
+    '': ['simulation/campaign/simulate.ts', 'Raft cores or whole members'],
+    cql: ['simulation/cql/simulate-cql.ts', 'servers over a model of a CQL database'],
+  },
+};
+
+const [script = '', ...args] = process.argv.slice(2);
+const programs = SCRIPTS[script] ?? {};
+const name = args[0]?.startsWith('-') === false ? (args.shift() ?? '') : '';
+const program = Object.hasOwn(programs, name) ? programs[name] : undefined;
+if (program === undefined) {
+  console.log(`${name === '' ? '' : `there is no "${name}"\n`}usage: npm run ${script} -- NAME [ARGUMENTS]\n`);
+  for (const [each, [, purpose]] of Object.entries(programs))
+    console.log(`  ${(each || '(none)').padEnd(15)}${purpose}`);
+  process.exitCode = name === '' ? 0 : 2;
+} else {
+  // The program takes over this process, so it gets the signals and cleans up after itself.
+  process.execve?.(process.execPath, [process.execPath, join(import.meta.dirname, '../..', program[0]), ...args]);
+}

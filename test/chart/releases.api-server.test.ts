@@ -92,7 +92,7 @@ describe('a cluster', () => {
     expect(notes).toContain('helm test store --namespace shop');
     expect(await specOf(CLUSTER)).toMatchObject({
       replicas: 3,
-      image: { reference: 'graveyar_db:0.1.0' },
+      image: { reference: 'graveyar_db:0.2.0' },
       settings: { logLevel: 'info' },
     });
 
@@ -106,7 +106,7 @@ describe('a cluster', () => {
     await ofCluster('rollback', '1');
     expect(await specOf(CLUSTER)).toMatchObject({
       replicas: 3,
-      image: { reference: 'graveyar_db:0.1.0' },
+      image: { reference: 'graveyar_db:0.2.0' },
       settings: { logLevel: 'info' },
     });
 
@@ -177,14 +177,14 @@ describe('the operator', () => {
   it('is upgraded with its definition, and rolled back', async () => {
     const image = async (): Promise<string> =>
       JSON.stringify(await specOf(OPERATOR)).match(/"image":"([^"]*)"/)?.[1] ?? '';
-    expect(await image()).toBe('graveyar_db:0.1.0');
+    expect(await image()).toBe('graveyar_db:0.2.0');
     // Simulates the definition of an older release.
     await plane.api.patch(DEFINITION, { spec: { names: { shortNames: null } } });
     await ofOperator('upgrade', '--set', 'image.tag=0.2.0', '--force-conflicts');
     expect(await image()).toBe('graveyar_db:0.2.0');
     expect(await specOf(DEFINITION)).toMatchObject({ names: { shortNames: ['gyc'] } });
     await ofOperator('rollback', '1');
-    expect(await image()).toBe('graveyar_db:0.1.0');
+    expect(await image()).toBe('graveyar_db:0.2.0');
   });
 
   it('keeps the definition and all clusters when uninstalled, and takes them over when reinstalled', async () => {

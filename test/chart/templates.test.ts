@@ -46,7 +46,7 @@ describe('the cluster', () => {
     expect(made.metadata.annotations).toBeUndefined();
     const { image, storage, resources, security, ...rest } = made['spec'] as Record<string, unknown>;
     expect(security).toEqual({ mode: 'Required', hosts: [] });
-    expect(image).toMatchObject({ reference: 'graveyar_db:0.1.0' });
+    expect(image).toMatchObject({ reference: 'graveyar_db:0.2.0' });
     expect(storage).toEqual({ size: '10Gi', whenDeleted: 'Retain', whenQuarantined: 'Replace' });
     expect(resources).not.toEqual({});
     const defaults = clusterWith().spec;

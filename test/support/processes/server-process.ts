@@ -41,6 +41,8 @@ export interface ServerProcess extends SpawnedServer {
 
 export interface ServerProcessOptions {
   readonly dataDirectory: string;
+  /** The program, if it is not this checkout's: the `main` of a release. */
+  readonly main?: string;
   readonly flags?: readonly string[];
   readonly spawn?: SpawnOptions;
   /**
@@ -76,11 +78,14 @@ process.once('exit', () => {
 
 /** Starts a server, on free ports unless the flags say otherwise. Does not wait until it serves. */
 export function spawnServer(options: ServerProcessOptions): SpawnedServer {
-  const { dataDirectory, flags = [], wrapper = [], logFile } = options;
+  const { dataDirectory, main = MAIN, flags = [], wrapper = [], logFile } = options;
   const fixed = ['--data-directory', dataDirectory, '--port', '0', '--metrics-port', '0', '--log-format', 'json'];
-  const [command = '', ...args] = [...wrapper, process.execPath, ...graveyarArguments('serve', ...fixed, ...flags)];
+  const [command = '', ...args] = [...wrapper, process.execPath, main, 'serve', ...fixed, ...flags];
+  const env = cleanEnvironment();
+  // The first release refuses variables that it does not know.
+  if (main !== MAIN) delete env['GRAVEYAR_WORKERS'];
   const child = spawn(command, args, {
-    env: cleanEnvironment(),
+    env,
     ...options.spawn,
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -160,6 +165,8 @@ export interface CommandResult extends Exit {
 export function runGraveyar(
   args: readonly string[],
   options: {
+    /** The program, if it is not this checkout's: the `main` of a release. */
+    readonly main?: string;
     readonly input?: string | Uint8Array;
     readonly env?: Record<string, string>;
     readonly timeoutMillis?: number;
@@ -170,7 +177,7 @@ export function runGraveyar(
     readonly stopWhen?: RegExp;
   } = {},
 ): Promise<CommandResult> {
-  const child = spawn(process.execPath, graveyarArguments(...args), {
+  const child = spawn(process.execPath, [options.main ?? MAIN, ...args], {
     env: cleanEnvironment(options.env),
     timeout: options.timeoutMillis ?? 60_000,
     killSignal: 'SIGKILL',

@@ -24,12 +24,13 @@ WORKDIR /app
 COPY package.json package-lock.json ./
 # The build only needs the compiler, so no install scripts have to run.
 RUN npm ci --ignore-scripts
-COPY tsconfig.json ./
-COPY test/tsconfig.build.json test/
-COPY src src
-COPY operator operator
+# What .dockerignore lets through: the sources, and the files of .git that name the commit.
+COPY . .
 # CI checks the types.
 RUN node node_modules/typescript/bin/tsc -p test/tsconfig.build.json --noCheck --declaration false
+# For `graveyar --version`. Needed only if the sources are no clone: --build-arg COMMIT=<hash>.
+ARG COMMIT=""
+RUN node test/tooling/stamp-commit.ts "${COMMIT}"
 
 FROM ${BUILD_IMAGE} AS dependencies
 WORKDIR /app

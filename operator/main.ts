@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /** The process of the operator: settings, logging, signals and exit codes. */
+import { BUILD_VERSION } from '../src/lib/build-info.ts';
 import { keepProcessAlive, systemClock } from '../src/lib/clock.ts';
 import { SettingsError } from '../src/config/load-settings.ts';
 import { createPinoLogger } from '../src/telemetry/pino-logger.ts';
 import { LeaseLost } from './kubernetes/lease-election.ts';
-import { operatorVersion } from './version.ts';
 import { runOperator } from './run-operator.ts';
 import { loadOperatorSettings, parseArguments } from './settings.ts';
 import type { OperatorSettings } from './settings.ts';
@@ -18,14 +18,13 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
-const version = operatorVersion();
 const settings = readSettings();
 if (settings !== null) await run(settings);
 
 /** Null: exit with the code that is already set. */
 function readSettings(): OperatorSettings | null {
   try {
-    const parsed = parseArguments(process.argv.slice(2), version);
+    const parsed = parseArguments(process.argv.slice(2), BUILD_VERSION);
     if (parsed.kind === 'run') return loadOperatorSettings(parsed.flags, process.env);
     process.stdout.write(parsed.text);
   } catch (error) {
@@ -46,7 +45,7 @@ async function run(settings: OperatorSettings): Promise<void> {
     process.exit(EXIT.failed);
   });
   try {
-    await runOperator(settings, { logger, clock: systemClock, version, stopping: stopping.signal });
+    await runOperator(settings, { logger, clock: systemClock, version: BUILD_VERSION, stopping: stopping.signal });
     // Only closing connections are left.
     process.exit(0);
   } catch (error) {

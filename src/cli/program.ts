@@ -17,6 +17,7 @@ import { addCqlCommand } from './cql/cql-command.ts';
 import { addDevClusterCommand } from './dev-cluster/dev-cluster-command.ts';
 import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../exit/exit-code.ts';
 import { describeFailure } from '../exit/failure.ts';
+import { BUILD } from '../lib/build-info.ts';
 import { addConsumeCommand } from './groups/consume-command.ts';
 import { addGroupsCommand } from './groups/groups-command.ts';
 import { addReadCommand } from './read-command.ts';
@@ -60,9 +61,13 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
 export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
   const program = new Command('graveyar')
     .description('graveyar_db, an event-store database: the server and its client commands')
+    .version(`graveyar ${BUILD.version} (commit ${BUILD.commit})`, '-V, --version', 'print the version and the commit')
     .showSuggestionAfterError()
     .addHelpText('after', `\n${EXIT_CODE_HELP}`);
   for (const add of COMMANDS) add(program, terminal);
+  // `--version` counts only before a command: after it, it may be the value of a flag. Commands that
+  // are added later would inherit this.
+  program.enablePositionalOptions();
   for (const command of [program, ...program.commands.flatMap((each) => [each, ...each.commands])]) {
     command.exitOverride().configureOutput({
       writeOut: (text) => terminal.stdout.write(text),

@@ -38,6 +38,11 @@ export interface ClusterMember {
   readonly reclaimRemaining?: number;
   /** The free space of its disk, in bytes. Null until it has reported it. */
   readonly disk: MemberDisk | null;
+  /**
+   * The version and commit that it runs, such as `0.2.0+1a2b3c4d5e6f`. Null until it has reported
+   * it, and for members before 0.2.0. A server over a CQL database knows only its own.
+   */
+  readonly version?: string | null;
 }
 
 /** The disk of a member. */
@@ -111,13 +116,14 @@ function textOrNull(text: string): string | null {
 
 /** The member that the message describes. */
 export function memberOf(message: MemberMessage): ClusterMember {
-  const { active = null, matchIndex = null, snapshotting = null, disk = null, role, ...rest } = message;
+  const { active = null, matchIndex = null, snapshotting = null, disk = null, version = null, role, ...rest } = message;
   // Old leaders do not send it. Without a value, an operator would never restart a
   // member to update it.
   const { caughtUp = snapshotting === null ? null : !snapshotting } = message;
   const { healthy = active === null ? null : active && caughtUp === true } = message;
   const quarantine = textOrNull(message.quarantine);
-  return { ...rest, role: roleOf(role), active, matchIndex, snapshotting, caughtUp, healthy, quarantine, disk };
+  const reported = { quarantine, disk, version };
+  return { ...rest, role: roleOf(role), active, matchIndex, snapshotting, caughtUp, healthy, ...reported };
 }
 
 function roleOf(role: MemberRole): ClusterMember['role'] {

@@ -1,6 +1,7 @@
 /**
  * Constructs the parts of one member, each from earlier ones. Must not start anything.
  */
+import { BUILD_VERSION } from '../lib/build-info.ts';
 import { Attester, endOf } from './attestation/attester.ts';
 import type { MemberStart } from './attestation/attestation.ts';
 import { MemberReports } from './attestation/member-report.ts';
@@ -74,6 +75,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const { driver, reports, state, quarantine, disk, copy, beginning, clock, reclaimer } = parts;
   reports.reportAs(() => ({
     quarantine: quarantine.reason?.kind ?? null,
+    version: BUILD_VERSION,
     featureLevel: memberParts.featureLevel,
     erasedThrough: state.erasedThrough,
     erasures: { bytes: state.erasureBytes, limit: parts.settings.erasureBytesMax },

@@ -37,6 +37,8 @@ export interface MemberStatus extends MemberInfo {
   readonly reclaimRemaining?: number;
   /** The free space of its disk, as it reports. Null: it has not reported it yet. */
   readonly disk: Pick<DiskReport, 'level' | 'freeBytes' | 'reserveBytes'> | null;
+  /** The version and commit that it runs, as it reports. */
+  readonly version?: string | undefined;
 }
 
 export interface ClusterStatus {

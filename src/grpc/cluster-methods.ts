@@ -95,6 +95,8 @@ export function clusterMethods({
     listMembers: atLeader('listMembers', listMembers, true),
     getErasure: atLeader('getErasure', getErasure, true),
     bootstrap: unary(changes.bootstrap),
+    // FoundRequest has the fields of BootstrapRequest.
+    found: unary(changes.bootstrap),
     discard: unary(changes.discard),
     heal: atLeader('heal', heal, true),
     addLearner: atLeader('addLearner', changes.addLearner, false),

@@ -28,6 +28,7 @@ export function memberMessage(member: MemberStatus): ClusterMember {
     quarantine,
     reclaimRemaining = 0,
     disk,
+    version,
   } = member;
   return {
     id,
@@ -44,6 +45,7 @@ export function memberMessage(member: MemberStatus): ClusterMember {
     quarantine: quarantine ?? '',
     reclaimRemaining,
     disk: disk ?? undefined,
+    version,
   };
 }
 

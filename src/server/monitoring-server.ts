@@ -3,6 +3,7 @@
  */
 import type { Risk } from '../config/exposure.ts';
 import type { Settings } from '../config/settings.ts';
+import { BUILD } from '../lib/build-info.ts';
 import { createHttpServer } from '../telemetry/http-server.ts';
 import type { HttpServer } from '../telemetry/http-server.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -22,6 +23,9 @@ interface MonitoringParts {
 /** Creates the server, which does not listen yet. */
 export function monitoringServer(settings: Settings, parts: MonitoringParts): HttpServer {
   const { logger, registry, readiness, descriptors, risks } = parts;
+  registry
+    .fastNumber('gauge', 'build_info', 'Always 1. The labels are the version and the commit.')
+    .add({ ...BUILD }).value = 1;
   return createHttpServer({
     host: settings.metricsHost,
     port: settings.metricsPort,

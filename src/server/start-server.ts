@@ -12,6 +12,7 @@ import { ConsumerGroups } from '../groups/consumer-groups.ts';
 import { createGrpcServer } from '../grpc/grpc-server.ts';
 import type { GrpcServer } from '../grpc/grpc-server.ts';
 import { kurrentMethods } from '../kurrent/methods.ts';
+import { BUILD } from '../lib/build-info.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { BoundAddress } from '../net/listen.ts';
@@ -125,7 +126,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const bound = await listenForClients(grpc, settings);
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
-    logger.info('serving', { ...bound, ...describeServing(settings, metrics, node, memory), startMillis });
+    logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, metrics, node, memory), startMillis });
     label?.follow(node.admin);
     const parts = { ...served, grpc, http, label, clock };
     return {

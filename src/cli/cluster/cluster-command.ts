@@ -65,8 +65,12 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
         const caughtUp: CaughtUp = (learner, change) =>
           onceCaughtUp({ cluster: client.cluster, learner, terminal, waitMillis }, change);
         const print = printer(terminal, flags.json === true);
+        const ask: Ask = (address) =>
+          withClient({ ...flags, address, timeout: LEADER_MILLIS }, terminal, (own) => own.cluster.status(), {
+            discover: false,
+          });
         return unlessAborted(terminal.interrupted, () =>
-          run(client, args, print, caughtUp).catch((error: unknown) => inNames(client, error)),
+          run(client, args, print, caughtUp, ask).catch((error: unknown) => inNames(client, error)),
         );
       });
     });
@@ -77,6 +81,7 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
   add('members', 'list the members, as the leader sees them', showMembers);
   add('watch', 'print the status of the queried member after every change', watch);
   add('bootstrap [cluster-id]', 'create a cluster from the queried member', bootstrap);
+  add('found [cluster-id]', 'deprecated: the former name of bootstrap', bootstrap);
   add('invite [duration]', 'print a token that lets one new member join; valid for 1h by default', invite);
   add('rotate-key', 'replace the key by which members recognise each other', rotateKey);
   add('add-learner <host:port>', 'add the member at this peer address as a learner, without a vote', addLearner);
@@ -93,7 +98,16 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
 /** Makes a change that gives a learner a vote, once the learner has caught up. */
 type CaughtUp = (learner: ClusterMember, change: (options: CallOptions) => Promise<void>) => Promise<void>;
 
-type Run = (client: GraveyarClient, args: readonly string[], print: Print, caughtUp: CaughtUp) => Promise<void>;
+/** Returns the status of the member at a client address. */
+type Ask = (address: string) => Promise<ClusterState>;
+
+type Run = (
+  client: GraveyarClient,
+  args: readonly string[],
+  print: Print,
+  caughtUp: CaughtUp,
+  ask: Ask,
+) => Promise<void>;
 
 /** Prints results as text or as JSON. */
 interface Print {
@@ -113,13 +127,29 @@ function printer({ stdout }: Terminal, json: boolean): Print {
   };
 }
 
-async function showStatus(client: GraveyarClient, _: readonly string[], print: Print): Promise<void> {
+async function showStatus(
+  client: GraveyarClient,
+  _: readonly string[],
+  print: Print,
+  __: CaughtUp,
+  ask: Ask,
+): Promise<void> {
   const own = await client.cluster.status();
   // Only the leader knows the health of the other members.
   const seen = own.leaderId === null ? null : await leadersView(client);
-  const state = { ...own, members: seen ?? own.members };
+  const state = { ...own, members: await Promise.all((seen ?? own.members).map((member) => withVersion(member, ask))) };
   if (print.json) await print.value(state);
   else await print.text(statusText(state, systemClock.nowMicros()));
+}
+
+/** Servers over a CQL database have no peer port over which to report, so each is asked itself. */
+async function withVersion(member: ClusterMember, ask: Ask): Promise<ClusterMember> {
+  if (member.version !== null || member.peerAddress !== '' || member.active !== true) return member;
+  const state = await ask(member.clientAddress).catch((error: unknown) => {
+    if (error instanceof GraveyarError) return null;
+    throw error;
+  });
+  return { ...member, version: state?.members.find(({ id }) => id === member.id)?.version ?? null };
 }
 
 /** Returns the members as the leader sees them, or null when it does not respond in time. */

@@ -94,6 +94,7 @@ function tableOf(members: readonly ClusterMember[]): string {
     { title: 'healthy' },
     { title: 'match index', align: 'right' as const },
     { title: 'disk free', align: 'right' as const },
+    { title: 'version' },
   ];
   const words = new Map([
     [null, 'unknown'],
@@ -107,6 +108,7 @@ function tableOf(members: readonly ClusterMember[]): string {
     member.quarantine ?? words.get(member.healthy) ?? '',
     member.matchIndex === null ? '' : grouped(member.matchIndex),
     member.disk === null ? '' : mebibytes(member.disk.freeBytes),
+    member.version ?? 'unknown',
   ]);
   return renderTable(columns, rows);
 }

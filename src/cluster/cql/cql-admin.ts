@@ -3,6 +3,7 @@
  * data, and are not added or removed. So this only reports.
  */
 import { membershipRefused } from '../../domain/errors.ts';
+import { BUILD_VERSION } from '../../lib/build-info.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { NodeRecord } from '../../storage/cql/control-table.ts';
 import type { ClusterAdmin, ClusterStatus, LeaderHint, MemberStatus } from '../cluster-admin.ts';
@@ -31,7 +32,10 @@ export class CqlAdmin implements ClusterAdmin {
     const { clusterId, lineage, epoch } = election.record;
     const { leaderId } = this.leader();
     const end = store.appliedEnd;
-    const members = election.nodes.map((node) => memberOf(node, leaderId, election.isAlive(node.id)));
+    const members = election.nodes.map((node) => ({
+      ...memberOf(node, leaderId, election.isAlive(node.id)),
+      version: node.id === id ? BUILD_VERSION : undefined,
+    }));
     return {
       clusterId,
       lineage,

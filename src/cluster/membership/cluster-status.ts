@@ -43,7 +43,7 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
     const self = member.id === driver.id;
     const active = seen === undefined ? null : driver.isActive(member.id, status.progress);
     const caughtUp = seen === undefined ? null : self || hasCaughtUp(seen, status.lastIndex);
-    const { quarantine: kind = null, disk = null } = reports.of(member.id) ?? {};
+    const { quarantine: kind = null, disk = null, version } = reports.of(member.id) ?? {};
     const role = member.id === driver.leaderId ? 'leader' : voting.has(member.id) ? 'voter' : 'learner';
     return {
       ...member,
@@ -56,6 +56,7 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
       quarantine: kind,
       reclaimRemaining: reports.of(member.id)?.reclaimRemaining ?? 0,
       disk: disk === null ? null : shownDisk(disk),
+      version,
       healthy: active === null ? null : active && caughtUp === true && kind === null,
     };
   });

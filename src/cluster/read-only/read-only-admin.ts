@@ -4,6 +4,7 @@
  */
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { membershipRefused } from '../../domain/errors.ts';
+import { BUILD_VERSION } from '../../lib/build-info.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { EventState } from '../../storage/event-state/event-state.ts';
 import type { ClusterAdmin, ClusterStatus, ErasureStatus, MemberStatus } from '../cluster-admin.ts';
@@ -84,6 +85,7 @@ function membersOf({ self, configuration, state, disk }: ReadOnlyAdminParts): Me
       healthy: isSelf,
       quarantine: null,
       disk: isSelf ? shownDisk(disk.report) : null,
+      version: isSelf ? BUILD_VERSION : undefined,
     };
   });
   return members.sort(byName);

@@ -58,6 +58,7 @@ const cluster: Rules<typeof ClusterService> = {
   // Those who erase events wait for it.
   getErasure: anyUser,
   bootstrap: changesCluster,
+  found: changesCluster,
   addLearner: changesCluster,
   invite: changesCluster,
   rotateKey: changesCluster,

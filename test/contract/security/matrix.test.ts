@@ -59,6 +59,7 @@ const CLUSTER: Record<keyof typeof ClusterService, string> = {
   listMembers: /*       */ 'a a a a a a a a',
   getErasure: /*        */ 'a a a a a a a a',
   bootstrap: /*         */ 'd d a d d d d a',
+  found: /*             */ 'd d a d d d d a',
   addLearner: /*        */ 'd d a d d d d a',
   invite: /*            */ 'd d a d d d d a',
   rotateKey: /*         */ 'd d a d d d d a',

@@ -101,6 +101,7 @@ function hashOfSources(): string {
       'package*.json',
       'tsconfig.json',
       'test/tsconfig.build.json',
+      'test/tooling/stamp-commit.ts',
       'LICENSE',
       'Dockerfile',
       '.dockerignore',

@@ -111,7 +111,14 @@ export interface ClusterMember {
    */
   reclaimRemaining: number;
   /** The free space of its disk. Not set until it has reported it. */
-  disk: DiskSpace | undefined;
+  disk:
+    | DiskSpace
+    | undefined;
+  /**
+   * The version and commit that it runs, such as "0.2.0+1a2b3c4d5e6f". Not set until it has reported
+   * it, and for members before 0.2.0. A server over a CQL database knows only its own.
+   */
+  version?: string | undefined;
 }
 
 /** The free space on the file system that holds a member's data directory. */
@@ -218,6 +225,18 @@ export interface BootstrapRequest {
 
 /** The cluster exists durably. */
 export interface BootstrapResponse {
+}
+
+/** The former name of BootstrapRequest. */
+export interface FoundRequest {
+  /** As in BootstrapRequest. */
+  clusterId: string;
+  /** As in BootstrapRequest. */
+  memberId: number;
+}
+
+/** The former name of BootstrapResponse. */
+export interface FoundResponse {
 }
 
 /** Names the member to add. */
@@ -373,6 +392,7 @@ function createBaseClusterMember(): ClusterMember {
     quarantine: "",
     reclaimRemaining: 0,
     disk: undefined,
+    version: undefined,
   };
 }
 
@@ -419,6 +439,9 @@ export const ClusterMember: MessageFns<ClusterMember> = {
     }
     if (message.disk !== undefined) {
       DiskSpace.encode(message.disk, writer.uint32(122).fork()).join();
+    }
+    if (message.version !== undefined) {
+      writer.uint32(130).string(message.version);
     }
     return writer;
   },
@@ -546,6 +569,14 @@ export const ClusterMember: MessageFns<ClusterMember> = {
             }
 
             message.disk = DiskSpace.decode(reader, reader.uint32());
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.version = reader.string();
             continue;
           }
         }
@@ -1106,6 +1137,98 @@ export const BootstrapResponse: MessageFns<BootstrapResponse> = {
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseBootstrapResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFoundRequest(): FoundRequest {
+  return { clusterId: "", memberId: 0 };
+}
+
+export const FoundRequest: MessageFns<FoundRequest> = {
+  encode(message: FoundRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.clusterId !== "") {
+      writer.uint32(10).string(message.clusterId);
+    }
+    if (message.memberId !== 0) {
+      writer.uint32(16).uint64(message.memberId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FoundRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFoundRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.clusterId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.memberId = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFoundResponse(): FoundResponse {
+  return {};
+}
+
+export const FoundResponse: MessageFns<FoundResponse> = {
+  encode(_: FoundResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FoundResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFoundResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -2203,6 +2326,20 @@ export const ClusterService = {
     responseSerialize: (value: BootstrapResponse): Buffer => Buffer.from(BootstrapResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): BootstrapResponse => BootstrapResponse.decode(value),
   },
+  /**
+   * The former name of Bootstrap.
+   *
+   * @deprecated
+   */
+  found: {
+    path: "/graveyar.v1.Cluster/Found" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FoundRequest): Buffer => Buffer.from(FoundRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FoundRequest => FoundRequest.decode(value),
+    responseSerialize: (value: FoundResponse): Buffer => Buffer.from(FoundResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FoundResponse => FoundResponse.decode(value),
+  },
   /** Adds the member at an address as a learner. It must not belong to a cluster yet. */
   addLearner: {
     path: "/graveyar.v1.Cluster/AddLearner" as const,
@@ -2359,6 +2496,12 @@ export interface ClusterServer extends UntypedServiceImplementation {
    * is named, and when this member belongs to another cluster.
    */
   bootstrap: handleUnaryCall<BootstrapRequest, BootstrapResponse>;
+  /**
+   * The former name of Bootstrap.
+   *
+   * @deprecated
+   */
+  found: handleUnaryCall<FoundRequest, FoundResponse>;
   /** Adds the member at an address as a learner. It must not belong to a cluster yet. */
   addLearner: handleUnaryCall<AddLearnerRequest, AddLearnerResponse>;
   /**
@@ -2466,6 +2609,26 @@ export interface ClusterClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: BootstrapResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * The former name of Bootstrap.
+   *
+   * @deprecated
+   */
+  found(
+    request: FoundRequest,
+    callback: (error: ServiceError | null, response: FoundResponse) => void,
+  ): ClientUnaryCall;
+  found(
+    request: FoundRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: FoundResponse) => void,
+  ): ClientUnaryCall;
+  found(
+    request: FoundRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: FoundResponse) => void,
   ): ClientUnaryCall;
   /** Adds the member at an address as a learner. It must not belong to a cluster yet. */
   addLearner(

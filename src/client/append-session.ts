@@ -8,7 +8,7 @@
  */
 import type { AppendResult } from '../domain/append.ts';
 import { decodeAnswers, encodeSingleAppend } from '../wire/append-lists.ts';
-import type { ReceivedAnswers } from '../wire/append-lists.ts';
+import type { ListedAppend, ReceivedAnswers } from '../wire/append-lists.ts';
 import { EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { SessionAnswer } from '../wire/gen/graveyar/v1/event_store.ts';
 import { Backoff } from '../lib/backoff.ts';
@@ -23,8 +23,8 @@ import { encodeAppend } from './encode-append.ts';
 import { appendMessage } from './new-event.ts';
 import type { Expected, NewEvent } from './new-event.ts';
 import { pause } from './pause.ts';
+import { RequestWindow } from './request-window.ts';
 import { isRedirect } from './retries.ts';
-import { PendingAppend, SessionQueue } from './session-queue.ts';
 
 /** Options of a session. */
 export interface SessionOptions {
@@ -49,11 +49,23 @@ export interface SessionAppendOptions {
 
 /** How often the session checks for expired appends. */
 const SWEEP_MILLIS = 500;
+/** When this many bytes are in flight, the window is full regardless of the number of appends. */
+const WINDOW_BYTES = 32 * 1024 * 1024;
+
+/** An append without an answer. */
+interface PendingAppend extends ListedAppend {
+  readonly expiresAt: number;
+  readonly resolve: (result: AppendResult) => void;
+  readonly reject: (error: Error) => void;
+  /** Its deadline has passed, and its caller was told. */
+  expired: boolean;
+}
 
 /** A session. Create it with {@link GraveyarClient.session}. */
 export class AppendSession {
   readonly #caller: Caller;
-  readonly #queue: SessionQueue;
+  readonly #queue: RequestWindow<PendingAppend>;
+  readonly #capacity: number;
   readonly #backoff: Backoff;
   #call: DuplexCall | null = null;
   #waiting = false;
@@ -80,7 +92,9 @@ export class AppendSession {
     this.#backoff = new Backoff(caller.settings.backoff);
     checkOptions(options, 'options');
     const { window = 256, queue = 10_000 } = options;
-    this.#queue = new SessionQueue(checkWhole(window, 'window', 1), checkWhole(queue, 'queue'));
+    const requests = checkWhole(window, 'window', 1);
+    this.#queue = new RequestWindow({ requests, bytes: WINDOW_BYTES }, ({ append }) => append.length);
+    this.#capacity = requests + checkWhole(queue, 'queue');
   }
 
   /**
@@ -91,7 +105,7 @@ export class AppendSession {
   append(streamId: string, events: readonly NewEvent[], options: SessionAppendOptions = {}): Promise<AppendResult> {
     if (this.#closed) return Promise.reject(new GraveyarError('CLOSED', 'the session is closed', false));
     if (this.#broken !== null) return Promise.reject(this.#broken);
-    if (this.#queue.full) {
+    if (this.#queue.size >= this.#capacity) {
       const message = `the session's queue is full (${this.#queue.size} appends): await ready() before the next append`;
       return Promise.reject(new OverloadedError(message, { queue: 'session', limit: this.#queue.size }));
     }
@@ -99,9 +113,9 @@ export class AppendSession {
       checkOptions(options, 'options');
       const { expectedVersion, createdAt } = options;
       if (createdAt !== undefined) checkWhole(createdAt, 'createdAt');
-      const message = encodeAppend({ ...appendMessage(streamId, events, expectedVersion), createdAt });
+      const append = encodeAppend({ ...appendMessage(streamId, events, expectedVersion), createdAt });
       const expiresAt = this.#now() + this.#caller.settings.deadlineMillis;
-      this.#queue.push(new PendingAppend(message, expiresAt, resolve, reject));
+      this.#queue.add({ correlationId: this.#queue.nextId, append, expiresAt, resolve, reject, expired: false });
       this.#cancelSweep ??= this.#sweepLater();
       this.#sendSoon();
     });
@@ -214,7 +228,7 @@ export class AppendSession {
       this.#backoff.reset();
       this.#redirected = false;
       this.#lastFailure = null;
-      pending.succeed(result.success);
+      pending.resolve(result.success);
     } else {
       const error = errorFromFailure(result.failure);
       if (error instanceof UnavailableError) {
@@ -224,9 +238,9 @@ export class AppendSession {
         this.#lost(failed(error));
         return;
       }
-      pending.fail(error);
+      pending.reject(error);
     }
-    this.#queue.shift();
+    this.#queue.remove(pending);
   }
 
   /** The call failed. Resends what is unanswered, if the error is retryable. */
@@ -237,7 +251,7 @@ export class AppendSession {
       this.#break(error);
       return;
     }
-    this.#queue.rewind();
+    this.#rewind();
     this.#wakeWaiters();
     if (this.#queue.size === 0 || this.#waiting) return;
     if (isRedirect(error) && !this.#redirected) {
@@ -262,7 +276,10 @@ export class AppendSession {
   #break(error: Error): void {
     this.#broken = error;
     this.#call = null;
-    for (let pending = this.#queue.shift(); pending !== null; pending = this.#queue.shift()) pending.fail(error);
+    for (const pending of this.#queue.all()) {
+      this.#queue.remove(pending);
+      pending.reject(error);
+    }
     this.#wakeWaiters();
   }
 
@@ -275,13 +292,29 @@ export class AppendSession {
   #sweepLater(): CancelTimer {
     return this.#caller.settings.clock.setTimer(SWEEP_MILLIS, () => {
       this.#cancelSweep = null;
-      const cause = this.#lastFailure;
-      const message = `no answer to the append within its deadline${cause === null ? '' : `: ${cause.message}`}`;
-      this.#queue.expire(this.#now(), () => new DeadlineExceededError(message, false, cause === null ? {} : { cause }));
+      this.#expire();
       this.#endSilentCall();
       this.#wakeWaiters();
       if (this.#queue.size > 0) this.#cancelSweep ??= this.#sweepLater();
     });
+  }
+
+  /** Rejects the appends whose deadline has passed. */
+  #expire(): void {
+    const [now, cause] = [this.#now(), this.#lastFailure];
+    const message = `no answer to the append within its deadline${cause === null ? '' : `: ${cause.message}`}`;
+    for (const pending of this.#queue.all()) {
+      if (pending.expired || pending.expiresAt > now) continue;
+      pending.expired = true;
+      pending.reject(new DeadlineExceededError(message, false, cause === null ? {} : { cause }));
+      this.#queue.withdraw(pending);
+    }
+  }
+
+  /** The next call sends every unanswered append again, unless it has expired. */
+  #rewind(): void {
+    this.#queue.rewind();
+    for (const pending of this.#queue.all()) if (pending.expired) this.#queue.withdraw(pending);
   }
 
   /**
@@ -290,11 +323,11 @@ export class AppendSession {
    */
   #endSilentCall(): void {
     const isSilent = this.#now() - this.#heardAt >= this.#caller.settings.deadlineMillis;
-    if (this.#call === null || !isSilent || this.#queue.oldest?.settled !== true) return;
+    if (this.#call === null || !isSilent || this.#queue.oldest?.expired !== true) return;
     const call = this.#call;
     this.#call = null;
     call.cancel();
-    this.#queue.rewind();
+    this.#rewind();
     this.#send();
   }
 

@@ -9,7 +9,6 @@
 import { status as Code, Metadata } from '@grpc/grpc-js';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { AppendResult } from '../domain/append.ts';
-import { ChurningMap } from '../lib/churning-map.ts';
 import { oncePerTurn } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { decodeAnswers } from '../wire/append-lists.ts';
@@ -18,13 +17,12 @@ import type { SessionAnswer } from '../wire/gen/graveyar/v1/event_store.ts';
 import { STATUS_DETAILS } from '../wire/headers.ts';
 import { messagesOf } from './append-messages.ts';
 import { DEADLINE_TEXT } from './connect-failure.ts';
+import { RequestWindow } from './request-window.ts';
 
 const UNAVAILABLE: number = Code.UNAVAILABLE;
 
-/** The server has no more appends of one call in flight. */
-const WINDOW_APPENDS = 1_024;
-/** Limits how much a small append waits for. */
-const WINDOW_BYTES = 1024 * 1024;
+/** The server has no more appends of one call in flight. The bytes limit a small append's wait. */
+const WINDOW = { requests: 1_024, bytes: 1024 * 1024 };
 /**
  * The call ends when it was not used for this long. An open call keeps the process alive, even when
  * the application has nothing left to do.
@@ -41,21 +39,14 @@ interface SharedAppend extends ListedAppend {
   readonly reject: (error: Error) => void;
   /** Stops listening to the signal. */
   readonly release: () => void;
-  /** Whether its caller has given up. */
-  abandoned: boolean;
+  /** Whether its caller has an answer, or has given up. */
+  settled: boolean;
 }
 
 export class UnorderedCall {
   readonly #call: ClientDuplexStream<Buffer, Buffer>;
   readonly #clock: Clock;
-  /**
-   * By correlation id. Ids increase by one from append to append, and appends are sent in order.
-   */
-  readonly #appends = new ChurningMap<number, SharedAppend>();
-  #lastId = 0;
-  #lastSent = 0;
-  #inFlight = 0;
-  #inFlightBytes = 0;
+  readonly #appends = new RequestWindow<SharedAppend>(WINDOW, ({ append }) => append.length);
   /** How many callers wait for an answer. */
   #awaited = 0;
   #open = true;
@@ -65,7 +56,7 @@ export class UnorderedCall {
   #alarm: { readonly at: number; readonly cancel: CancelTimer } | null = null;
   /** Appends that are made in the same turn of the event loop share a message. */
   readonly #sendSoon = oncePerTurn(() => {
-    for (const message of messagesOf(this.#next())) this.#call.write(message);
+    for (const message of messagesOf(this.#appends.take())) this.#call.write(message);
   });
 
   constructor(call: ClientDuplexStream<Buffer, Buffer>, clock: Clock) {
@@ -105,10 +96,10 @@ export class UnorderedCall {
         this.#abandon(shared, serviceError(Code.CANCELLED, 'the append was aborted'));
       };
       const release = (): void => signal?.removeEventListener('abort', abort);
-      const [correlationId, startedAt] = [++this.#lastId, this.#clock.monotonicMillis()];
-      const shared = { correlationId, append, startedAt, deadline, resolve, reject, release, abandoned: false };
+      const [correlationId, startedAt] = [this.#appends.nextId, this.#clock.monotonicMillis()];
+      const shared = { correlationId, append, startedAt, deadline, resolve, reject, release, settled: false };
       signal?.addEventListener('abort', abort, { once: true });
-      this.#appends.set(correlationId, shared);
+      this.#appends.add(shared);
       this.#awaited++;
       this.#wakeAt(deadline);
       this.#sendSoon();
@@ -117,22 +108,10 @@ export class UnorderedCall {
 
   /** Whether the server has sent nothing for {@link SILENCE_MILLIS}, although it owes an answer. */
   get #isSilent(): boolean {
-    const oldest = this.#appends.first;
-    if (oldest === undefined || oldest.correlationId > this.#lastSent) return false;
+    const oldest = this.#appends.oldest;
+    if (oldest === undefined || this.#appends.inFlight === 0) return false;
     const since = Math.max(oldest.startedAt, this.#heardAt ?? -Infinity);
     return this.#clock.monotonicMillis() - since >= SILENCE_MILLIS;
-  }
-
-  /** Yields the appends that can be sent now, and counts them as in flight. */
-  *#next(): Generator<SharedAppend, void, undefined> {
-    while (this.#lastSent < this.#lastId && this.#inFlight < WINDOW_APPENDS && this.#inFlightBytes < WINDOW_BYTES) {
-      const append = this.#appends.get(++this.#lastSent);
-      // Its caller gave up before it was sent.
-      if (append === undefined) continue;
-      this.#inFlight++;
-      this.#inFlightBytes += append.append.length;
-      yield append;
-    }
   }
 
   #received(message: Buffer): void {
@@ -144,17 +123,16 @@ export class UnorderedCall {
       // Sending the appends again is safe.
       this.#ended(serviceError(Code.UNAVAILABLE, `the server sent an invalid answer: ${String(error)}`));
     }
-    if (this.#lastSent < this.#lastId) this.#sendSoon();
+    if (this.#appends.size > this.#appends.inFlight) this.#sendSoon();
   }
 
   #settle({ correlationId, result }: SessionAnswer): void {
-    const append = this.#appends.get(correlationId);
-    if (append === undefined || correlationId > this.#lastSent) throw new Error('no append waits for it');
+    const append = this.#appends.sent(correlationId);
+    if (append === undefined) throw new Error('no append waits for it');
     if (result === undefined) throw new Error('it has no result');
-    this.#appends.delete(correlationId);
-    this.#inFlight--;
-    this.#inFlightBytes -= append.append.length;
-    if (append.abandoned) return;
+    this.#appends.remove(append);
+    if (append.settled) return;
+    append.settled = true;
     append.release();
     if (result.$case === 'success') append.resolve(result.success);
     else {
@@ -168,9 +146,9 @@ export class UnorderedCall {
 
   /** Its caller gives up. An append that was already sent may still take effect. */
   #abandon(append: SharedAppend, error: Error): void {
-    if (append.abandoned || !this.#appends.has(append.correlationId)) return;
-    append.abandoned = true;
-    if (append.correlationId > this.#lastSent) this.#appends.delete(append.correlationId);
+    if (append.settled) return;
+    append.settled = true;
+    this.#appends.withdraw(append);
     append.release();
     append.reject(error);
     this.#left();
@@ -182,15 +160,15 @@ export class UnorderedCall {
     this.#usedAt = this.#clock.monotonicMillis();
     if (this.#awaited > 0) return;
     // Like a unary call whose caller gave up: the server cancels appends that are not decided.
-    if (this.#inFlight > 0) this.#call.cancel();
-    if (this.#inFlight > 0 || !this.#open) this.#finish();
+    if (this.#appends.inFlight > 0) this.#call.cancel();
+    if (this.#appends.inFlight > 0 || !this.#open) this.#finish();
     else this.#wakeAt(this.#usedAt + IDLE_MILLIS);
   }
 
   /** No append waits for an answer, and none will. */
   #finish(): void {
     this.#open = false;
-    this.#appends.clear();
+    for (const append of this.#appends.all()) this.#appends.remove(append);
     this.#alarm?.cancel();
     this.#call.end();
   }
@@ -198,7 +176,7 @@ export class UnorderedCall {
   /** The call has ended. */
   #ended(error: Error): void {
     this.#open = false;
-    for (const append of this.#appends.values()) this.#abandon(append, error);
+    for (const append of this.#appends.all()) this.#abandon(append, error);
     this.#finish();
   }
 
@@ -217,8 +195,8 @@ export class UnorderedCall {
   #check(): void {
     const now = this.#clock.monotonicMillis();
     let next = Infinity;
-    for (const append of this.#appends.values()) {
-      if (append.abandoned) continue;
+    for (const append of this.#appends.all()) {
+      if (append.settled) continue;
       if (append.deadline > now) {
         next = Math.min(next, append.deadline);
         continue;

@@ -8,8 +8,8 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
   {
     name: 'answers-taken-in-order',
     mistake: 'an answer of a shared call settles the oldest append, not the one with its correlation id',
-    find: 'const append = this.#appends.get(correlationId);',
-    replace: 'const append = this.#appends.first;',
+    find: 'const append = this.#appends.sent(correlationId);',
+    replace: 'const append = this.#appends.oldest;',
     caughtBy: { scenario: 'appends that share a call are independent' },
   },
   {
@@ -17,8 +17,8 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
     mistake: 'after a reconnection, a session sends the append with the unknown outcome behind the later ones',
     find: 'if (error instanceof UnavailableError) {',
     replace: `if (error instanceof UnavailableError) {
-        this.#queue.shift();
-        this.#queue.push(pending);`,
+        this.#queue.remove(pending);
+        this.#queue.add({ ...pending, correlationId: this.#queue.nextId });`,
     caughtBy: { scenario: 'a session keeps its order over broken calls' },
   },
   {

@@ -108,15 +108,15 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'snapshot-lacks-last-record',
     mistake: 'the last records of a snapshot are not sent',
-    find: 'if (appends.length > 0) yield appends;',
-    replace: 'if (appends.length > 1) yield appends.slice(0, -1);',
+    find: 'if (batch.length > 0) yield batch;',
+    replace: 'if (batch.length > 1) yield batch.slice(0, -1);',
     caughtBy: whole(200),
   },
   {
     name: 'snapshot-cut-in-a-transaction',
     mistake: 'a chunk of a snapshot ends within a transaction, so that half of it is visible to reads',
-    find: 'if (bytes < chunkBytes || (item instanceof StoredRecord && item.continues)) continue;',
-    replace: 'if (bytes < chunkBytes) continue;',
+    find: 'bytes >= chunkBytes && !(last instanceof StoredRecord && last.continues);',
+    replace: 'bytes >= chunkBytes;',
     caughtBy: { scenario: 'chunks of a snapshot are whole transactions' },
   },
   {

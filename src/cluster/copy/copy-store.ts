@@ -8,10 +8,12 @@
 import { itemsBehind } from '../../storage/event-state/repeated-records.ts';
 import { joinGroup } from '../../storage/group.ts';
 import { StoredRecord, verifyRecord } from '../../storage/record.ts';
+import { batchesOf, endOf } from '../../storage/record-source.ts';
+import type { RecordSink, RecordSource } from '../../storage/record-source.ts';
 import type { PageItem } from '../../storage/removed-records.ts';
 import { CopyRefused } from './ports.ts';
 import type { CopyPurpose, CopySource, CopyTarget } from './ports.ts';
-import { endOf, sourceItems } from './stored-items.ts';
+import { recordsOf } from './stored-items.ts';
 import { verifyCopy } from './verify-copy.ts';
 
 /** Below the size at which a CQL database needs several writes for a group. */
@@ -68,7 +70,7 @@ export async function copyStore(
       });
     // Do not append to a target whose history differs from the source's.
     await verifyCopy(pair, Math.max(0, resumedAt - 1), resumedAt, () => undefined);
-    await addMissing(source, target, options);
+    await addMissing(recordsOf(source), target, options);
     await target.flush();
     const { hasErasures } = await verify(target.verified, end);
     // New erasures may cover content that an earlier run has copied.
@@ -97,23 +99,17 @@ async function checkSource(source: CopySource, { partial, events }: CopyOptions)
   await source.assertStopped();
 }
 
-async function addMissing(source: CopySource, target: CopyTarget, options: CopyOptions): Promise<void> {
+async function addMissing(source: RecordSource, sink: RecordSink, options: CopyOptions): Promise<void> {
   const { signal, onProgress, groupBytes = GROUP_BYTES } = options;
-  const from = target.state.appliedEnd;
-  let items: PageItem[] = [];
-  let bytes = 0;
+  const from = sink.tail().nextPosition;
+  const isFull = (last: PageItem, bytes: number): boolean =>
+    bytes >= groupBytes || endOf(last) - sink.tail().nextPosition >= GROUP_POSITIONS;
   onProgress('copied', 0, source.end - from);
-  for await (const item of sourceItems(source, from)) {
-    if (item instanceof StoredRecord) verifyRecord(item);
-    items.push(item);
-    bytes += item.bytes.length;
-    const { nextPosition, lastCreatedAt } = target.state.tail();
-    const end = endOf(item);
-    if (bytes < groupBytes && end - nextPosition < GROUP_POSITIONS && end < source.end) continue;
+  for await (const items of batchesOf(source, from, isFull)) {
     signal.throwIfAborted();
-    await target.add(itemsBehind(joinGroup(items), nextPosition, lastCreatedAt));
-    onProgress('copied', end - from, source.end - from);
-    items = [];
-    bytes = 0;
+    for (const item of items) if (item instanceof StoredRecord) verifyRecord(item);
+    const { nextPosition, lastCreatedAt } = sink.tail();
+    await sink.add(itemsBehind(joinGroup(items), nextPosition, lastCreatedAt));
+    onProgress('copied', sink.tail().nextPosition - from, source.end - from);
   }
 }

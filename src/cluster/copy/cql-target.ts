@@ -56,6 +56,7 @@ export async function openCqlTarget(
   return {
     state,
     verified,
+    tail: () => state.tail(),
     add: async (group) => {
       await withMark((mark, signal) => log.commit(rowsOf(group, randomUUID()), mark, signal));
       await state.applyRecords(group);

@@ -49,6 +49,7 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
     return {
       state,
       verified: Math.min(verified, state.appliedEnd),
+      tail: () => state.tail(),
       add: async (group) => {
         await state.applyRecords(group);
       },

@@ -6,8 +6,8 @@ import { z } from 'zod';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { corruption } from '../../storage/corruption.ts';
 import type { EventState } from '../../storage/event-state/event-state.ts';
-import type { ItemGroup } from '../../storage/group.ts';
 import type { KeyValueReader } from '../../storage/key-value/key-value.ts';
+import type { RecordSink } from '../../storage/record-source.ts';
 
 /** A copy must not begin, continue or be completed. The message says why, and what to do. */
 export class CopyRefused extends Error {
@@ -30,15 +30,11 @@ export interface CopySource {
 }
 
 /** A store being written. No server starts on it before {@link CopyTarget.complete}. */
-export interface CopyTarget {
+export interface CopyTarget extends RecordSink {
   /** Only for reading. */
   readonly state: EventState;
   /** The events below this position were verified by an earlier run. */
   readonly verified: number;
-  /** Adds items that begin at the end of the state. */
-  add(group: ItemGroup): Promise<void>;
-  /** Makes everything durable. */
-  flush(): Promise<void>;
   /** Durably records that all events are verified. */
   noteVerified(): Promise<void>;
   /** Lets servers start, in one atomic step. */

@@ -7,14 +7,10 @@ import { readAllForwards } from '../../storage/event-state/read-all.ts';
 import type { StateView } from '../../storage/event-state/state-view.ts';
 import type { KeyValueReader } from '../../storage/key-value/key-value.ts';
 import { StoredRecord } from '../../storage/record.ts';
-import { RemovedRange } from '../../storage/removed-records.ts';
+import { recordSource } from '../../storage/record-source.ts';
+import type { RecordSource } from '../../storage/record-source.ts';
 import type { PageItem } from '../../storage/removed-records.ts';
 import type { CopySource } from './ports.ts';
-
-/** The position after an item. */
-export function endOf({ firstPosition, count }: PageItem): number {
-  return firstPosition + count;
-}
 
 /** A view of the pages below `end` that hides nothing. */
 export function storedView(keyValue: KeyValueReader, end: number): StateView {
@@ -34,20 +30,12 @@ export function withoutErased(item: PageItem, erasures: Erasures): PageItem {
   return isErased === null ? item : eraseEvents(item, isErased);
 }
 
-/**
- * The items of the source, from the one that contains `from`. Erased content is left out, even if
- * the source still has it on disk. Throws STORAGE_CORRUPT at a gap.
- */
-export async function* sourceItems({ reader, end }: CopySource, from: number): AsyncGenerator<PageItem, undefined> {
-  const erasures = await Erasures.open(reader);
-  for await (const items of readAllForwards(storedView(reader, end), from)) {
-    for (const item of items) {
-      if (item instanceof RemovedRange) {
-        const first = Math.max(from, item.firstPosition);
-        yield RemovedRange.of(first, Math.min(end, endOf(item)) - first, item.createdAt);
-      } else {
-        yield withoutErased(item, erasures);
-      }
+/** The records of the source. Erased content is left out, even if it is still on disk. */
+export function recordsOf({ reader, end }: CopySource): RecordSource {
+  return recordSource(async function* (from) {
+    const erasures = await Erasures.open(reader);
+    for await (const items of readAllForwards(storedView(reader, end), from)) {
+      yield items.map((item) => withoutErased(item, erasures));
     }
-  }
+  }, end);
 }

@@ -5,12 +5,13 @@ import { erasuresIn } from '../../storage/event-state/erasures.ts';
 import type { EventState } from '../../storage/event-state/event-state.ts';
 import { currentItems, pageWith } from '../../storage/event-state/state-view.ts';
 import { pageKey, positionOfKey } from '../../storage/keys.ts';
+import { endOf } from '../../storage/record-source.ts';
 import { RecordStub, recordsIn, RemovedRange, stubOf } from '../../storage/removed-records.ts';
 import type { PageItem } from '../../storage/removed-records.ts';
 import { IndexCheck } from './index-check.ts';
 import { CopyRefused } from './ports.ts';
 import type { CopySource } from './ports.ts';
-import { endOf, sourceItems, storedView, withoutErased } from './stored-items.ts';
+import { recordsOf, storedView, withoutErased } from './stored-items.ts';
 
 const PAGES_AT_ONCE = 128;
 
@@ -39,7 +40,7 @@ export async function verifyCopy(
   const { keyValue, erasures } = state.reclaimable;
   const view = storedView(keyValue, to);
   let next = await pageWith(view, from);
-  const originals = sourceItems(source, next);
+  const originals = oneByOne(recordsOf(source).records(next));
   let original = (await originals.next()).value;
   while (next < to) {
     signal.throwIfAborted();
@@ -69,6 +70,10 @@ export async function verifyCopy(
     onProgress(next);
   }
   return { hasErasures };
+}
+
+async function* oneByOne(chunks: AsyncIterable<readonly PageItem[]>): AsyncGenerator<PageItem, undefined> {
+  for await (const items of chunks) yield* items;
 }
 
 /** Whether two items that share a position agree. A copy never has less than its original. */

@@ -12,7 +12,8 @@ import { checksum } from '../../storage/checksum.ts';
 import type { EventState } from '../../storage/event-state/event-state.ts';
 import { joinGroup } from '../../storage/group.ts';
 import { StoredRecord } from '../../storage/record.ts';
-import { recordsIn, RemovedRange } from '../../storage/removed-records.ts';
+import { batchesOf, endOf, recordSource } from '../../storage/record-source.ts';
+import { recordsIn } from '../../storage/removed-records.ts';
 import type { PageItem } from '../../storage/removed-records.ts';
 import type { DriverParts } from '../driver/ports.ts';
 import { decodeSnapshotFacts } from '../membership/configuration.ts';
@@ -79,9 +80,13 @@ export function snapshotSource(
   chunkBytes: number,
   commitIndex: () => number,
 ): SnapshotSource {
+  const source = recordSource((from) => state.records(from, 'forwards'), end);
+  // The receiver makes a whole chunk visible at once, so a chunk must not end inside a transaction.
+  const isFull = (last: PageItem, bytes: number): boolean =>
+    bytes >= chunkBytes && !(last instanceof StoredRecord && last.continues);
   return {
     async *chunksFrom(position) {
-      for await (const items of groupsFrom(state, position, end, chunkBytes)) {
+      for await (const items of batchesOf(source, position, isFull)) {
         // An inconsistent state may lack the events that explain its own records.
         const isAltered = !state.isConsistent || state.hasErasures || recordsIn(items).length < items.length;
         // Read after the records, so that it covers every change they may show.
@@ -91,54 +96,11 @@ export function snapshotSource(
   };
 }
 
-async function* groupsFrom(
-  state: EventState,
-  position: number,
-  end: number,
-  chunkBytes: number,
-): AsyncGenerator<readonly PageItem[]> {
-  if (position >= end) return;
-  let appends: PageItem[] = [];
-  let bytes = 0;
-  let next = position;
-  for await (const chunk of state.records(position, 'forwards')) {
-    for (const one of chunk) {
-      if (next >= end) break;
-      const item = partOf(one, next, end);
-      // The receiver asks for the records from its own newest one on. If its history differs, that
-      // position may be in the middle of an append here.
-      const isFirst = next === position && item.firstPosition < next;
-      assert(
-        isFirst || item.firstPosition === next,
-        () => `a snapshot from position ${next} in the middle of an append`,
-      );
-      appends.push(item);
-      bytes += item.bytes.length;
-      next = item.firstPosition + item.count;
-      // The receiver makes a whole chunk visible at once, so a chunk must not end inside a
-      // transaction.
-      if (bytes < chunkBytes || (item instanceof StoredRecord && item.continues)) continue;
-      yield appends;
-      appends = [];
-      bytes = 0;
-    }
-    if (next >= end) break;
-  }
-  if (appends.length > 0) yield appends;
-}
-
-/** The part of a removed range that lies within the snapshot. Other items are whole. */
-function partOf(item: PageItem, from: number, to: number): PageItem {
-  if (!(item instanceof RemovedRange)) return item;
-  const first = Math.max(from, item.firstPosition);
-  return RemovedRange.of(first, Math.min(to, item.firstPosition + item.count) - first, item.createdAt);
-}
-
 function toChunk(appends: readonly PageItem[], consistentFrom: number): SnapshotChunk {
   const { bytes } = joinGroup(appends);
   const first = appends[0];
   const last = appends.at(-1);
   assert(first !== undefined && last !== undefined, 'a chunk has an append');
-  const endPosition = last.firstPosition + last.count;
+  const endPosition = endOf(last);
   return { firstPosition: first.firstPosition, endPosition, bytes, crc: checksum(bytes), consistentFrom };
 }

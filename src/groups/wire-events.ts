@@ -3,6 +3,7 @@
  * event.
  */
 import type { RecordedEvent } from '../domain/event.ts';
+import { FieldCursor } from '../lib/field-cursor.ts';
 import { EVENT_TAG } from '../storage/event-fields.ts';
 import { readEvent } from '../storage/read-event.ts';
 
@@ -25,16 +26,8 @@ export function messageEvent(message: Uint8Array): RecordedEvent {
 
 /** The events of a serialized ReadResponse, in order. Throws a RangeError if it is damaged. */
 export function* wireEvents(response: Uint8Array): Generator<WireEvent, void, undefined> {
-  for (let at = 0; at < response.length;) {
-    if (response[at] !== EVENT_TAG) throw new RangeError('a response has a field that is not an event');
-    let length = 0;
-    for (let factor = 1; ; factor *= 0x80) {
-      const byte = response[++at] ?? 0;
-      length += (byte & 0x7f) * factor;
-      if (byte < 0x80) break;
-    }
-    const start = at + 1;
-    at = start + length;
-    yield { message: response.subarray(start, at), event: readEvent(response, start, at) };
+  for (const field = new FieldCursor(response, 0, response.length); field.step();) {
+    if (field.tag !== EVENT_TAG) throw new RangeError('a response has a field that is not an event');
+    yield { message: response.subarray(field.start, field.end), event: readEvent(response, field.start, field.end) };
   }
 }

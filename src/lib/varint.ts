@@ -32,6 +32,25 @@ export function writeVarint(target: Uint8Array, at: number, value: number): numb
   return offset + 1;
 }
 
+const VARINT_BYTES_MAX = 10;
+
+/**
+ * Reads the varint at the cursor, and moves the cursor behind it. Throws a RangeError unless it is a
+ * safe integer that ends before `end`.
+ */
+export function takeVarint(cursor: { pos: number }, bytes: Uint8Array, end: number): number {
+  let value = 0;
+  for (let count = 0, factor = 1; count < VARINT_BYTES_MAX; count++, factor *= 0x80) {
+    if (cursor.pos >= end) throw new RangeError('a number is truncated');
+    const byte = bytes[cursor.pos++] ?? 0;
+    value += (byte & 0x7f) * factor;
+    if (byte >= 0x80) continue;
+    if (value > Number.MAX_SAFE_INTEGER) throw new RangeError('a number is above 9007199254740991');
+    return value;
+  }
+  throw new RangeError(`a number has more than ${VARINT_BYTES_MAX} bytes`);
+}
+
 /** The value of the varint at `at`. Checks nothing: bytes beyond the end read as 0. */
 export function readVarint(bytes: Uint8Array, at: number): number {
   let byte = bytes[at] ?? 0;

@@ -4,7 +4,7 @@
  */
 import type { EventFacts } from '../domain/event.ts';
 import { CREATED_AT, ERASED, EVENT_TAG, POSITION, REVISION, STREAM_ID, TAGS, TYPE } from './event-fields.ts';
-import { FieldReader } from './read-event.ts';
+import { FieldCursor } from '../lib/field-cursor.ts';
 import { asBuffer } from './utf8.ts';
 
 /** An event without its id and content. */
@@ -27,7 +27,7 @@ class RepeatedText {
   #length = 0;
   #text = '';
 
-  read(bytes: Buffer, { start, end }: FieldReader): string {
+  read(bytes: Buffer, { start, end }: FieldCursor): string {
     const length = end - start;
     let isSame = length === this.#length;
     for (let at = length - 1; isSame && at >= 0; at--) isSame = bytes[start + at] === bytes[this.#start + at];
@@ -44,13 +44,13 @@ export function readSummaries(response: Uint8Array): EventSummary[] {
   const bytes = asBuffer(response);
   const [streamId, type] = [new RepeatedText(), new RepeatedText()];
   const summaries: EventSummary[] = [];
-  const events = new FieldReader(bytes, 0, bytes.length);
+  const events = new FieldCursor(bytes, 0, bytes.length);
   while (events.step()) {
     if (events.tag !== EVENT_TAG) throw new RangeError('a response has a field that is not an event');
     const event = new EventSummary();
     event.start = events.start;
     event.end = events.end;
-    const field = new FieldReader(bytes, events.start, events.end);
+    const field = new FieldCursor(bytes, events.start, events.end);
     while (field.step()) {
       if (field.tag === STREAM_ID) event.streamId = streamId.read(bytes, field);
       else if (field.tag === TYPE) event.type = type.read(bytes, field);

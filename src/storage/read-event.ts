@@ -2,6 +2,8 @@
  * Decodes one event; see `event-fields.ts`. Fields that are not asked for are skipped.
  */
 import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
+import { FieldCursor } from '../lib/field-cursor.ts';
+import { readVarint, varintEnd } from '../lib/varint.ts';
 import { asBuffer, readUtf8 } from './utf8.ts';
 import {
   CONTENT_TYPE,
@@ -20,84 +22,12 @@ import {
 } from './event-fields.ts';
 
 /**
- * Iterates over the fields of one message. Throws a RangeError if the bytes are not a valid
- * message.
- */
-export class FieldReader {
-  readonly #bytes: Uint8Array;
-  readonly #end: number;
-  #next: number;
-  /**
-   * The current field: its tag byte, and either the range of its value (length-delimited) or the
-   * value itself (varint). `offset` is where the field begins.
-   */
-  offset = 0;
-  tag = 0;
-  start = 0;
-  end = 0;
-  number = 0;
-
-  constructor(bytes: Uint8Array, start: number, end: number) {
-    this.#bytes = bytes;
-    this.#next = start;
-    this.#end = end;
-  }
-
-  /** Moves to the next field. Returns false at the end of the message. */
-  step(): boolean {
-    if (this.#next >= this.#end) return false;
-    this.offset = this.#next;
-    this.tag = this.#bytes[this.#next] ?? 0;
-    this.#next += 1;
-    const value = this.#varint();
-    if ((this.tag & 7) === 0) {
-      this.number = value;
-    } else if ((this.tag & 7) === 2) {
-      this.start = this.#next;
-      this.end = this.start + value;
-      if (this.end > this.#end) throw new RangeError(`field ${this.tag >> 3} extends beyond its event`);
-      this.#next = this.end;
-    } else {
-      throw new RangeError(`an event has unsupported wire type ${this.tag & 7}`);
-    }
-    return true;
-  }
-
-  /** The offset after the current field. */
-  get next(): number {
-    return this.#next;
-  }
-
-  #varint(): number {
-    let value = 0;
-    for (let factor = 1; factor <= 2 ** 49; factor *= 0x80) {
-      if (this.#next >= this.#end) throw new RangeError('a number extends beyond its event');
-      const byte = this.#bytes[this.#next] ?? 0;
-      this.#next += 1;
-      value += (byte & 0x7f) * factor;
-      if (byte < 0x80) {
-        if (!Number.isSafeInteger(value)) throw new RangeError('a number in an event is too large');
-        return value;
-      }
-    }
-    throw new RangeError('a number in an event is too large');
-  }
-}
-
-/**
  * The offset of the event's message in `bytes`. `at` is the offset of the event's tag, `end` the
  * offset after the event. Throws a RangeError if there is no event.
  */
 export function messageStart(bytes: Uint8Array, at: number, end: number): number {
-  let offset = at + 1;
-  let length = 0;
-  for (let shift = 0; shift < 28; shift += 7) {
-    const byte = bytes[offset] ?? 0;
-    offset += 1;
-    length |= (byte & 0x7f) << shift;
-    if (byte < 0x80) break;
-  }
-  if (bytes[at] !== EVENT_TAG || offset + length !== end) {
+  const offset = varintEnd(bytes, at + 1);
+  if (bytes[at] !== EVENT_TAG || offset + readVarint(bytes, at + 1) !== end) {
     throw new RangeError('the event does not begin with its tag and length');
   }
   return offset;
@@ -126,7 +56,7 @@ export function readEventId(bytes: Uint8Array, start: number, end: number): Even
  * message is damaged.
  */
 export function readFacts(bytes: Uint8Array, start: number, end: number, streamId: string): EventFacts {
-  const reader = new FieldReader(bytes, start, end);
+  const reader = new FieldCursor(bytes, start, end);
   let type = '';
   let tags: string[] | undefined;
   while (reader.step()) {
@@ -158,7 +88,7 @@ const NO_TAGS: readonly string[] = [];
 
 /** The whole event. Data and metadata are views. Throws a RangeError if the message is damaged. */
 export function readEvent(bytes: Uint8Array, start: number, end: number): RecordedEvent {
-  const reader = new FieldReader(bytes, start, end);
+  const reader = new FieldCursor(bytes, start, end);
   const text = (): string => readUtf8(bytes, reader.start, reader.end);
   let [id, type, contentType, streamId] = ['', '', '', ''];
   let [data, metadata] = [NO_BYTES, NO_BYTES];
@@ -188,11 +118,11 @@ export function readEvent(bytes: Uint8Array, start: number, end: number): Record
  * is erased already. Throws a RangeError if the message is damaged.
  */
 export function erasedMessage(bytes: Uint8Array, start: number, end: number): Uint8Array | null {
-  const reader = new FieldReader(bytes, start, end);
+  const reader = new FieldCursor(bytes, start, end);
   const kept: Uint8Array[] = [];
   while (reader.step()) {
     if (reader.tag === ERASED) return null;
-    if (KEPT_WHEN_ERASED.has(reader.tag)) kept.push(bytes.subarray(reader.offset, reader.next));
+    if (KEPT_WHEN_ERASED.has(reader.tag)) kept.push(bytes.subarray(reader.offset, reader.pos));
   }
   return Buffer.concat([...kept, Uint8Array.of(ERASED, 1)]);
 }

@@ -8,8 +8,8 @@ import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { StoreError } from '../domain/errors.ts';
 import { countText, invalidArgument } from '../domain/validate-text.ts';
 import { readRepeatedText } from '../lib/repeated-text.ts';
+import { takeVarint } from '../lib/varint.ts';
 
-const VARINT_BYTES_MAX = 10;
 const LARGEST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER);
 
 /**
@@ -48,19 +48,7 @@ export class RequestReader extends BinaryReader {
 
   /** A uint64 as a number. Throws when it is not a safe integer. */
   safeInteger(): number {
-    let value = 0;
-    let factor = 1;
-    for (let count = 0; count < VARINT_BYTES_MAX; count++) {
-      const byte = this.#bytes[this.pos++];
-      if (byte === undefined) throw new RangeError('a number is truncated');
-      value += (byte & 0x7f) * factor;
-      if (byte < 0x80) {
-        if (value > Number.MAX_SAFE_INTEGER) throw new RangeError('a number is above 9007199254740991');
-        return value;
-      }
-      factor *= 128;
-    }
-    throw new RangeError(`a number has more than ${VARINT_BYTES_MAX} bytes`);
+    return takeVarint(this, this.#bytes, this.len);
   }
 
   /**

@@ -3,7 +3,8 @@
  */
 import { limits } from '../../domain/limits.ts';
 import type { CallerPipeline, EventBatch } from '../../pipeline/event-pipeline.ts';
-import { FieldReader, readEvent } from '../../storage/read-event.ts';
+import { FieldCursor } from '../../lib/field-cursor.ts';
+import { readEvent } from '../../storage/read-event.ts';
 import { ReadResp } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { MessageBuffer } from '../message-buffer.ts';
 import { EventCopier } from './event-copier.ts';
@@ -43,7 +44,7 @@ export class EventAnswers {
    */
   async *encode({ wire, count }: EventBatch, following?: (position: number) => ReadResp['content']): Answers {
     const out = new MessageBuffer(this.#copier === null ? 0 : wire.length + count * GROWTH_BYTES);
-    const events = new FieldReader(wire, 0, wire.length);
+    const events = new FieldCursor(wire, 0, wire.length);
     const add = (content: ReadResp['content']): void => {
       if (content !== undefined) out.add(ReadResp.encode({ content }).finish());
     };

@@ -5,7 +5,7 @@
  */
 import { varintLength } from '../../lib/varint.ts';
 import * as stored from '../../storage/event-fields.ts';
-import { FieldReader } from '../../storage/read-event.ts';
+import { FieldCursor } from '../../lib/field-cursor.ts';
 import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import { ticks } from '../ticks.ts';
@@ -84,7 +84,7 @@ export class EventCopier {
 
   #locate(wire: Uint8Array, start: number, end: number): void {
     this.#values.fill(0);
-    const reader = new FieldReader(wire, start, end);
+    const reader = new FieldCursor(wire, start, end);
     while (reader.step()) {
       this.#starts[reader.tag >> 3] = reader.start;
       this.#values[reader.tag >> 3] = (reader.tag & 7) === 0 ? reader.number : reader.end - reader.start;

@@ -14,6 +14,7 @@
  * replica alike. Needs no platform services. Must not know configurations.
  */
 import { assert } from '../../lib/assert.ts';
+import { readVarint, varintEnd, varintLength, writeVarint } from '../../lib/varint.ts';
 import { confChange, ConfChangeTransition, ConfChangeType, LEAVE_JOINT } from './conf-change.ts';
 import type { ConfChange, ConfChangeSingle } from './conf-change.ts';
 import { EntryType, NO_DATA } from '../messages.ts';
@@ -27,12 +28,9 @@ const BYTES = 2;
 export const CONF_CHANGE_STEPS_MAX = 1_000;
 
 function pushVarint(out: number[], value: number): void {
-  let rest = value;
-  while (rest >= 0x80) {
-    out.push((rest % 0x80) + 0x80);
-    rest = Math.floor(rest / 0x80);
-  }
-  out.push(rest);
+  const bytes = new Uint8Array(varintLength(value));
+  writeVarint(bytes, 0, value);
+  out.push(...bytes);
 }
 
 function pushNumber(out: number[], field: number, value: number): void {
@@ -106,16 +104,10 @@ class Reader {
   }
 
   varint(): number | undefined {
-    let value = 0;
-    let scale = 1;
-    for (let length = 1; length <= 8; length++) {
-      const byte = this.#bytes[this.#at++];
-      if (byte === undefined) return undefined;
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) return Number.isSafeInteger(value) && (byte > 0 || length === 1) ? value : undefined;
-      scale *= 0x80;
-    }
-    return undefined;
+    const [value, end] = [readVarint(this.#bytes, this.#at), varintEnd(this.#bytes, this.#at)];
+    const isShortest = Number.isSafeInteger(value) && varintLength(value) === end - this.#at;
+    this.#at = end;
+    return isShortest && end <= this.#bytes.length ? value : undefined;
   }
 
   number(field: number): number | undefined {

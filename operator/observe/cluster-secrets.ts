@@ -5,7 +5,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../src/lib/clock.ts';
 import { dropOldest } from '../../src/lib/drop-oldest.ts';
-import { certificatesOf } from '../../src/net/trusted-authorities.ts';
+import { certificatesOf } from '../../src/net/pem.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ApiError } from '../kubernetes/api-error.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';

@@ -10,6 +10,7 @@
 import type { ClientTls } from '../../src/client/client-options.ts';
 import type { Clock } from '../../src/lib/clock.ts';
 import { dropOldest } from '../../src/lib/drop-oldest.ts';
+import { pemOf } from '../../src/net/pem.ts';
 import { TlsContentError, TlsRotation } from '../../src/net/tls-rotation.ts';
 import type { Moment, TlsContents } from '../../src/net/tls-rotation.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
@@ -143,7 +144,7 @@ export class MemberTlsSource {
     if (missing.length > 0) {
       throw new SecretUnreadable(`Secret ${namespace}/${name} has no ${missing.join(' and no ')}`);
     }
-    return Object.fromEntries(keys.map((key) => [key, Buffer.from(data[key] ?? '', 'base64')]));
+    return Object.fromEntries(keys.map((key) => [key, pemOf(Buffer.from(data[key] ?? '', 'base64'))]));
   }
 }
 

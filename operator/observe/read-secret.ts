@@ -1,6 +1,7 @@
 /**
  * Reads a Secret, and explains why it cannot be read.
  */
+import { pemOf } from '../../src/net/pem.ts';
 import { isApiError } from '../kubernetes/api-error.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';
 import { keyOf } from '../kubernetes/object.ts';
@@ -39,7 +40,9 @@ export async function findSecret(api: KubernetesApi, ref: ObjectRef, limits: Cal
   }
 }
 
-/** The value of a key as text; empty: there is none. */
+/** The value of a key, decoded as members decode their files; empty: there is none. */
 export function textIn(secret: Secret | null, key: string): string {
-  return Buffer.from(secret?.data?.[key] ?? '', 'base64').toString('utf8');
+  return pemOf(Buffer.from(secret?.data?.[key] ?? '', 'base64'))
+    .toString()
+    .replace(/\n$/, '');
 }

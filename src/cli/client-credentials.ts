@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import type { ClientOptions } from '../client/index.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
+import { secretText } from '../lib/secret-text.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The flags of {@link addCredentialFlags}, as commander passes them. */
@@ -53,7 +54,7 @@ export function readCredentials(
 /** Read for each call, because tokens like JWTs are replaced before they expire. */
 async function readToken(path: string): Promise<{ readonly token: string }> {
   try {
-    return { token: (await readFile(path, 'utf8')).trim() };
+    return { token: secretText(await readFile(path)).trim() };
   } catch (cause) {
     throw new CommandFailure(`GRAVEYAR_TOKEN_FILE: ${(cause as Error).message}`, EXIT.usage, { cause });
   }

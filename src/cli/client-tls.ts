@@ -3,16 +3,14 @@
  * before the first call, so that a mistake is reported with its flag and file instead of as a
  * failed connection.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { KeyObject } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { ClientTls, ClientTlsFiles } from '../client/index.ts';
-import { withoutMark } from '../lib/decode-text.ts';
 import { TLS_FILES } from '../config/tls-directory.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
+import { certificatesOf, chainOf, privateKeyOf } from '../net/pem.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The flags of {@link addTlsFlags}, as commander passes them. */
@@ -82,7 +80,7 @@ export function readClientTls(
   const file = (key: keyof typeof FILES): Named | null => fileIn(flagged, key) ?? fileIn(variable, key);
   const [ca, cert, key] = [file('tlsCa'), file('tlsCert'), file('tlsKey')];
   if (ca === null && cert === null && key === null) return null;
-  const contents = { ...(ca === null ? {} : { ca: read(ca, certificateOf).bytes }), ...identity(cert, key) };
+  const contents = { ...(ca === null ? {} : { ca: read(ca, certificatesOf).bytes }), ...identity(cert, key) };
   // A pipe, such as `<(command)` in a shell, can be read only once.
   if ([ca, cert, key].some((one) => one !== null && !statSync(one.path).isFile())) return contents;
   return {
@@ -101,44 +99,30 @@ function identity(cert: Named | null, key: Named | null): Pick<ClientTls, 'cert'
   if (cert === null && key === null) return {};
   if (key === null) throw alone(cert, `${FLAGS.tlsKey}, its private key`);
   if (cert === null) throw alone(key, `${FLAGS.tlsCert}, its certificate`);
-  const shown = read(cert, certificateOf);
-  const own = read(key, keyOf);
-  if (!shown.value.checkPrivateKey(own.value))
+  const shown = read(cert, certificatesOf);
+  const own = read(key, privateKeyOf);
+  const [first] = parsed(cert, () => chainOf(shown.bytes, own.value));
+  if (first?.checkPrivateKey(own.value) !== true)
     throw wrong(key, `${key.path} is not the private key of the certificate in ${cert.path}`);
   return { cert: shown.bytes, key: own.bytes };
 }
 
 function read<T>(named: Named, parse: (bytes: Buffer) => T): { readonly bytes: Buffer; readonly value: T } {
-  let bytes;
+  let bytes: Buffer;
   try {
-    bytes = withoutMark(readFileSync(named.path));
+    bytes = readFileSync(named.path);
   } catch (error) {
     throw wrong(named, (error as Error).message);
   }
+  return { bytes, value: parsed(named, () => parse(bytes)) };
+}
+
+function parsed<T>(named: Named, parse: () => T): T {
   try {
-    return { bytes, value: parse(bytes) };
-  } catch (error) {
-    throw wrong(
-      named,
-      `${named.path} contains no PEM ${parse === certificateOf ? 'certificate' : 'private key without a passphrase'}`,
-      {
-        cause: error,
-      },
-    );
+    return parse();
+  } catch (cause) {
+    throw wrong(named, `${named.path}: ${(cause as Error).message}`, { cause });
   }
-}
-
-/**
- * Parses the first certificate of the file. Rejects formats other than PEM, because the TLS
- * handshake supports only PEM.
- */
-function certificateOf(bytes: Buffer): X509Certificate {
-  if (!bytes.includes('-----BEGIN')) throw new Error('not PEM');
-  return new X509Certificate(bytes);
-}
-
-function keyOf(bytes: Buffer): KeyObject {
-  return createPrivateKey({ key: bytes, format: 'pem' });
 }
 
 function alone(named: Named | null, other: string): CommandFailure {

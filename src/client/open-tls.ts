@@ -3,7 +3,9 @@
  */
 import { createSecureContext } from 'node:tls';
 import type { Clock } from '../lib/clock.ts';
+import { certificatesOf, pemOf } from '../net/pem.ts';
 import { TlsFileError, TlsFiles } from '../net/tls-files.ts';
+import { keyPairOf } from '../net/tls-rotation.ts';
 import type { ChannelTls } from '../wire/channel-tls.ts';
 import { invalid } from './arguments.ts';
 import type { ClientTls, ClientTlsFiles } from './client-options.ts';
@@ -22,12 +24,9 @@ export function openTls(
 ): OpenTls {
   const named = tls.serverName === undefined ? {} : { serverName: tls.serverName };
   if (!('caFile' in tls || 'certFile' in tls || 'keyFile' in tls)) {
-    const { ca, cert, key } = tls as ClientTls;
+    const { cert, key } = tls as ClientTls;
     checkPair('cert', cert, 'key', key);
-    const buffer = (bytes: Uint8Array | undefined): Buffer | null => (bytes === undefined ? null : Buffer.from(bytes));
-    const current = { ca: buffer(ca), cert: buffer(cert), key: buffer(key) };
-    checkContents(tls);
-    return { ...named, current, close: () => undefined };
+    return { ...named, current: contentsOf(tls), close: () => undefined };
   }
   const files = openFiles(tls, clock, warn);
   return {
@@ -59,10 +58,15 @@ function openFiles(tls: ClientTlsFiles, clock: Clock, warn: (message: string) =>
   }
 }
 
-function checkContents({ ca, cert, key }: ClientTls): void {
-  const given = Object.entries({ ca, cert, key }).filter(([, bytes]) => bytes !== undefined);
+function contentsOf({ ca, cert, key }: ClientTls): ChannelTls['current'] {
   try {
-    createSecureContext(Object.fromEntries(given.map(([field, bytes]) => [field, Buffer.from(bytes ?? [])])));
+    const bundle = ca === undefined ? null : pemOf(Buffer.from(ca));
+    // OpenSSL also reads certificates with trust settings, and silently ignores what is not PEM.
+    if (bundle?.includes('-----BEGIN TRUSTED CERTIFICATE') === false) certificatesOf(bundle);
+    if (cert === undefined || key === undefined) return { ca: bundle, cert: null, key: null };
+    const pair = keyPairOf(Buffer.from(cert), Buffer.from(key));
+    createSecureContext({ cert: pair.cert, key: pair.key });
+    return { ca: bundle, cert: pair.cert, key: pair.key };
   } catch (error) {
     throw invalid('tls', `cannot be used: ${(error as Error).message}`, 'certificates and their key in PEM', error);
   }

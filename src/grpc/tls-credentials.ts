@@ -6,6 +6,7 @@ import type { SecureContextOptions } from 'node:tls';
 import { ServerCredentials } from '@grpc/grpc-js';
 import { CLIENT_TLS_PARAMETERS } from '../net/tls-parameters.ts';
 import type { TlsSource } from '../net/tls-source.ts';
+import { trustAnchors } from '../net/trust-anchors.ts';
 
 /**
  * Credentials for a server; null: not encrypted. If `tls` has authorities, clients must present a
@@ -34,5 +35,5 @@ class SourceCredentials extends ServerCredentials {
 }
 
 function contextOf({ current: { cert, key, ca } }: TlsSource): SecureContextOptions {
-  return { ...CLIENT_TLS_PARAMETERS, cert, key, ...(ca === null ? {} : { ca }) };
+  return { ...CLIENT_TLS_PARAMETERS, cert, key, ...(ca === null ? {} : { ca: trustAnchors(ca) }) };
 }

@@ -6,7 +6,6 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../lib/clock.ts';
-import { withoutMark } from '../lib/decode-text.ts';
 import { TlsContentError, TlsRotation } from './tls-rotation.ts';
 import type { AuthorityPart, CertificateCheck, KeyPair, Moment, TlsContents, TlsPart } from './tls-rotation.ts';
 import type { TlsSource } from './tls-source.ts';
@@ -196,7 +195,7 @@ function readRotation(paths: TlsPaths, problemOf?: CertificateCheck): TlsRotatio
   const read = (part: TlsPart): Buffer | null => {
     const path = paths[part];
     try {
-      return path === null ? null : withoutMark(readFileSync(path));
+      return path === null ? null : readFileSync(path);
     } catch (error) {
       throw new TlsFileError(part, path, error);
     }
@@ -213,7 +212,7 @@ function readRotation(paths: TlsPaths, problemOf?: CertificateCheck): TlsRotatio
 async function readContents(paths: TlsPaths): Promise<TlsContents> {
   const read = async (part: TlsPart): Promise<[TlsPart, Buffer | null]> => {
     const path = paths[part];
-    return [part, path === null ? null : withoutMark(await readFile(path))];
+    return [part, path === null ? null : await readFile(path)];
   };
   return Object.fromEntries(await Promise.all(PARTS.map(read))) as unknown as TlsContents;
 }

@@ -8,15 +8,15 @@
  * authority, unless the previous certificate has expired. The previous authority stays trusted
  * until the others have switched.
  */
-import { createPrivateKey } from 'node:crypto';
 import type { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { certificatesOf, SPREAD_MILLIS, TrustedAuthorities } from './trusted-authorities.ts';
+import { certificatesOf, chainOf, pemOf, privateKeyOf } from './pem.ts';
+import { SPREAD_MILLIS, TrustedAuthorities } from './trusted-authorities.ts';
 
 /** P-256, P-384 and P-521. Node 24 crashes when it describes a certificate on a non-NIST curve. */
 const CURVES: readonly string[] = ['prime256v1', 'secp384r1', 'secp521r1'];
 
-/** Contents in PEM; null when there are none. */
+/** The bytes of PEM files; null when there are none. */
 export interface TlsContents {
   readonly certificate: Buffer | null;
   readonly key: Buffer | null;
@@ -155,22 +155,31 @@ function endOf({ validTo }: X509Certificate): number {
   return Date.parse(validTo) / 1000;
 }
 
+/**
+ * Parses a certificate and its key, and checks that they belong together. Throws a
+ * {@link TlsContentError}.
+ */
+export function keyPairOf(certificate: Uint8Array, key: Uint8Array): KeyPair {
+  // First, because a PFX file is given as both.
+  use('certificate', () => certificatesOf(certificate));
+  const own = use('key', () => privateKeyOf(key));
+  const chain = use('certificate', () => chainOf(certificate, own));
+  if (chain[0]?.checkPrivateKey(own) !== true) throw new TlsContentError('key', 'it is not the key of the certificate');
+  return { cert: pemOf(certificate), key: pemOf(key), chain };
+}
+
 function pairOf({ certificate, key }: TlsContents): KeyPair | null {
   if (certificate === null || key === null) return null;
-  const chain = use('certificate', () => certificatesOf(certificate));
-  use('key', () => {
-    if (chain[0]?.checkPrivateKey(createPrivateKey(key)) !== true)
-      throw new Error('it is not the key of the certificate');
-  });
+  const pair = keyPairOf(certificate, key);
   use('certificate', () => {
-    const curve = chain[0]?.publicKey.asymmetricKeyDetails?.namedCurve;
+    const curve = pair.chain[0]?.publicKey.asymmetricKeyDetails?.namedCurve;
     if (curve !== undefined && !CURVES.includes(curve)) {
       throw new Error(`its curve ${curve} is not supported; use P-256, P-384 or P-521`);
     }
     // OpenSSL also refuses weak keys, and a chain that is cut off.
-    createSecureContext({ cert: certificate, key });
+    createSecureContext({ cert: pair.cert, key: pair.key });
   });
-  return { cert: certificate, key, chain };
+  return pair;
 }
 
 function use<T>(part: TlsPart, work: () => T): T {

@@ -5,7 +5,8 @@
  *
  * Times are monotonic milliseconds.
  */
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
+import { certificatesOf } from './pem.ts';
 
 /**
  * How long it takes until every process has read a changed bundle. A kubelet updates mounted
@@ -23,15 +24,6 @@ interface Authority {
   readonly since: number;
   /** When it was removed from the bundle; null while it is in the bundle. */
   readonly until: number | null;
-}
-
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
-
-/** Parses the certificates of a PEM text. Throws when one is invalid, and when there is none. */
-export function certificatesOf(pem: Uint8Array): X509Certificate[] {
-  const found = Buffer.from(pem).toString('latin1').match(CERTIFICATE) ?? [];
-  if (found.length === 0) throw new Error('it contains no certificate');
-  return found.map((text) => new X509Certificate(text));
 }
 
 /** The current authorities, and those removed recently. */

@@ -10,6 +10,7 @@ import { StoreError } from '../domain/errors.ts';
 import { failedHandshake } from '../net/failed-handshake.ts';
 import { MEMBER_TLS_PARAMETERS } from '../net/tls-parameters.ts';
 import type { TlsMaterial, TlsSource } from '../net/tls-source.ts';
+import { trustAnchors } from '../net/trust-anchors.ts';
 import { HANDSHAKE_MILLIS } from './limits.ts';
 import { certificateProblem } from './member-certificate.ts';
 
@@ -114,5 +115,5 @@ export class IncomingTls {
 function contextOf({ cert, key, ca }: TlsMaterial): SecureContextOptions {
   // An empty list trusts no authority. Without a list, Node would trust all authorities that it
   // knows.
-  return { ...MEMBER_TLS_PARAMETERS, cert, key, ca: ca === null ? [] : [ca] };
+  return { ...MEMBER_TLS_PARAMETERS, cert, key, ca: ca === null ? [] : [trustAnchors(ca)] };
 }

@@ -16,9 +16,7 @@ type PasswordSettings = Pick<Settings, 'adminPassword' | 'adminPasswordFile' | '
  */
 export function readAdminPassword(settings: PasswordSettings): string | null {
   const { adminPassword, adminPasswordFile, dataDirectory } = settings;
-  const read = (): string | null => readSecretFile('--admin-password-file', adminPasswordFile, dataDirectory);
-  // As `graveyar users set` reads it: spaces belong to the password.
-  const password = adminPassword ?? read()?.replace(/\r?\n$/, '') ?? null;
+  const password = adminPassword ?? readSecretFile('--admin-password-file', adminPasswordFile, dataDirectory);
   if (password === null || Buffer.byteLength(password) >= limits.passwordBytesMin) return password;
   throw new CommandFailure(`the password of "admin" must have at least ${limits.passwordBytesMin} bytes`, EXIT.usage);
 }

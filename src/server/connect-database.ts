@@ -8,7 +8,10 @@ import type { Settings } from '../config/settings.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { expectLeakedHandles } from '../lib/leaked-handles.ts';
+import { secretText } from '../lib/secret-text.ts';
 import { parseHostPort } from '../net/host-port.ts';
+import { certificatesOf } from '../net/pem.ts';
+import { trustAnchors } from '../net/trust-anchors.ts';
 import { explainConnectFailure } from '../storage/cql/driver/check-database.ts';
 import { CqlSession } from '../storage/cql/driver/cql-session.ts';
 import { UnfitDatabase } from '../storage/cql/driver/unfit-database.ts';
@@ -75,7 +78,10 @@ export function asCommandFailure(error: unknown): unknown {
 function tlsFor(authorityFile: string, contactPoints: readonly string[]): ConnectionOptions {
   const names = contactPoints.map((point) => parseHostPort(point)?.host ?? '');
   return {
-    ca: readFile('--cql-tls-authority', authorityFile),
+    ca: readFile('--cql-tls-authority', authorityFile, (bytes) => {
+      certificatesOf(bytes);
+      return trustAnchors(bytes);
+    }),
     checkServerIdentity: (host, certificate) => {
       const isNamed = names.some((name) => checkServerIdentity(name, certificate) === undefined);
       return isNamed ? undefined : checkServerIdentity(host, certificate);
@@ -86,13 +92,13 @@ function tlsFor(authorityFile: string, contactPoints: readonly string[]): Connec
 function credentialsIn(settings: Settings): { readonly username: string; readonly password: string } | undefined {
   const { cqlUsername, cqlPassword, cqlPasswordFile } = settings;
   if (cqlUsername === null) return undefined;
-  const file = cqlPasswordFile === null ? null : readFile('--cql-password-file', cqlPasswordFile).trim();
+  const file = cqlPasswordFile === null ? null : readFile('--cql-password-file', cqlPasswordFile, secretText).trim();
   return { username: cqlUsername, password: cqlPassword ?? file ?? '' };
 }
 
-function readFile(flag: string, path: string): string {
+function readFile<T>(flag: string, path: string, parse: (bytes: Buffer) => T): T {
   try {
-    return readFileSync(path, 'utf8');
+    return parse(readFileSync(path));
   } catch (error) {
     throw new CommandFailure(`${flag}: ${(error as Error).message}`, EXIT.usage, { cause: error });
   }

@@ -7,6 +7,7 @@ import type { Settings } from '../config/settings.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import type { Clock } from '../lib/clock.ts';
+import { secretText } from '../lib/secret-text.ts';
 import { OperatorToken } from '../security/operator-token.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
@@ -36,7 +37,7 @@ export function openOperatorToken(
 }
 
 function readToken(path: string): string {
-  const token = readFileSync(path, 'utf8').trim();
+  const token = secretText(readFileSync(path)).trim();
   if (token.length >= CHARACTERS_MIN && /^\S+$/.test(token)) return token;
   throw new Error(`${path} must contain one token of at least ${CHARACTERS_MIN} characters`);
 }

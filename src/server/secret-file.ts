@@ -5,16 +5,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { REJOIN_FILE } from '../cluster/self-repair.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
-import { decodeText } from '../lib/decode-text.ts';
+import { secretText } from '../lib/secret-text.ts';
 
 /**
- * Reads the file that `flag` names; empty if it is not text. Null: the flag is not set, or the file
- * is missing and no longer needed. Throws a CommandFailure when the file cannot be read.
+ * Reads the file that `flag` names. Null: the flag is not set, or the file is missing and no longer
+ * needed. Throws a CommandFailure when the file cannot be read, or is not text.
  */
 export function readSecretFile(flag: string, path: string | null, dataDirectory: string): string | null {
   if (path === null || (!existsSync(path) && hasMember(dataDirectory))) return null;
   try {
-    return decodeText(readFileSync(path)) ?? '';
+    return secretText(readFileSync(path));
   } catch (error) {
     throw new CommandFailure(`${flag}: ${(error as Error).message}`, EXIT.usage, { cause: error });
   }

@@ -6,6 +6,7 @@ import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
+import { trustAnchors } from '../net/trust-anchors.ts';
 
 /** Supplies the certificates of connections. */
 export interface ChannelTls {
@@ -30,7 +31,7 @@ export function secureChannel(
   const { ca, cert, key } = tls.current;
   const name = tls.serverName ?? host;
   return {
-    credentials: credentials.createSsl(ca, key, cert, {
+    credentials: credentials.createSsl(ca === null ? null : trustAnchors(ca), key, cert, {
       checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
     }),
     // A server name must not be an IP address (RFC 6066): Node warns about it on standard error.

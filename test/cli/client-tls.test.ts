@@ -124,17 +124,17 @@ describe('unusable TLS files', () => {
     ['a certificate without a key', { cert: 'tls.crt' }, '--tls-cert: needs --tls-key, its private key'],
     ['a key without a certificate', { key: 'tls.key' }, '--tls-key: needs --tls-cert, its certificate'],
     ['a missing CA file', { ca: 'no.crt' }, "--tls-ca: ENOENT: no such file or directory, open '@no.crt'"],
-    ['a CA file without a certificate', { ca: 'tls.key' }, '--tls-ca: @tls.key contains no PEM certificate'],
-    ['an empty file', { ca: 'empty.pem' }, '--tls-ca: @empty.pem contains no PEM certificate'],
+    ['a CA file without a certificate', { ca: 'tls.key' }, '--tls-ca: @tls.key: it contains no certificate'],
+    ['an empty file', { ca: 'empty.pem' }, '--tls-ca: @empty.pem: it contains no certificate'],
     [
       'a key instead of a certificate',
       { cert: 'tls.key', key: 'tls.key' },
-      '--tls-cert: @tls.key contains no PEM certificate',
+      '--tls-cert: @tls.key: it contains no certificate',
     ],
     [
       'a certificate instead of a key',
       { cert: 'tls.crt', key: 'tls.crt' },
-      '--tls-key: @tls.crt contains no PEM private key without a passphrase',
+      '--tls-key: @tls.crt: it contains no private key',
     ],
     [
       'the key of another certificate',

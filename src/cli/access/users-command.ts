@@ -2,9 +2,9 @@
  * `graveyar users`: lists, creates, changes and removes users.
  */
 import type { Command } from 'commander';
-import { decodeText } from '../../lib/decode-text.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { secretText } from '../../lib/secret-text.ts';
 import { readPayload } from '../payload-argument.ts';
 import type { Terminal } from '../terminal.ts';
 import { namesArgument, runsAccess, tableOf } from './access-command.ts';
@@ -51,7 +51,11 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
 
 async function readPassword(path: string, terminal: Terminal): Promise<string> {
   const { bytes } = await readPayload(path === '-' ? path : `@${path}`, '--password-file', terminal);
-  const text = decodeText(bytes)?.replace(/\r?\n$/, '') ?? '';
-  if (text !== '') return text;
+  try {
+    const text = secretText(bytes);
+    if (text !== '') return text;
+  } catch (cause) {
+    throw new CommandFailure(`--password-file: ${(cause as Error).message}`, EXIT.usage, { cause });
+  }
   throw new CommandFailure('--password-file: contains no password', EXIT.usage);
 }

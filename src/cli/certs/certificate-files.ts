@@ -11,6 +11,7 @@ import type { Issued } from '../../certificates/issue-certificate.ts';
 import { TLS_FILES } from '../../config/tls-directory.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { certificatesOf, pemOf, privateKeyOf } from '../../net/pem.ts';
 
 const AUTHORITY_KEY = 'ca.key';
 const SECRET = 0o600;
@@ -28,10 +29,14 @@ export function readTrusted(directory: string): string {
 }
 
 function read(directory: string, name: string, what: string): string {
+  let where = '';
   try {
-    return readFileSync(join(directory, name), 'utf8');
+    const bytes = readFileSync(join(directory, name));
+    where = `${name}: `;
+    (name === AUTHORITY_KEY ? privateKeyOf : certificatesOf)(bytes);
+    return pemOf(bytes).toString();
   } catch (error) {
-    throw new CommandFailure(`${what}: ${(error as Error).message}`, EXIT.usage);
+    throw new CommandFailure(`${what}: ${where}${(error as Error).message}`, EXIT.usage);
   }
 }
 

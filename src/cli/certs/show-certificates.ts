@@ -1,7 +1,6 @@
 /**
  * `graveyar certs show`: what certificates are for, when they expire, and what is wrong with them.
  */
-import { createPrivateKey } from 'node:crypto';
 import type { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import type { Stats } from 'node:fs';
@@ -10,7 +9,7 @@ import { dayOf, factsOf, validityProblem } from '../../certificates/certificate-
 import { TLS_FILES } from '../../config/tls-directory.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { certificatesOf } from '../../net/trusted-authorities.ts';
+import { certificatesOf, chainOf, privateKeyOf } from '../../net/pem.ts';
 import { renderTable } from '../table.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
@@ -82,21 +81,31 @@ function read(path: string): Found[] {
 
 /** What is wrong between a certificate and the key and the authority beside it. */
 function setProblems(path: string): string[] {
-  const [certificate] = certificatesOf(readFileSync(path));
+  const chain = certificatesOf(readFileSync(path));
   const [key, authority] = [TLS_FILES.key, TLS_FILES.authority].map((name) => join(dirname(path), name));
   const problems: string[] = [];
-  if (certificate === undefined || key === undefined || authority === undefined) return problems;
+  if (key === undefined || authority === undefined) return problems;
   if (existsSync(key)) {
-    if (!certificate.checkPrivateKey(createPrivateKey(readFileSync(key)))) {
-      problems.push(`${key} is not the key of ${path}`);
-    }
+    problems.push(...keyProblems(path, key));
     if ((statOf(key).mode & 0o077) !== 0) problems.push(`${key} can be read by other users: chmod 600 ${key}`);
   }
   if (existsSync(authority)) {
-    const isSigned = certificatesOf(readFileSync(authority)).some(
-      (one) => certificate.checkIssued(one) && certificate.verify(one.publicKey),
+    const isSigned = read(authority).some(({ certificate: issuer }) =>
+      chain.some((one) => one.checkIssued(issuer) && one.verify(issuer.publicKey)),
     );
     if (!isSigned) problems.push(`${path} was not issued by an authority in ${authority}`);
   }
   return problems;
+}
+
+function keyProblems(path: string, keyPath: string): string[] {
+  let file = keyPath;
+  try {
+    const key = privateKeyOf(readFileSync(keyPath));
+    file = path;
+    const [first] = chainOf(readFileSync(path), key);
+    return first?.checkPrivateKey(key) === true ? [] : [`${keyPath} is not the key of ${path}`];
+  } catch (error) {
+    return [`${file}: ${(error as Error).message}`];
+  }
 }

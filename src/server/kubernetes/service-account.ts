@@ -5,6 +5,8 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { secretText } from '../../lib/secret-text.ts';
+import { pemOf } from '../../net/pem.ts';
 
 export interface Credentials {
   readonly namespace: string;
@@ -34,9 +36,9 @@ export function apiServerAddress(environment: Readonly<Record<string, string | u
  */
 export async function readCredentials(directory: string): Promise<Credentials> {
   const [namespace, token, authority] = await Promise.all([
-    readFile(join(directory, 'namespace'), 'utf8'),
-    readFile(join(directory, 'token'), 'utf8'),
-    readFile(join(directory, 'ca.crt')),
+    readFile(join(directory, 'namespace')).then(secretText),
+    readFile(join(directory, 'token')).then(secretText),
+    readFile(join(directory, 'ca.crt')).then(pemOf),
   ]);
   return { namespace: namespace.trim(), token: token.trim(), authority };
 }

@@ -1,0 +1,108 @@
+// Certificates as companies issue them: by intermediate authorities, and in other forms than PEM.
+import { execSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient } from '../../../src/client/index.ts';
+import { keyPairOf } from '../../../src/net/tls-rotation.ts';
+import type { TlsMaterial } from '../../../src/net/tls-source.ts';
+import { messageOf, startMember } from '../../support/cluster/peer-transports.ts';
+import { eventually } from '../../support/eventually.ts';
+import { fixedTls } from '../../support/net/fixed-tls.ts';
+import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const { path, remove } = await temporaryDirectory();
+afterAll(remove);
+
+const run = (command: string): unknown => execSync(command, { cwd: path, stdio: 'pipe' });
+const read = (name: string): Buffer => readFileSync(join(path, name));
+
+function issue(name: string, issuer: string | null, ...extensions: readonly string[]): void {
+  const signer = issuer === null ? '' : `-CA ${issuer}.crt -CAkey ${issuer}.key`;
+  const key = `-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ${name}.key`;
+  const more = extensions.map((one) => `-addext ${one}`).join(' ');
+  run(`openssl req -x509 -config /dev/null ${key} -subj /CN=${name} -days 90 ${signer} ${more} -out ${name}.crt`);
+}
+
+const AUTHORITY = ['basicConstraints=critical,CA:true', 'keyUsage=keyCertSign'];
+issue('root', null, ...AUTHORITY);
+for (const team of ['ours', 'theirs']) {
+  issue(team, 'root', ...AUTHORITY);
+  issue(`${team}-host`, team, 'subjectAltName=DNS:localhost,IP:127.0.0.1', 'extendedKeyUsage=serverAuth,clientAuth');
+  run(`cat ${team}-host.crt ${team}.crt root.crt > ${team}-chain.crt`);
+}
+
+function materialOf(team: string, shown = 'chain'): TlsMaterial & { readonly ca: Buffer } {
+  return { cert: read(`${team}-${shown}.crt`), key: read(`${team}-host.key`), ca: read('ours.crt') };
+}
+
+describe('an intermediate authority without its root', () => {
+  async function append(server: TlsMaterial, tls: ReturnType<typeof materialOf>, wait = {}): Promise<unknown> {
+    const { port } = await startSecured({ tls: fixedTls(server) });
+    const client = new GraveyarClient(`localhost:${port}`, { tls, credentials: ADMIN, discover: false, ...wait });
+    onTestFinished(() => client.close());
+    return client.append('s', [{ type: 't' }]);
+  }
+
+  it.each(['host', 'chain'])('is trusted by the server and the SDK, which show their %s', async (shown) => {
+    await expect(append(materialOf('ours', shown), materialOf('ours', shown))).resolves.toBeDefined();
+  });
+
+  it('does not vouch for the servers and clients of its sibling', async () => {
+    const wait = { connectMillis: 3000 };
+    await Promise.all([
+      expect(append(materialOf('theirs'), materialOf('ours'), wait)).rejects.toThrow(/certificate/),
+      expect(append(materialOf('ours'), materialOf('theirs'), wait)).rejects.toThrow(/certificate/),
+    ]);
+  });
+
+  it('is trusted by members, who refuse those of its sibling', async () => {
+    const a = await startMember({ id: 1, tls: materialOf('ours') });
+    const b = await startMember({ id: 2, tls: materialOf('ours', 'host') });
+    const stranger = await startMember({ id: 3, tls: materialOf('theirs') });
+    b.transport.setPeers([a.peer]);
+    for (const { transport } of [a, stranger]) transport.setPeers([b.peer]);
+    await eventually('a message', () => {
+      a.transport.send([messageOf(1, 2)]);
+      return b.received.length > 0;
+    });
+    await eventually('the refusal', () => b.warnings.some((warning) => warning.includes('SELF_SIGNED')));
+    expect(b.connected).not.toContain(3);
+  });
+});
+
+describe('the error names the form, and a command that makes it usable', () => {
+  const [CERT, KEY] = ['ours-chain.crt', 'ours-host.key'];
+  const PKCS7 = `openssl crl2pkcs7 -nocrl -certfile ours-host.crt -out FILE`;
+  it.each([
+    ['encrypted', `openssl pkey -in ${KEY} -aes128 -passout pass:word -out FILE`, [CERT, 'FILE'], [CERT, 'NEW.key']],
+    ['encrypted', `openssl ec -in ${KEY} -aes128 -passout pass:word -out FILE`, [CERT, 'FILE'], [CERT, 'NEW.key']],
+    ['in DER', `openssl pkey -in ${KEY} -outform DER -out FILE`, [CERT, 'FILE'], [CERT, 'NEW.key']],
+    ['in DER', `openssl x509 -in ${CERT} -outform DER -out FILE`, ['FILE', KEY], ['NEW.crt', KEY]],
+    ['P7B', PKCS7, ['FILE', KEY], ['NEW.crt', KEY]],
+    ['P7B', `${PKCS7} -outform DER`, ['FILE', KEY], ['NEW.crt', KEY]],
+    ['wrong order', 'cat root.crt ours.crt ours-host.crt > FILE', ['FILE', KEY], ['NEW.crt', KEY]],
+    [
+      'PFX',
+      `openssl pkcs12 -export -in ${CERT} -inkey ${KEY} -passout pass:word -out FILE`,
+      ['FILE', 'FILE'],
+      ['tls.crt', 'tls.key'],
+    ],
+  ] as const)('%s: %s', (cause, make, given, converted) => {
+    const open = ([cert, key]: readonly [string, string]): string => {
+      try {
+        return keyPairOf(read(cert), read(key)).chain[0]?.subject ?? '';
+      } catch (error) {
+        return String(error);
+      }
+    };
+    run(`rm -f NEW.*; ${make}`);
+    const message = open(given);
+    expect(message).toContain(cause);
+    for (const [, command = ''] of message.matchAll(/"([^"]+)"/g)) {
+      run(/^openssl (pkey|pkcs12)/.test(command) ? `${command} -passin pass:word` : command);
+    }
+    expect(open(converted)).toBe('CN=ours-host');
+  });
+});

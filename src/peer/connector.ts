@@ -15,7 +15,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
 import type { GuestRequest, GuestResponse, Purpose } from '../wire/gen/graveyar/raft/v1/peer.ts';
 import { FrameConnection } from './frame-connection.ts';
-import { FrameError } from './frame.ts';
+import { FIRST_RELEASE_ADVICE, FrameError, HttpError } from './frame.ts';
 import { greet, WithoutCluster } from './greeting.ts';
 import { answerToGuest } from './guest-requests.ts';
 import { GUEST_PAYLOAD_MAX, HANDSHAKE_MILLIS } from './limits.ts';
@@ -138,7 +138,12 @@ export class Connector {
 
 /** A frame error means that something other than a member listens there. */
 function explain(error: unknown): Error {
-  if (error instanceof FrameError) return refused('this is not a peer port (is it the port for clients?)');
+  if (error instanceof HttpError) {
+    return refused(
+      `the process there speaks gRPC: it is an old member, or this is its port for clients; ${FIRST_RELEASE_ADVICE}`,
+    );
+  }
+  if (error instanceof FrameError) return refused('this is not a peer port');
   return error instanceof Error ? error : new Error(String(error));
 }
 

@@ -56,6 +56,16 @@ export class FrameError extends Error {
   override readonly name = 'FrameError';
 }
 
+/**
+ * The other side speaks HTTP. Members of the first release do, because their peer protocol was
+ * gRPC; so do clients and the port for clients.
+ */
+export class HttpError extends FrameError {}
+
+/** Why members of the first release cannot be reached, and what to do. */
+export const FIRST_RELEASE_ADVICE =
+  'members of the first release (5c81a1b) cannot talk to later ones: stop all members, then start all of them with this release, on their data directories';
+
 /** Fills in the head of a frame whose payload begins at {@link FRAME_HEAD} of `bytes`. */
 export function sealFrame(kind: FrameKind, bytes: Buffer): Buffer {
   bytes.writeUInt32BE(bytes.length - FRAME_HEAD, 0);
@@ -123,11 +133,25 @@ export class FrameReader {
   #lengthOf(bytes: Buffer, at: number): number {
     const length = bytes.readUInt32BE(at);
     const kind = bytes[at + 8] ?? 0;
+    if (!KINDS.has(kind) && isHttp(bytes, at)) {
+      throw new HttpError(
+        `the caller speaks gRPC: it is a client that needs the port for clients, or an old member; ${FIRST_RELEASE_ADVICE}`,
+      );
+    }
     if (!KINDS.has(kind)) throw new FrameError(`received a frame of the unknown kind ${kind}`);
     if (length > this.payloadMax)
       throw new FrameError(`received a frame of ${length} bytes, but at most ${this.payloadMax} are allowed`);
     return FRAME_HEAD + length;
   }
+}
+
+/**
+ * Recognises a client's preface (RFC 9113, 3.4), a server's SETTINGS frame (6.5), and the HTTP/1
+ * answer with which Node refuses TLS without ALPN. None of them has a known kind.
+ */
+function isHttp(bytes: Buffer, at: number): boolean {
+  const head = bytes.toString('latin1', at, at + FRAME_HEAD);
+  return head === 'PRI * HTT' || head.startsWith('HTTP/1.') || head.endsWith('\x04\0\0\0\0\0');
 }
 
 function open(bytes: Buffer): Frame {

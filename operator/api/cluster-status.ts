@@ -30,6 +30,11 @@ const member = z.object({
     .exactOptional(),
 });
 
+const namedMember = z.object({
+  name: z.string().max(63).describe('Name of the member.'),
+  id: memberId.describe('Id of the member.'),
+});
+
 const condition = z.object({
   type: z.string().min(1).max(316).describe('Available, Progressing or Degraded.'),
   status: z.enum(['True', 'False', 'Unknown']).describe('Whether the condition holds.'),
@@ -64,13 +69,10 @@ export const clusterStatus = z
       .regex(/^[A-Za-z0-9-]+$/)
       .describe('Id of the cluster. Written before the cluster is bootstrapped, then immutable.')
       .exactOptional(),
-    bootstrapMember: z
-      .object({
-        name: z.string().max(63).describe('Name of the member.'),
-        id: memberId.describe('Id of the member.'),
-      })
+    bootstrapMember: namedMember
       .describe('The only member that may bootstrap the cluster. Not set if the cluster is older than this object.')
       .exactOptional(),
+    founder: namedMember.describe('Deprecated: the former name of bootstrapMember.').exactOptional(),
     formed: z
       .boolean()
       .describe(

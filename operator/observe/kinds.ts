@@ -15,6 +15,7 @@ interface StorageRequest {
 export interface StatefulSet extends KubernetesObject {
   readonly spec?: {
     readonly replicas?: number;
+    readonly template?: Pick<Pod, 'spec'>;
     readonly volumeClaimTemplates?: readonly { readonly spec?: StorageRequest }[];
     readonly persistentVolumeClaimRetentionPolicy?: { readonly whenDeleted?: string };
   };
@@ -65,7 +66,11 @@ export interface ContainerStatus {
 export interface Pod extends KubernetesObject {
   readonly spec?: {
     readonly nodeName?: string;
-    readonly containers?: readonly { readonly name?: string; readonly args?: readonly string[] }[];
+    readonly containers?: readonly {
+      readonly name?: string;
+      readonly image?: string;
+      readonly args?: readonly string[];
+    }[];
   };
   readonly status?: {
     readonly phase?: string;

@@ -14,6 +14,7 @@ import { certificateHosts, isSecured, issuesCertificates } from '../resources/se
 import { templateHash } from '../resources/pod-template.ts';
 import { sharedObjects } from '../resources/shared-objects.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
+import { observeFirstRelease } from './first-release.ts';
 import { includes, isPresent } from './includes.ts';
 import { deploymentKind } from './kinds.ts';
 import { extraClaims, memberClaims, memberOf, memberPods, ownStatefulSets } from './member-objects.ts';
@@ -84,6 +85,7 @@ export function observeCluster(
     claims: memberClaims(objects.claims).map((claim) =>
       observeClaim(cluster, claim, ofMember(pods, memberOf(claim)), now),
     ),
+    ...observeFirstRelease(cluster, statefulSets, pods),
     unlabelled,
     strayClaims,
     extraClaims: extraClaims(cluster, objects.claims, statefulSets).map((claim) => ({

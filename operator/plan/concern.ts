@@ -19,6 +19,7 @@ export type Work =
   | 'ScalingDown'
   | 'ReplacingMember'
   | 'RollingUpdate'
+  | 'FullStop'
   | 'GrowingVolumes'
   | 'UpdatingRetention'
   | 'ApplyingObjects'

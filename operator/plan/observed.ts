@@ -227,6 +227,16 @@ export interface ObservedExtraClaim {
   readonly uid: string;
 }
 
+/** What the operator of the first release has left. */
+export interface ObservedFirstRelease {
+  /** The members whose StatefulSet or pod has its template. */
+  readonly members: readonly string[];
+  /** `spec.image` names another image than these templates. */
+  readonly hasNewImage: boolean;
+  /** The annotation `graveyar.dev/allow-full-stop` is "true". */
+  readonly isStopAllowed: boolean;
+}
+
 /** Everything that is observed of a cluster. */
 export interface Observed {
   /** Time of the observation, RFC 3339 with whole seconds (`2026-05-04T03:02:01Z`). */
@@ -241,6 +251,8 @@ export interface Observed {
   readonly statefulSets: readonly ObservedStatefulSet[];
   readonly pods: readonly ObservedPod[];
   readonly claims: readonly ObservedClaim[];
+  /** Not set: nothing is of the first release. */
+  readonly firstRelease?: ObservedFirstRelease;
   readonly unlabelled: readonly ObservedUnlabelled[];
   /**
    * Names of other claims that may hold the data of this cluster, but that no member can use. Only

@@ -11,6 +11,7 @@ import type { ClusterView } from './cluster-view.ts';
 import type { Concern, Intent, LedSituation, Situation } from './concern.ts';
 import { transitionEvents } from './conditions.ts';
 import { bootstrap } from './bootstrap.ts';
+import { fullStop } from './full-stop.ts';
 import { withoutLeader } from './leaderless.ts';
 import { finishLearner } from './learner.ts';
 import { cleanUp } from './clean-up.ts';
@@ -73,7 +74,7 @@ export function plan(observed: Observed, rules: Rules = RULES): Plan {
 type Decision = Pick<ReturnType<typeof bootstrap>, 'decided'> & { readonly intent: Intent | null };
 
 function decide(situation: Situation, clusterId: string | null, view: ClusterView | null): Decision {
-  const waiting = awaitSecrets(situation);
+  const waiting = awaitSecrets(situation) ?? fullStop(situation);
   if (waiting !== null) return { intent: waiting, decided: null };
   if (clusterId === null) return bootstrap(situation);
   if (view === null) return { intent: withoutLeader(situation, clusterId), decided: null };

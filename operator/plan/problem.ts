@@ -6,6 +6,7 @@ import type { Upkeep } from './action.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
 import type { Intent, Situation } from './concern.ts';
 import { clusterIdsOf } from './bootstrap.ts';
+import { fullStopRefusal } from './full-stop.ts';
 import { isReplaceable } from './lost-volume.ts';
 import type { Slot } from './slot.ts';
 import { isForeign, unavailableReason } from './slot.ts';
@@ -32,6 +33,7 @@ export function problemsOf(
   { intent, upkeep }: Planned,
 ): Problem[] {
   const found = [
+    fullStopRefusal(situation),
     secretUnreadable(situation),
     conflictingData(situation, clusterId),
     strayClaims(situation),

@@ -25,14 +25,15 @@ export function statusOf(
   decided: Decided | null,
 ): ClusterStatus {
   const { resource } = situation.observed;
-  const { clusterId, bootstrapMember, forkMember, replicas } = resource.status;
+  const { clusterId, founder, forkMember, replicas } = resource.status;
+  const bootstrapMember = decided?.bootstrapMember ?? resource.status.bootstrapMember ?? founder;
   const isForking = forkMember !== undefined && clusterId === undefined && decided?.clusterId === undefined;
   const volumeSize = reachedSize(situation);
   const ready = view?.voters.filter((voter) => voter.present && voter.slot?.pod?.state === 'ready').length;
   return {
     observedGeneration: resource.generation,
     ...(clusterId === undefined ? {} : { clusterId }),
-    ...(bootstrapMember === undefined ? {} : { bootstrapMember }),
+    ...(bootstrapMember === undefined ? {} : { bootstrapMember, founder: bootstrapMember }),
     ...(isFormed(resource.status) || reportsData(situation, view) ? { formed: true } : {}),
     ...(isForking ? { forkMember } : {}),
     ...(decided ?? {}),

@@ -15,11 +15,11 @@ export class OperatorProcess {
   readonly exited: Promise<number | null>;
   readonly #child: ChildProcess;
 
-  /** `flags` are added to those that every test needs. */
-  constructor(kubeconfig: string, flags: readonly string[]) {
+  /** `flags` are added to those that every test needs. `root`: that of a release. */
+  constructor(kubeconfig: string, flags: readonly string[], root = ROOT) {
     const fixed = ['--kubeconfig', kubeconfig, '--metrics-port', '0', '--log-format', 'json'];
     const environment = Object.entries(process.env).filter(([name]) => !name.startsWith('OPERATOR_'));
-    this.#child = spawn(process.execPath, [join(ROOT, 'operator', 'main.ts'), ...fixed, ...flags], {
+    this.#child = spawn(process.execPath, [join(root, 'operator', 'main.ts'), ...fixed, ...flags], {
       env: Object.fromEntries(environment),
       stdio: ['ignore', 'ignore', 'pipe'],
     });

@@ -30,6 +30,8 @@ export interface PlayedNodeOptions {
   readonly network: string;
   /** Modules that members load first. */
   readonly imports?: readonly string[];
+  /** By image: the program, if it is not this checkout's. */
+  readonly programs?: Readonly<Record<string, string>>;
 }
 
 /** A node. Runs until {@link stop}. */
@@ -206,8 +208,9 @@ export class PlayedNode {
     const log = openSync(logFile, 'a');
     const names = join(ROOT, 'test/support/operator/names-of-pods.ts');
     const imports = [names, ...(this.#options.imports ?? [])].flatMap((module) => ['--import', module]);
-    const child = spawn(process.execPath, [...imports, MAIN, ...localArguments(args, address, volume)], {
-      env: cleanEnvironment({ PODS_FILE: this.#namesFile, POD_NAME: name }),
+    const main = this.#options.programs?.[pod.spec.containers[0]?.image ?? ''] ?? MAIN;
+    const child = spawn(process.execPath, [...imports, main, ...localArguments(args, address, volume)], {
+      env: cleanEnvironment({ PODS_FILE: this.#namesFile, POD_NAME: name }, main),
       stdio: ['ignore', log, log],
     });
     const startedAt = new Date().toISOString().replace(/\.\d+Z/, 'Z');

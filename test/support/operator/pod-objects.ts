@@ -18,7 +18,7 @@ export interface PodObject extends KubernetesObject {
   readonly spec: {
     readonly nodeName?: string;
     readonly subdomain?: string;
-    readonly containers: readonly { readonly args: readonly string[] }[];
+    readonly containers: readonly { readonly image: string; readonly args: readonly string[] }[];
     readonly initContainers?: readonly { readonly args: readonly string[] }[];
     readonly volumes?: readonly {
       readonly name: string;

@@ -62,12 +62,13 @@ export function graveyarArguments(...args: readonly string[]): string[] {
   return [MAIN, ...args];
 }
 
-/** The environment without variables that configure a server. */
-export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): Record<string, string> {
+/** The environment without variables that configure a server. `main`: the program that gets it. */
+export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}, main = MAIN): Record<string, string> {
   const inherited = Object.entries(process.env).filter(
     (entry): entry is [string, string] => entry[1] !== undefined && !entry[0].startsWith('GRAVEYAR_'),
   );
-  return { ...Object.fromEntries(inherited), ...WORKERS_ENVIRONMENT, ...extra };
+  // The first release refuses variables that it does not know.
+  return { ...Object.fromEntries(inherited), ...(main === MAIN ? WORKERS_ENVIRONMENT : {}), ...extra };
 }
 
 /** Servers that run. None outlives this process, even if it is interrupted. */
@@ -81,11 +82,8 @@ export function spawnServer(options: ServerProcessOptions): SpawnedServer {
   const { dataDirectory, main = MAIN, flags = [], wrapper = [], logFile } = options;
   const fixed = ['--data-directory', dataDirectory, '--port', '0', '--metrics-port', '0', '--log-format', 'json'];
   const [command = '', ...args] = [...wrapper, process.execPath, main, 'serve', ...fixed, ...flags];
-  const env = cleanEnvironment();
-  // The first release refuses variables that it does not know.
-  if (main !== MAIN) delete env['GRAVEYAR_WORKERS'];
   const child = spawn(command, args, {
-    env,
+    env: cleanEnvironment({}, main),
     ...options.spawn,
     stdio: ['ignore', 'ignore', 'pipe'],
   });

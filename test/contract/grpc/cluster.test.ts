@@ -9,12 +9,15 @@ import type { ClusterAdmin, ClusterStatus, MemberStatus } from '../../../src/clu
 import { StoreError } from '../../../src/domain/errors.ts';
 import {
   AddLearnerRequest,
+  FoundRequest,
   RemoveRequest,
   TransferLeadershipRequest,
 } from '../../../src/wire/gen/graveyar/v1/cluster.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
+import { runCli } from '../../support/run-cli.ts';
+import { ROOT } from '../../tooling/source-tree.ts';
 
 const SELF = 1;
 const seven: MemberStatus = {
@@ -50,7 +53,7 @@ async function leaderOf(
     status: () => ({ memberId: SELF, members: [seven], clusterId: 'c' }) as Partial<ClusterStatus> as ClusterStatus,
     leader: () => hint,
     waitForLeader: () => Promise.resolve(hint),
-    bootstrap: notExpected,
+    bootstrap: (clusterId, id) => note('bootstrap', clusterId, id),
     discard: notExpected,
     heal: notExpected,
     rotateKey: notExpected,
@@ -95,6 +98,37 @@ describe('the status of a quarantined member', () => {
     const service = await startService({ cluster: { admin, forwardTls: null } });
     onTestFinished(() => service.stop());
     expect(await service.client().cluster.status()).toMatchObject({ quarantineKind, quarantine: `${kind}: a page` });
+  });
+});
+
+describe('the former name of Bootstrap', () => {
+  it('bootstraps, with the same checks', async () => {
+    const { service, asked } = await leaderOf(new Set([SELF]));
+    const request = (clusterId: string): Uint8Array => FoundRequest.encode({ clusterId, memberId: SELF }).finish();
+    await service.raw().unary(method('Found'), request('c-1'));
+    expect(await service.raw().failure(method('Found'), request(''))).toMatchObject({ code: status.INVALID_ARGUMENT });
+    expect(asked).toEqual([`bootstrap c-1 ${SELF}`]);
+  });
+});
+
+describe('the status of servers without a peer port', () => {
+  it('has the version of each, although each knows only its own', async () => {
+    const addresses: string[] = [];
+    for (const self of [1, 2]) {
+      const members = (): MemberStatus[] =>
+        addresses.map((clientAddress, at) => {
+          const version = at + 1 === self ? `0.${self}.0` : undefined;
+          return { ...seven, id: at + 1, role: 'voter', active: true, peerAddress: '', clientAddress, version };
+        });
+      const numbers = { memberId: self, term: 1, lastIndex: 1, commitIndex: 1, appliedIndex: 1, appliedEnd: 0 };
+      const shown = { ...numbers, clusterId: 'c', role: 'follower', changing: false, leaderId: null, quarantine: null };
+      const admin = { status: () => ({ ...shown, members: members() }) } as unknown as ClusterAdmin;
+      const service = await startService({ cluster: { admin, forwardTls: null } });
+      onTestFinished(() => service.stop());
+      addresses.push(service.address);
+    }
+    const { stdout } = await runCli(ROOT, ['cluster', 'status', '--json', '--address', addresses[0] ?? '']);
+    expect(JSON.parse(stdout)).toMatchObject({ members: [{ version: '0.1.0' }, { version: '0.2.0' }] });
   });
 });
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { ClientOptions, ClusterMember } from '../../../src/client/index.ts';
 import { freePorts } from './free-ports.ts';
-import { cleanEnvironment, startServerProcess } from './server-process.ts';
+import { cleanEnvironment, MAIN, startServerProcess } from './server-process.ts';
 import type { ServerProcess } from './server-process.ts';
 
 /** One member: its addresses and its process while it runs. */
@@ -15,6 +15,8 @@ export class ClusterNode {
   readonly address: string;
   readonly peerAddress: string;
   dataDirectory: string;
+  /** The program of its next start. */
+  main = MAIN;
   process: ServerProcess | null = null;
   readonly #flags: () => readonly string[];
   readonly #environment: Readonly<Record<string, string>>;
@@ -39,9 +41,10 @@ export class ClusterNode {
     const port = (address: string): string => address.split(':')[1] ?? '';
     const own = ['--name', this.name, '--port', port(this.address), '--peer-port', port(this.peerAddress)];
     this.process = await startServerProcess({
+      main: this.main,
       dataDirectory: this.dataDirectory,
       flags: [...own, ...this.#flags()],
-      spawn: { env: cleanEnvironment(this.#environment) },
+      spawn: { env: cleanEnvironment(this.#environment, this.main) },
     });
   }
 
@@ -128,6 +131,8 @@ export interface ClusterOptions {
   readonly flags?: readonly string[] | ((name: string) => readonly string[]);
   /** Environment variables for every node. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** The program, if it is not this checkout's: the `main` of a release. */
+  readonly main?: string;
   /** Options for every client. */
   readonly client?: ClientOptions;
 }
@@ -139,7 +144,7 @@ export interface ClusterOptions {
 export async function startCluster(
   directory: string,
   count = 3,
-  { flags = [], client = {}, environment = {} }: ClusterOptions = {},
+  { flags = [], client = {}, environment = {}, main = MAIN }: ClusterOptions = {},
 ): Promise<ClusterProcesses> {
   const ports = await freePairs(count);
   const nodes: ClusterNode[] = ports.map((pair, at) => {
@@ -150,6 +155,7 @@ export async function startCluster(
     ];
     return new ClusterNode(name, pair, join(directory, name), all, environment);
   });
+  for (const node of nodes) node.main = main;
   return startAll(new ClusterProcesses(directory, nodes, client));
 }
 

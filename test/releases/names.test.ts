@@ -1,0 +1,83 @@
+// Every name that a release offered still exists. The lists come from the release's own code.
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { OperatorMetrics } from '../../operator/operator-metrics.ts';
+import { startServerProcess } from '../support/processes/server-process.ts';
+import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
+import { runCli } from '../support/run-cli.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { ROOT } from '../tooling/source-tree.ts';
+import {
+  commandNames,
+  jsonKeys,
+  kubernetesNames,
+  metricNames,
+  protoNames,
+  sdkNames,
+  settingNames,
+} from './list-names.ts';
+
+async function operatorMetricNames(root: string): Promise<string[]> {
+  const module = (await import(join(root, 'operator/operator-metrics.ts'))) as {
+    OperatorMetrics: typeof OperatorMetrics;
+  };
+  const metrics = new module.OperatorMetrics();
+  metrics.read({ clusters: () => 1, queued: () => 0, connections: () => 0, isLeading: () => true });
+  metrics.reconciled('done', 1);
+  metrics.acted('delete-pod', 'done');
+  metrics.listed('pods');
+  metrics.failed('pods', '500');
+  return metricNames(await metrics.print());
+}
+
+const JSON_COMMANDS = [
+  ['append', 'order-1', '--type', 'Placed', '--data', '{}', '--json'],
+  ['read', 'order-1', '--json'],
+  ['streams', '--json'],
+  ['export', '-'],
+  ['cluster', 'status', '--json'],
+  ['cluster', 'members', '--json'],
+];
+
+/** The keys in the JSON of commands against a server of `root`, and that server's metrics afterwards. */
+async function servedNames(root: string): Promise<string[]> {
+  const directory = await temporaryDirectory();
+  const server = await startServerProcess({ dataDirectory: directory.path, main: join(root, 'src/main.ts') });
+  const keysOf = async (args: readonly string[], ...flags: string[]): Promise<string[]> => {
+    const { code, stdout } = await runCli(root, [...args, ...flags]);
+    expect(code, args.join(' ')).toBe(0);
+    return stdout
+      .trim()
+      .split('\n')
+      .flatMap((line) => jsonKeys(JSON.parse(line), `${args.join(' ')}: `));
+  };
+  try {
+    const names: string[] = [];
+    for (const args of JSON_COMMANDS) names.push(...(await keysOf(args, '--address', server.address)));
+    names.push(...metricNames(await (await fetch(`${server.metricsUrl}/metrics`)).text()));
+    await server.stop();
+    return [...names, ...(await keysOf(['check', '--json'], directory.path))];
+  } finally {
+    await server.stop();
+    await directory.remove();
+  }
+}
+
+describe.each<[string, (root: string) => string[] | Promise<string[]>, string]>([
+  ['commands and flags', commandNames, 'graveyar cluster status --json'],
+  ['settings, variables and labels', settingNames, 'OPERATOR_LEASE_NAME'],
+  ['exports of the SDK and their members', sdkNames, 'GraveyarClient.cluster.status'],
+  ['RPCs, messages and enums', protoNames, 'MemberRole.MEMBER_ROLE_LEADER = 1'],
+  ['chart values and fields of the custom resource', kubernetesNames, 'v1alpha1.status.members.role = leader'],
+  ['metrics of the operator', operatorMetricNames, 'graveyar_operator_actions_total{action="delete-pod"}'],
+  ['metrics of the server and keys of JSON output', servedNames, 'graveyar_raft_role gauge'],
+])('the %s', (_, namesOf, sample) => {
+  let current: Promise<string[]> | undefined;
+
+  it.each(RELEASES)('of %s all exist', async (release) => {
+    const promised = new Set(await namesOf(checkOutRelease(release).root));
+    expect(promised).toContain(sample);
+    const offered = new Set(await (current ??= Promise.resolve(namesOf(ROOT))));
+    expect([...promised].filter((name) => !offered.has(name))).toEqual([]);
+  });
+});

@@ -1,0 +1,105 @@
+// Clusters of each release become clusters of this checkout, and keep every acknowledged event.
+import { expect, it, onTestFinished } from 'vitest';
+import { BUILD, BUILD_VERSION } from '../../src/lib/build-info.ts';
+import { startCluster } from '../support/processes/cluster-processes.ts';
+import type { ClusterNode, ClusterProcesses } from '../support/processes/cluster-processes.ts';
+import { MAIN } from '../support/processes/server-process.ts';
+import { checkOutRelease } from '../support/releases/checkout.ts';
+import type { ReleaseName } from '../support/releases/checkout.ts';
+import { runCli } from '../support/run-cli.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { nth } from '../support/nth.ts';
+import { ROOT } from '../tooling/source-tree.ts';
+
+async function clusterOf(release: ReleaseName): Promise<ClusterProcesses> {
+  const directory = await temporaryDirectory();
+  const cluster = await startCluster(directory.path, 3, { main: checkOutRelease(release).main });
+  onTestFinished(async () => {
+    await cluster.stop();
+    await directory.remove();
+  });
+  return cluster;
+}
+
+async function upgrade(node: ClusterNode): Promise<void> {
+  await node.stop();
+  node.main = MAIN;
+  await node.start();
+}
+
+/** The numbers in the stream, as each member has them. */
+function numbersOf(cluster: ClusterProcesses): Promise<unknown[][]> {
+  return Promise.all(
+    cluster.nodes.map(async (node) => {
+      const events = cluster.client({ discover: false }, [node]).readStream('numbers', { consistency: 'linearizable' });
+      return (await Array.fromAsync(events)).map((event) => event.json());
+    }),
+  );
+}
+
+/** The last column of `cluster status`. */
+async function versionsOf({ nodes }: ClusterProcesses): Promise<string[]> {
+  const { stdout } = await runCli(ROOT, ['cluster', 'status', '--address', nth(nodes, 0).address]);
+  return stdout.match(/(?<=^node-\d .* )\S+$/gm) ?? [];
+}
+
+it('upgrades the members of 0e67bb42 one by one, and no append fails', async () => {
+  const cluster = await clusterOf('0e67bb42');
+  const client = cluster.client();
+  const acknowledged: number[] = [];
+  const failures: unknown[] = [];
+  const done = new AbortController();
+  const appending = (async () => {
+    for (let number = 0; !done.signal.aborted; number++) {
+      const expectedVersion = number === 0 ? 'no-stream' : number - 1;
+      await client.append('numbers', [{ type: 'Counted', data: number }], { expectedVersion });
+      acknowledged.push(number);
+    }
+  })().catch((error: unknown) => failures.push(error));
+  const goOn = async (): Promise<void> => {
+    const target = acknowledged.length + 20;
+    await expect.poll(() => failures.length > 0 || acknowledged.length >= target).toBe(true);
+    expect(failures).toEqual([]);
+  };
+
+  for (const node of cluster.nodes) {
+    await goOn();
+    await upgrade(node);
+    await cluster.leader((members) => members.every(({ healthy }) => healthy === true));
+    // Old followers must also apply what a new leader writes.
+    const upgraded = (await client.cluster.members()).find(({ name }) => name === node.name);
+    await client.cluster.transferLeadership(upgraded?.id ?? null);
+    const versions = cluster.nodes.map(({ main }) => (main === MAIN ? BUILD_VERSION : 'unknown'));
+    await expect.poll(() => versionsOf(cluster)).toEqual(versions);
+  }
+  await goOn();
+  done.abort();
+  await appending;
+
+  expect(failures).toEqual([]);
+  expect(await numbersOf(cluster)).toEqual([acknowledged, acknowledged, acknowledged]);
+  const { process } = nth(cluster.nodes, 0);
+  expect(await process?.serving).toMatchObject(BUILD);
+  const metrics = await (await fetch(`${process?.metricsUrl ?? ''}/metrics`)).text();
+  expect(metrics).toContain(`graveyar_build_info{version="${BUILD.version}",commit="${BUILD.commit}"} 1`);
+});
+
+it('names 5c81a1b as the reason why members cannot talk, and the steps in the log work', async () => {
+  const cluster = await clusterOf('5c81a1b');
+  await cluster.client().append('numbers', [{ type: 'Counted', data: 0 }]);
+  const early = nth(cluster.nodes, 2);
+  await upgrade(early);
+  for (const message of ['cannot reach a member', 'refused a connection on the peer port']) {
+    const reasons = (): unknown[] =>
+      (early.process?.log ?? []).filter((line) => line.message === message).map(({ reason }) => reason);
+    await expect
+      .poll(reasons)
+      .toContainEqual(expect.stringMatching(/first release \(5c81a1b\).*stop all members, then start/));
+  }
+  await cluster.client({}, cluster.nodes.slice(0, 2)).append('numbers', [{ type: 'Counted', data: 1 }]);
+
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  await Promise.all(cluster.nodes.map(upgrade));
+  await cluster.client().append('numbers', [{ type: 'Counted', data: 2 }]);
+  expect(await numbersOf(cluster)).toEqual(cluster.nodes.map(() => [0, 1, 2]));
+});

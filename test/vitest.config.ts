@@ -21,7 +21,7 @@ const SYSTEM = [
 ];
 /** With the unit tests, these cover every layer in a few minutes. */
 const QUICK = [
-  'test/{contract,integration,raft}/**',
+  'test/{contract,docs,integration,raft}/**',
   'test/cli/{commands,stream}',
   'test/cluster/failover',
   'test/simulation/{reach,regressions}',

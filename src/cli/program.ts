@@ -54,11 +54,8 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addEmptyServerCommand,
 ];
 
-/**
- * Runs `graveyar` with these arguments (without the program name) and resolves with the exit code.
- * Never rejects.
- */
-export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
+/** Returns `graveyar` with all its commands. Runs none. */
+export function createProgram(terminal: Terminal): Command {
   const program = new Command('graveyar')
     .description('graveyar_db, an event-store database: the server and its client commands')
     .version(`graveyar ${BUILD.version} (commit ${BUILD.commit})`, '-V, --version', 'print the version and the commit')
@@ -80,6 +77,15 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
       getErrHelpWidth: () => terminal.stderr.columns ?? 120,
     });
   }
+  return program;
+}
+
+/**
+ * Runs `graveyar` with these arguments (without the program name) and resolves with the exit code.
+ * Never rejects.
+ */
+export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
+  const program = createProgram(terminal);
   try {
     await program.parseAsync([...args], { from: 'user' });
     return EXIT.ok;

@@ -5,7 +5,9 @@ import { files, isGenerated, ROOT, sources } from './sources.ts';
 
 /** The committed files and folders at the root, besides those whose names begin with a dot. */
 const TOP_LEVEL = new Set(
-  'package.json package-lock.json tsconfig.json Dockerfile LICENSE README.md proto src operator charts test'.split(' '),
+  'package.json package-lock.json tsconfig.json Dockerfile LICENSE README.md docs proto src operator charts test'.split(
+    ' ',
+  ),
 );
 
 describe('files', () => {

@@ -22,9 +22,14 @@ const INSTALL_MILLIS = 5 * 60_000;
 
 /** Loads a package, and installs it first if necessary. */
 export async function loadNodePackage(name: NodePackage): Promise<unknown> {
+  return createRequire(join(await projectWith(name), 'package.json'))(name);
+}
+
+/** Returns a directory whose `node_modules` has the package. Installs it first if necessary. */
+export async function projectWith(name: NodePackage): Promise<string> {
   const directory = join(CACHE, `${name.replace(/\W+/gu, '-').slice(1)}-${NODE_PACKAGES[name]}`);
   if (!existsSync(directory)) await install(name, directory);
-  return createRequire(join(directory, 'package.json'))(name);
+  return directory;
 }
 
 /** Another test may install the same package. The first that is complete wins. */

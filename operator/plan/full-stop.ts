@@ -2,8 +2,8 @@
  * Leaves the first release, whose members cannot talk to those of any later one, and do not know
  * the flags of the current template. A rolling update would break one member and never end.
  *
- * Invariant: while such a member exists, the only steps are those of the full stop, and a cluster of
- * several members gets none without the user's annotation, because the majority goes down.
+ * Invariant: while such a member exists, the only steps are those of the full stop, and a cluster
+ * of several members gets none without the user's annotation, because the majority goes down.
  */
 import { FULL_STOP_ANNOTATION } from '../api/graveyar-cluster.ts';
 import type { Intent, Situation } from './concern.ts';

@@ -62,8 +62,8 @@ export function createProgram(terminal: Terminal): Command {
     .showSuggestionAfterError()
     .addHelpText('after', `\n${EXIT_CODE_HELP}`);
   for (const add of COMMANDS) add(program, terminal);
-  // `--version` counts only before a command: after it, it may be the value of a flag. Commands that
-  // are added later would inherit this.
+  // `--version` counts only before a command: after it, it may be the value of a flag. Commands
+  // that are added later would inherit this.
   program.enablePositionalOptions();
   for (const command of [program, ...program.commands.flatMap((each) => [each, ...each.commands])]) {
     command.exitOverride().configureOutput({

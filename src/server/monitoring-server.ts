@@ -23,9 +23,8 @@ interface MonitoringParts {
 /** Creates the server, which does not listen yet. */
 export function monitoringServer(settings: Settings, parts: MonitoringParts): HttpServer {
   const { logger, registry, readiness, descriptors, risks } = parts;
-  registry
-    .fastNumber('gauge', 'build_info', 'Always 1. The labels are the version and the commit.')
-    .add({ ...BUILD }).value = 1;
+  const build = registry.fastNumber('gauge', 'build_info', 'Always 1. The labels are the version and the commit.');
+  build.add({ ...BUILD }).value = 1;
   return createHttpServer({
     host: settings.metricsHost,
     port: settings.metricsPort,

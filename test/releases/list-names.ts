@@ -29,7 +29,7 @@ export async function commandNames(root: string): Promise<string[]> {
   return program === undefined ? [] : namesOf(program, '');
 }
 
-/** The settings of the server and the operator, and the variables, labels and annotations in the source. */
+/** The settings of server and operator, and the variables, labels and annotations in the source. */
 export async function settingNames(root: string): Promise<string[]> {
   const server = (await import(join(root, 'src/config/settings.ts'))) as { SETTING_KEYS: string[] };
   const operator = (await import(join(root, 'operator/settings.ts'))) as {

@@ -39,7 +39,7 @@ const JSON_COMMANDS = [
   ['cluster', 'members', '--json'],
 ];
 
-/** The keys in the JSON of commands against a server of `root`, and that server's metrics afterwards. */
+/** The keys in the JSON of commands against a server of `root`, and its metrics afterwards. */
 async function servedNames(root: string): Promise<string[]> {
   const directory = await temporaryDirectory();
   const server = await startServerProcess({ dataDirectory: directory.path, main: join(root, 'src/main.ts') });

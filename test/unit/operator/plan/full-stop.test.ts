@@ -1,4 +1,4 @@
-// Clusters of the first release: no step without the user's consent, then all templates, then all pods.
+// Clusters of the first release: no step without consent, then all templates, then all pods.
 import { describe, expect, it } from 'vitest';
 import type { Answer, ObservedFirstRelease } from '../../../../operator/plan/observed.ts';
 import { hold, member, planned, three } from '../../../simulation/operator/plan-rows.ts';

@@ -272,6 +272,18 @@ export const nodeFileSystem: FileSystem = {
  * privileges may write.
  */
 export async function measureSpace(path: string): Promise<{ freeBytes: number; totalBytes: number }> {
-  const { bavail, blocks, bsize } = await attempt('measure the free space at', path, () => fs.promises.statfs(path));
-  return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  return spaceOf(await attempt('measure the free space at', path, () => fs.promises.statfs(path)));
+}
+
+/**
+ * Blocks are counted in `frsize`. `bsize` is the preferred size of a transfer, 256 times as much on
+ * the bind mounts of Docker Desktop, but all that some versions of Node report.
+ */
+export function spaceOf(counts: { bavail: number; blocks: number; bsize: number; frsize?: number }): {
+  freeBytes: number;
+  totalBytes: number;
+} {
+  const { bavail, blocks, bsize, frsize = 0 } = counts;
+  const unit = frsize > 0 ? frsize : bsize;
+  return { freeBytes: bavail * unit, totalBytes: blocks * unit };
 }

@@ -65,6 +65,8 @@ async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
     return;
   }
   restartWithSettings(settings.memoryLimit);
+  // Before anything is logged: a machine that cannot run the server says so in the first line.
+  if (settings.storage !== 'cql') await (await import('../storage/directory/platform.ts')).requirePlatform();
   const logger = createLogger(settings, terminal);
   const auditLogger = createLogger({ ...settings, logLevel: 'info' }, terminal);
   endOnUnhandledErrors(logger);

@@ -137,7 +137,6 @@ function copyOf({ fileSystem, path }: DataPlaces): ConfigurationCopy {
 
 /** The error when this member cannot get its data from others. */
 function beyondRepair({ path }: DataPlaces, damage: StoreError, hasTransport: boolean): StoreError {
-  if (!damage.is('STORAGE_CORRUPT')) return damage;
   const rejoin = hasTransport
     ? '; if the cluster has other members, start this one with an empty data directory, --join and --join-token-file instead'
     : '';

@@ -6,6 +6,7 @@
  * it. Must not know how that happens.
  */
 import { isStoreError, StoreError } from '../domain/errors.ts';
+import { isDamage } from '../storage/corruption.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
@@ -13,7 +14,7 @@ import type { Logger } from '../telemetry/logger.ts';
  * `set-back`: the data directory was restored to an older state, or is a copy.
  * `diverged-log`: entries committed here differ from the cluster's.
  * `diverged-state`: the log matches the cluster's, but the state applied from it does not.
- * `damaged`: bytes on disk differ from what was written, or cannot be read.
+ * `damaged`: bytes on disk differ from what was written, or are missing.
  * `unreadable`: the damage keeps the state or the log from being opened.
  */
 export const QUARANTINE_KINDS = ['set-back', 'diverged-log', 'diverged-state', 'damaged', 'unreadable'] as const;
@@ -66,11 +67,12 @@ const ADVICE = 'run "graveyar cluster rejoin" to give it a new copy of the data 
 export class Quarantine {
   readonly #parts: QuarantineParts;
   readonly #listeners: (() => void)[] = [];
+  #stop: (error: StoreError) => void = () => undefined;
   #reason: QuarantineReason | null = null;
   /** The reason that is on the disk, or about to be. */
   #noted: string | null = null;
   /** Kinds that were logged while there was no other voter. */
-  readonly #tolerated = new Set<QuarantineKind>();
+  readonly #tolerated = new Set<QuarantineKind | 'read-fault'>();
 
   constructor(parts: QuarantineParts) {
     this.#parts = parts;
@@ -137,26 +139,45 @@ export class Quarantine {
     this.#listeners.push(listener);
   }
 
+  /** Sets what stops the member after a read has failed without evidence of damage. */
+  onReadFault(stop: (error: StoreError) => void): void {
+    this.#stop = stop;
+  }
+
   /** Throws NOT_SERVING in quarantine: another member can serve the call. */
   assertServing(): void {
     if (this.#reason !== null) throw notServing(this.#reason);
   }
 
   /**
-   * Call this with the error of every failed read of the state. On damage the member enters
-   * quarantine, if other voters have the data. Returns the error for the caller: NOT_SERVING in
-   * quarantine, so that the client tries another member, or else the error itself.
+   * Call this with the error of every failed read of the state. If other voters have the data, the
+   * member enters quarantine on damage, and stops on any other failure of its storage. Returns the
+   * error for the caller: NOT_SERVING in these cases, so that the client tries another member, or
+   * else the error itself.
    */
   readFailed(error: unknown): unknown {
-    const isDamage = isStoreError(error) && (error.is('STORAGE_CORRUPT') || error.is('STORAGE_IO'));
-    if (!isDamage) return error;
-    const { observer } = this.#parts;
-    const finding = error.message;
-    observer.damageFound();
-    this.enter({ kind: 'damaged', finding });
+    if (isStoreError(error) && error.is('STORAGE_IO')) return this.#readFault(error);
+    if (!isDamage(error)) return error;
+    this.#parts.observer.damageFound();
+    this.enter({ kind: 'damaged', finding: error.message });
     if (this.#reason === null) return error;
-    if (error.is('STORAGE_CORRUPT') && this.#reason.kind === 'damaged') this.#note(this.#reason);
+    if (this.#reason.kind === 'damaged') this.#note(this.#reason);
     return notServing(this.#reason);
+  }
+
+  /** The data may be sound, and healing would give it up: this is no reason for quarantine. */
+  #readFault(error: StoreError): StoreError {
+    const { observer, hasOthers, logger } = this.#parts;
+    observer.damageFound();
+    if (hasOthers()) {
+      this.#stop(error);
+      return new StoreError('NOT_SERVING', 'this member cannot read its data, and stops', { reason: 'read failed' });
+    }
+    if (!this.#tolerated.has('read-fault')) {
+      logger.error('a read has failed, but no other voter can take over: this member keeps serving', { error });
+    }
+    this.#tolerated.add('read-fault');
+    return error;
   }
 
   /** Records the reason on the disk, once. */

@@ -30,6 +30,9 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     parts.quarantine.onEntered(() => {
       parts.leadership.changed();
     });
+    parts.quarantine.onReadFault((error) => {
+      parts.failure.raise(error);
+    });
     parts.disk.onMeasured((isChanged) => {
       this.#diskMeasured(isChanged);
     });

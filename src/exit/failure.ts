@@ -5,6 +5,7 @@
 import { StoreError } from '../domain/errors.ts';
 import type { ErrorCode } from '../domain/errors.ts';
 import { SettingsError } from '../config/load-settings.ts';
+import { PlatformError } from '../domain/platform-error.ts';
 import { printHostPort } from '../net/host-port.ts';
 import { GraveyarError } from '../client/errors.ts';
 import { EXIT, interruptionCode } from './exit-code.ts';
@@ -82,6 +83,7 @@ export function describeFailure(error: unknown): Failure {
     return { lines: [`${error.message}:`, ...error.problems.map((line) => `  ${line}`)], exitCode: EXIT.usage };
   }
   if (error instanceof CommandFailure) return { lines: [error.message], exitCode: error.exitCode };
+  if (error instanceof PlatformError) return { lines: [error.message], exitCode: EXIT.failed };
   if (error instanceof StoreError) return storeFailure(error as StoreError);
   if (!(error instanceof Error)) return { lines: [`unexpected error: ${String(error)}`], exitCode: EXIT.internal };
   const { code } = error as { code?: unknown };
@@ -90,11 +92,6 @@ export function describeFailure(error: unknown): Failure {
   // An error that this version does not know, for example because the server lacks a method, is not
   // a bug of this program.
   if (error instanceof GraveyarError) return { lines: [error.message], exitCode: EXIT.failed };
-  if (error.message.includes('libatomic')) {
-    const advice =
-      'the RocksDB binding needs the system library libatomic; install it (Debian: apt-get install libatomic1)';
-    return { lines: [advice], exitCode: EXIT.failed };
-  }
   return { lines: [error.stack ?? error.message], exitCode: EXIT.internal };
 }
 

@@ -20,16 +20,11 @@ export function corruption(place: string, reason: string, cause?: unknown): Stor
 }
 
 /**
- * Reasons of failed reads that are not damage: the machine or its settings prevent them, and the
- * data may be sound.
+ * Whether the error is evidence that stored bytes are wrong or lost. Any other error, such as a
+ * failed system call, says nothing about the data.
  */
-const ENVIRONMENT =
-  /no space left|quota|permission|not permitted|read-only|too many open files|EACCES|EPERM|ENOSPC|EROFS|EMFILE/i;
-
-/** Whether an error that occurred while data was opened means that the data is damaged or lost. */
-export function isDamage(error: unknown): error is StoreError {
-  if (!isStoreError(error)) return false;
-  return error.is('STORAGE_CORRUPT') || (error.is('STORAGE_IO') && !ENVIRONMENT.test(error.message));
+export function isDamage(error: unknown): error is StoreError<'STORAGE_CORRUPT'> {
+  return isStoreError(error) && error.is('STORAGE_CORRUPT');
 }
 
 /** What was found, without the advice that the message ends with. */

@@ -16,6 +16,7 @@ import type { FileLock } from './file-lock.ts';
 import { lockFile } from './file-lock.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from './identity-file.ts';
 import type { Identity } from './identity.ts';
+import { requirePlatform } from './platform.ts';
 
 /** Exists while `graveyar copy` is writing the directory. */
 export const COPY_FILE = 'copy.json';
@@ -56,12 +57,13 @@ export class DataDirectory implements DataDirectoryPaths {
 
   /**
    * Locks the directory, and creates it if it is missing or empty. The caller must close it. Throws
-   * STORAGE_LOCKED if another process has it open, and STORAGE_FORMAT_TOO_NEW, STORAGE_CORRUPT and
-   * STORAGE_IO.
+   * STORAGE_LOCKED if another process has it open, and STORAGE_FORMAT_TOO_NEW, STORAGE_CORRUPT,
+   * STORAGE_IO and PlatformError.
    */
   static async open(options: DataDirectoryOptions): Promise<DataDirectory> {
     const fileSystem = options.fileSystem ?? nodeFileSystem;
     const { path } = options;
+    if (fileSystem === nodeFileSystem) await requirePlatform();
     await fileSystem.makeDirectory(path);
     const lock = await (options.lock ?? lockFile)(`${path}/${LOCK_FILE}`);
     try {

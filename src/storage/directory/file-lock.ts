@@ -6,8 +6,6 @@
  */
 import fs from 'node:fs/promises';
 
-import { tryLock } from 'fs-native-extensions';
-
 import { StoreError } from '../../domain/errors.ts';
 import { fileSystemError } from '../node-file-system.ts';
 
@@ -17,12 +15,18 @@ export interface FileLock {
   release(): Promise<void>;
 }
 
+/** Loads the addon. Not imported statically: a server without a data directory runs without it. */
+export async function loadFileLock(): Promise<(descriptor: number) => boolean> {
+  return (await import('fs-native-extensions')).tryLock;
+}
+
 /**
  * Locks `path`, and creates the file if it is missing. Throws STORAGE_LOCKED if another process, or
  * another caller in this one, holds the lock, with the holder's process id if it can be read.
  * Throws STORAGE_IO if the file cannot be opened for writing.
  */
 export async function lockFile(path: string): Promise<FileLock> {
+  const tryLock = await loadFileLock();
   let handle: fs.FileHandle;
   try {
     handle = await fs.open(path, 'a+', 0o640);

@@ -80,9 +80,16 @@ export interface RocksOptions {
 
 const load = createRequire(import.meta.url);
 
+type RocksConstructor = new (path: string, options: RocksOptions) => RocksDatabase;
+
+/** Loads the addon. Throws the error of the loader on a machine that cannot run it. */
+export function loadRocksBinding(): RocksConstructor {
+  return load('rocksdb-native') as RocksConstructor;
+}
+
 /** Starts to open the database in a directory. `ready` settles when it is open. */
 export function openRocksDatabase(path: string, options: RocksOptions): RocksDatabase {
-  const Database = load('rocksdb-native') as new (path: string, options: RocksOptions) => RocksDatabase;
+  const Database = loadRocksBinding();
   return new Database(path, options);
 }
 

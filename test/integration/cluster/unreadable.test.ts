@@ -1,6 +1,6 @@
 // Members whose state or log cannot be opened: they stay up in quarantine, and the others go on.
 import { afterEach, describe, expect, it } from 'vitest';
-import { isStoreError } from '../../../src/domain/errors.ts';
+import { isStoreError, StoreError } from '../../../src/domain/errors.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 import type { MemoryDisk } from '../../support/disk/memory-disk.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -58,6 +58,41 @@ describe('a member of a cluster with', () => {
     await cluster.open(third);
     await cluster.append(8, 's', [name]);
     expect(node.admin.status().term).toBe(0);
+  });
+});
+
+describe('a failed read that says nothing about the data', () => {
+  const failure = new StoreError('STORAGE_IO', 'Cannot allocate memory', { path: '/data/state', reason: 'ENOMEM' });
+
+  it('stops a member with the cause, also at its start, and gives nothing up', async () => {
+    cluster = new MemoryCluster();
+    cluster.healsItself = true;
+    await Promise.all(NAMES.map((name) => cluster.open(name, cluster.initial(NAMES))));
+    await cluster.append(1);
+    await cluster.level(1);
+    const { disk, node } = cluster.member('c');
+    disk.scanFailure = failure;
+    await expect(cluster.contents('c')).rejects.toMatchObject({ code: 'NOT_SERVING', retryable: true });
+    await expect(node.store.failed).rejects.toBe(failure);
+    expect(node.admin.status().quarantine).toBeNull();
+    await cluster.crash('c');
+    await expect(cluster.open('c')).rejects.toBe(failure);
+    expect([disk.damage, disk.discarded]).toEqual([null, null]);
+
+    disk.scanFailure = null;
+    await cluster.open('c');
+    await cluster.level(1);
+    expect(await cluster.contents('c')).toHaveLength(1);
+  });
+
+  it('fails only that read on a single node', async () => {
+    cluster = await MemoryCluster.start(['a']);
+    await cluster.append(1);
+    const { disk } = cluster.member('a');
+    disk.scanFailure = failure;
+    await expect(cluster.contents('a')).rejects.toBe(failure);
+    disk.scanFailure = null;
+    expect(await cluster.contents('a')).toHaveLength(1);
   });
 });
 

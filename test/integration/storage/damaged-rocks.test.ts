@@ -87,8 +87,8 @@ async function outcomeOf(damage: (path: string) => Promise<void>): Promise<{ out
     return { outcome: 'sound', index: state.appliedIndex };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    expect(['STORAGE_CORRUPT', 'STORAGE_IO', 'STORAGE_FORMAT_TOO_NEW']).toContain(error.code);
-    expect(error.message).toContain(error.code === 'STORAGE_CORRUPT' ? 'damaged' : path);
+    expect(error.code, error.message).toBe('STORAGE_CORRUPT');
+    expect(error.message).toContain('damaged');
     return { outcome: 'refused', index: 0 };
   } finally {
     // Closing writes to the database, which may fail if it is damaged.

@@ -35,6 +35,8 @@ export class MemoryDisk {
   readonly space = new SettableDisk();
   /** While true, reads of the state report corruption. */
   isDamaged = false;
+  /** While set, scans of the state fail with it. */
+  scanFailure: Error | null = null;
   /** How the next member is to join, once the member has given up its data. */
   discarded: Rejoining | null = null;
   /** The damage that the member has recorded. */
@@ -163,8 +165,10 @@ export class MemoryDisk {
       recoveredBytes: memory.recoveredBytes,
       getMany: (keys) =>
         this.isDamaged ? Promise.reject(corruption('a page', 'a bit is flipped')) : memory.getMany(keys),
-      scan: (range, options) =>
-        this.isDamaged ? Promise.reject(corruption('a page', 'a bit is flipped')) : memory.scan(range, options),
+      scan: (range, options) => {
+        const failure = this.isDamaged ? corruption('a page', 'a bit is flipped') : this.scanFailure;
+        return failure === null ? memory.scan(range, options) : Promise.reject(failure);
+      },
       compact: () => memory.compact(),
       renew: () => memory.renew(),
       approximateSize: (range) => memory.approximateSize(range),

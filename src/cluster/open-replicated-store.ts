@@ -23,6 +23,7 @@ import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
 import { newClusterKey } from './membership/cluster-secrets.ts';
 import { decodeConfiguration, NO_CONFIGURATION } from './membership/configuration.ts';
 import type { MemberInfo } from './membership/member.ts';
+import { OldData } from './old-data.ts';
 import { openMemberData } from './open-member-data.ts';
 import type { DataPlaces } from './open-member-data.ts';
 import { openReadOnly } from './read-only/open-read-only.ts';
@@ -63,16 +64,18 @@ export async function openReplicatedStore(
   path: string,
   options: OpenReplicatedStoreOptions = {},
 ): Promise<ReplicatedNode> {
-  const { owner = null, beginning = { kind: 'alone' } } = options;
+  const { owner = null, beginning = { kind: 'alone' }, clock = systemClock, logger = silentLogger } = options;
   const directory = await DataDirectory.open({
     path,
     initialise: (paths) => createLog(paths, options),
     ...(beginning.kind === 'alone' ? {} : { newIdentity: { clusterId: null } }),
   });
   let opened: OpenDisk | null = null;
+  let oldData: OldData | null = null;
   try {
     opened = await openDisk(path, options);
     await directory.checkOwner(owner);
+    oldData = await OldData.open({ directory, disk: opened.disk, clock, logger });
     const readOnly =
       opened.disk.level === 'exhausted' && !options.fatalDamage ? await openForReads(directory, opened, options) : null;
     if (readOnly !== null) return readOnly;
@@ -80,10 +83,13 @@ export async function openReplicatedStore(
     await directory.beginStart(owner);
   } catch (error) {
     await opened?.disk.stop();
+    await oldData?.stop();
     await directory.close();
     throw error;
   }
-  return openStarted(directory, opened, options);
+  const node = await openStarted(directory, opened, oldData, options);
+  void oldData.removeWhenCaughtUp(node.store);
+  return node;
 }
 
 function openForReads(
@@ -101,6 +107,7 @@ function openForReads(
 async function openStarted(
   directory: DataDirectory,
   { disk, engine }: OpenDisk,
+  oldData: OldData,
   options: OpenReplicatedStoreOptions,
 ): Promise<ReplicatedNode> {
   const { logger = silentLogger } = options;
@@ -127,7 +134,9 @@ async function openStarted(
     openState: () => openState(directory.statePath, engine),
     release: async () => {
       try {
+        await oldData.stop();
         if (discarded !== null) {
+          await oldData.keep();
           await rejoin.write(encodeRejoining(discarded.rejoining));
           await directory.discard();
         }

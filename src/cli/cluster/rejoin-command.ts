@@ -22,7 +22,7 @@ import { nameOf, onceCaughtUp } from './catch-up.ts';
 const HELP = `
 Use this for a member that "graveyar cluster status" shows as set-back, diverged-log, diverged-state, damaged or unreadable. It deletes the data
 of that member and copies them from the other members, so a majority of all voters must be healthy without it. The member's client
-address must be reachable from here.
+address must be reachable from here. Where space allows, the member keeps the old data until the new copy has caught up.
 
 Example:
   graveyar cluster rejoin node-2`;

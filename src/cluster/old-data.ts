@@ -1,0 +1,97 @@
+/**
+ * Decides how long a member keeps the data that its predecessor has given up: until the new copy
+ * has caught up, or the disk needs the space. It must go then, because it has events that are
+ * erased later.
+ *
+ * Invariant: no failure here keeps a member from being healed.
+ */
+import { delay } from '../lib/clock.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { DataDirectory } from '../storage/directory/data-directory.ts';
+import { discardedPath, keepDiscarded, removeDiscarded } from '../storage/directory/discarded-data.ts';
+import { nodeFileSystem } from '../storage/node-file-system.ts';
+import type { Store } from '../storage/store.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import type { MemberDisk } from './disk/member-disk.ts';
+
+const RETRY_MILLIS = 1000;
+
+export interface OldDataParts {
+  readonly directory: Pick<DataDirectory, 'path' | 'identity'>;
+  readonly disk: Pick<MemberDisk, 'level' | 'report' | 'onMeasured'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class OldData {
+  readonly #parts: OldDataParts;
+  readonly #path: string;
+  /** Aborted when there is nothing left to watch. */
+  readonly #over = new AbortController();
+  #removing: Promise<void> = Promise.resolve();
+
+  private constructor(parts: OldDataParts) {
+    this.#parts = parts;
+    this.#path = discardedPath(parts.directory.path);
+  }
+
+  /** Looks for old data, and deletes it whenever the disk is full. The caller must call `stop`. */
+  static async open(parts: OldDataParts): Promise<OldData> {
+    const old = new OldData(parts);
+    if (!(await nodeFileSystem.exists(old.#path))) old.#over.abort();
+    const look = (): void => {
+      if (parts.disk.level !== 'ample') old.#remove('the disk needs the space');
+    };
+    parts.disk.onMeasured(look);
+    look();
+    return old;
+  }
+
+  /** Deletes the old data once the store has every acknowledged event. Never rejects. */
+  async removeWhenCaughtUp(store: Pick<Store, 'awaitLinearizable'>): Promise<void> {
+    const { signal } = this.#over;
+    while (!signal.aborted) {
+      try {
+        await store.awaitLinearizable(signal);
+        this.#remove('the new copy has caught up');
+      } catch {
+        // The member has not joined yet, or knows no leader.
+        await delay(this.#parts.clock, RETRY_MILLIS, signal).catch(() => undefined);
+      }
+    }
+  }
+
+  /** Ends the watch. Resolves when no deletion is under way. */
+  stop(): Promise<void> {
+    this.#over.abort();
+    return this.#removing;
+  }
+
+  /** Keeps the data of this member, where space allows. Call it after `stop`. Never rejects. */
+  async keep(): Promise<void> {
+    const { directory, disk, logger } = this.#parts;
+    const spareBytes = disk.report === null ? 0 : disk.report.freeBytes - disk.report.reserveBytes;
+    try {
+      if (await keepDiscarded(directory.path, directory.identity, spareBytes)) {
+        logger.info('the old data is kept until the new copy has caught up', { path: this.#path });
+      } else logger.warn('the old data is not kept: the disk has no space for two copies', { spareBytes });
+    } catch (error) {
+      logger.warn('the old data is not kept', { error });
+    }
+  }
+
+  #remove(reason: string): void {
+    if (this.#over.signal.aborted) return;
+    this.#over.abort();
+    const { directory, logger } = this.#parts;
+    const path = this.#path;
+    this.#removing = removeDiscarded(directory.path).then(
+      () => {
+        logger.info('the old data is deleted', { path, reason });
+      },
+      (error: unknown) => {
+        logger.error('the old data was not deleted: delete the directory', { path, error });
+      },
+    );
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * The data that a member has given up, kept as a data directory of its own inside the member's.
+ *
+ * Invariants: it consists of hard links, made before the data is discarded, so keeping it takes no
+ * further space and no step of discarding depends on it. It is complete if it has an identity file.
+ * Must not know when it may go. Layout: FORMAT.md, section "Data directory".
+ */
+import { link, rm, stat } from 'node:fs/promises';
+import { fileSystemError, nodeFileSystem as files } from '../node-file-system.ts';
+import { LOG_DIRECTORY, STATE_DIRECTORY } from './create-directory.ts';
+import { IDENTITY_FILE, readIdentity, writeIdentity } from './identity-file.ts';
+import type { Identity } from './identity.ts';
+
+const PARTS = [LOG_DIRECTORY, STATE_DIRECTORY];
+
+/** Where the data directory at `path` keeps discarded data. */
+export function discardedPath(path: string): string {
+  return `${path}/discarded`;
+}
+
+/**
+ * Keeps the log and state of the closed directory at `path`, if a new copy of the same size fits
+ * into `spareBytes`. Resolves with whether data is kept. Rejects with STORAGE_IO.
+ */
+export async function keepDiscarded(path: string, identity: Identity, spareBytes: number): Promise<boolean> {
+  const to = discardedPath(path);
+  // This member never caught up, so its predecessor has more.
+  if ((await files.exists(`${to}/${IDENTITY_FILE}`)) && (await readIdentity(files, to)).memberId !== identity.memberId)
+    return true;
+  await removeDiscarded(path);
+  const names: string[] = [];
+  for (const part of PARTS) for (const name of await files.list(`${path}/${part}`)) names.push(`${part}/${name}`);
+  try {
+    let bytes = 0;
+    for (const name of names) bytes += (await stat(`${path}/${name}`)).size;
+    if (bytes > spareBytes) return false;
+    for (const part of PARTS) await files.makeDirectory(`${to}/${part}`);
+    for (const name of names) await link(`${path}/${name}`, `${to}/${name}`);
+  } catch (error) {
+    throw fileSystemError('keep the old data in', to, error);
+  }
+  for (const part of PARTS) await files.syncDirectory(`${to}/${part}`);
+  await writeIdentity(files, to, identity);
+  await files.syncDirectory(path);
+  return true;
+}
+
+/** Deletes the discarded data of the directory at `path`, if any. Rejects with STORAGE_IO. */
+export async function removeDiscarded(path: string): Promise<void> {
+  const to = discardedPath(path);
+  await files.unlink(`${to}/${IDENTITY_FILE}`);
+  await rm(to, { recursive: true, force: true }).catch((error: unknown) => {
+    throw fileSystemError('remove', to, error);
+  });
+}

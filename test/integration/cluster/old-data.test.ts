@@ -1,0 +1,105 @@
+// A member that is healed keeps its old data until the new copy has caught up, where space allows.
+import { existsSync } from 'node:fs';
+import { truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { checkDirectory } from '../../../src/cli/check/check-directory.ts';
+import { OldData } from '../../../src/cluster/old-data.ts';
+import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
+import type { ReplicatedNode } from '../../../src/cluster/replicated-node.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { discardedPath, keepDiscarded } from '../../../src/storage/directory/discarded-data.ts';
+import { readIdentity } from '../../../src/storage/directory/identity-file.ts';
+import { nodeFileSystem } from '../../../src/storage/node-file-system.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { FAST } from '../../support/cluster/memory-cluster.ts';
+import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
+import { FREE, SettableDisk } from '../../support/cluster/settable-disk.ts';
+import { eventually } from '../../support/eventually.ts';
+import { contents, Writer } from '../../support/store/group-writer.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const SMALL = { segmentBytes: 65_536, diskReserve: 0 };
+
+it('is kept while the others are down, and deleted when the new copy has caught up', { timeout: 120_000 }, async () => {
+  const directory = await temporaryDirectory();
+  onTestFinished(directory.remove);
+  const network = new MemoryNetwork();
+  const members = ['a', 'b', 'c'].map((name) => ({ name, address: name }));
+  const nodes = new Map<string, ReplicatedNode>();
+  const open = async (name: string): Promise<ReplicatedNode> => {
+    const node = await openReplicatedStore(join(directory.path, name), {
+      ...{ ...SMALL, name, peerAddress: name, clientAddress: `${name}:client`, transport: network.transport(name) },
+      ...{
+        beginning: { kind: 'initial-members', members },
+        settings: { ...FAST, electionTicks: 50 },
+        healsItself: true,
+      },
+    });
+    nodes.set(name, node);
+    return node;
+  };
+  const close = async (...names: string[]): Promise<void> => {
+    for (const name of names) await nodes.get(name)?.close();
+  };
+  onTestFinished(() => close('a', 'b', 'c'));
+  await Promise.all(['a', 'b', 'c'].map(open));
+  const leader = (): ReplicatedNode | undefined => [...nodes.values()].find(({ admin }) => admin.leader().self);
+  await eventually('the events are committed', async () => {
+    const store = leader()?.store;
+    return (
+      store !== undefined && (store.appliedEnd > 0 || (await (await Writer.over(store)).commit([1, 2])) === 'committed')
+    );
+  });
+  await eventually('c has them', () => nodes.get('c')?.store.appliedEnd === 2);
+  await close('c');
+  const path = join(directory.path, 'c');
+  const { memberId } = await readIdentity(nodeFileSystem, path);
+  await truncate(join(path, 'state', 'CURRENT'));
+  await (
+    await open('c')
+  ).discarded;
+  await close('c', 'a', 'b');
+
+  const { store } = await open('c');
+  expect(await readIdentity(nodeFileSystem, discardedPath(path))).toMatchObject({ memberId });
+  const { problems, logLastIndex } = await checkDirectory(discardedPath(path), () => undefined);
+  expect(problems).toContainEqual(expect.objectContaining({ where: 'state', kind: 'damaged' }));
+  expect(logLastIndex).toBeGreaterThan(0);
+  await Promise.all(['a', 'b'].map(open));
+  await eventually('the old data is deleted', () => !existsSync(discardedPath(path)));
+  expect(await contents(store)).toHaveLength(2);
+});
+
+/** The closed directory of a single node with one event. */
+async function closedDirectory() {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const node = await openReplicatedStore(path, SMALL);
+  await (await Writer.over(node.store)).commit([1]);
+  await node.close();
+  return { path, identity: await readIdentity(nodeFileSystem, path) };
+}
+
+it('is a sound data directory, is not kept without space, and is not replaced by a successor', async () => {
+  const { path, identity } = await closedDirectory();
+  expect(await keepDiscarded(path, identity, 1000)).toBe(false);
+  expect(existsSync(discardedPath(path))).toBe(false);
+  expect(await keepDiscarded(path, identity, FREE.ample)).toBe(true);
+  await keepDiscarded(path, { ...identity, memberId: identity.memberId + 1 }, FREE.ample);
+  expect(await readIdentity(nodeFileSystem, discardedPath(path))).toEqual(identity);
+  expect(await checkDirectory(discardedPath(path), () => undefined)).toMatchObject({ clean: true, events: 1 });
+});
+
+it.each([
+  ['ample', true],
+  ['full', false],
+] as const)('when the disk becomes %s, it stays: %s', async (level, stays) => {
+  const directory = await closedDirectory();
+  await keepDiscarded(directory.path, directory.identity, FREE.ample);
+  const disk = new SettableDisk();
+  const old = await OldData.open({ directory, disk, clock: systemClock, logger: silentLogger });
+  disk.setFree(FREE[level]);
+  await old.stop();
+  expect(existsSync(discardedPath(directory.path))).toBe(stays);
+});

@@ -19,6 +19,11 @@ export const WORKER_YOUNG_BYTES = 48 * MiB;
 /** The number of RocksDB's write buffers. */
 export const WRITE_BUFFERS = 3;
 
+/** RocksDB keeps a table open in each shard of its cache, whatever its limit. */
+export const TABLES_MIN = 64;
+/** The index and filter of a table of 64 MiB, which RocksDB pins while the table is open. */
+export const TABLE_INDEX_BYTES = MiB;
+
 /** The share of each part, in bytes. */
 export interface MemoryPlan {
   /** The whole memory of the process. */
@@ -46,6 +51,10 @@ export interface MemoryPlan {
   readonly replication: number;
   /** One of RocksDB's {@link WRITE_BUFFERS} write buffers. */
   readonly writeBuffer: number;
+  /** Indexes and filters of RocksDB's open tables, beyond the first {@link TABLES_MIN}. */
+  readonly tableIndexes: number;
+  /** The number of tables that RocksDB keeps open. It reopens others when it needs them. */
+  readonly tables: number;
   /** Chunks of snapshots that are being sent to other members, or received. */
   readonly snapshots: number;
   /** Filters of the event id index. */
@@ -66,6 +75,8 @@ export interface MemoryPlan {
 
 /** Node, the program and RocksDB at rest. */
 const AT_REST = 160 * MiB;
+/** Beyond this much, parts with a quarter of the shares have reached their maximum. */
+const SPARE_FROM = 1_600 * MiB;
 const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */
 const YOUNG_PART = 1 / 32;
@@ -86,10 +97,11 @@ export function isMemoryLimited(setting: number | null): boolean {
   return (setting ?? availableMemory()) < totalmem();
 }
 
-/** Divides `total` bytes. From about 4 GiB on, every part has as much as it can use. */
+/** Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. */
 export function planMemory(total: number, workers = 0): MemoryPlan {
   const free = Math.max(total - AT_REST - workers * WORKER_BYTES, MEMORY_LIMIT_MIN - AT_REST);
   const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
+  const tableIndexes = Math.floor(Math.max(0, free - SPARE_FROM) / 5);
   const plan: MemoryPlan = {
     total,
     workers,
@@ -101,6 +113,8 @@ export function planMemory(total: number, workers = 0): MemoryPlan {
     subscriptions: share(5, 128 * MiB),
     replication: share(6, 64 * MiB),
     writeBuffer: share(4, 64 * MiB),
+    tableIndexes,
+    tables: TABLES_MIN + Math.floor(tableIndexes / TABLE_INDEX_BYTES),
     snapshots: share(4, 64 * MiB),
     idFilters: share(5, 128 * MiB),
     erasures: share(2, 32 * MiB),

@@ -76,7 +76,10 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       waitsFor: (what) => {
         context.readiness.startWaitsFor(what);
       },
-      engine: { maxOpenFiles: context.descriptors.tables, writeBufferSize: context.memory.writeBuffer },
+      engine: {
+        maxOpenFiles: Math.min(context.descriptors.tables, context.memory.tables),
+        writeBufferSize: context.memory.writeBuffer,
+      },
       settings: {
         inflightBytesMax: context.memory.replication,
         unappliedBytesMax: context.memory.replication,

@@ -10,7 +10,7 @@ import { Retentions } from './event-state/retentions.ts';
 import { itemWith } from './event-state/state-view.ts';
 import type { StateView } from './event-state/state-view.ts';
 import type { KeyValue, KeyValueReader, KeyValueEntry } from './key-value/key-value.ts';
-import { keyAfter, keyKinds, kindRange, metaKeys, readStreamIndexKey } from './keys.ts';
+import { keyAfter, keyKinds, kindRange, LARGE_RECORDS, metaKeys, readStreamIndexKey } from './keys.ts';
 import type { KeyKind, KeyRange } from './keys.ts';
 import { EventIdCheck } from './state-check/check-event-ids.ts';
 import { RecordCheck } from './state-check/check-records.ts';
@@ -186,7 +186,8 @@ async function checkCounts(
   if (isConsistent) expected.push(['retention', counts.retentions, 'retentions of streams']);
   for (const [kind, wanted, name] of expected) {
     let found = 0;
-    const complete = await eachChunk(keyValue, problems, kindRange(kind), KEYS_AT_ONCE, true, (entries) => {
+    const range = kind === 'largeRecord' ? LARGE_RECORDS : kindRange(kind);
+    const complete = await eachChunk(keyValue, problems, range, KEYS_AT_ONCE, true, (entries) => {
       found += entries.length;
     });
     if (complete && found !== wanted) {

@@ -63,6 +63,12 @@ export function kindRange(kind: KeyKind): KeyRange {
   return { gte: Uint8Array.of(keyKinds[kind]), lt: Uint8Array.of(keyKinds[kind] + 1) };
 }
 
+/** The keys of all large records. An engine may have keys of its own in the rest of their kind. */
+export const LARGE_RECORDS: KeyRange = {
+  gte: Uint8Array.of(keyKinds.largeRecord, 0),
+  lt: Uint8Array.of(keyKinds.largeRecord, 0xff),
+};
+
 /** The key of the page whose first event has this position. */
 export function pageKey(firstPosition: number): Uint8Array {
   return numberKey(keyKinds.page, firstPosition);

@@ -7,6 +7,7 @@
 import { copyFile, rm } from 'node:fs/promises';
 import { nodeFileSystem as files } from '../node-file-system.ts';
 import { fileSystemError } from '../node-file-system.ts';
+import { isInfoLog } from '../rocks/info-log.ts';
 import { LOG_DIRECTORY, STATE_DIRECTORY } from './create-directory.ts';
 import { IDENTITY_FILE, writeIdentity } from './identity-file.ts';
 import type { Identity } from './identity.ts';
@@ -23,7 +24,7 @@ export async function copyDirectory(from: string, to: string, identity: Identity
     await attempt(`${to}/${part}`, () => rm(`${to}/${part}`, { recursive: true, force: true }));
     await files.makeDirectory(`${to}/${part}`);
     for (const name of await files.list(`${from}/${part}`))
-      await copy(`${from}/${part}/${name}`, `${to}/${part}/${name}`);
+      if (!isInfoLog(name)) await copy(`${from}/${part}/${name}`, `${to}/${part}/${name}`);
     await files.syncDirectory(`${to}/${part}`);
   }
   await files.syncDirectory(to);

@@ -4,6 +4,7 @@
 import type { KeyValue } from '../key-value/key-value.ts';
 import { StreamRuns } from '../stream-runs/stream-runs.ts';
 import type { RocksOptions } from './binding.ts';
+import { addMissingGuards, withGuards } from './guard-keys.ts';
 import { RocksKeyValue } from './rocks-key-value.ts';
 
 /**
@@ -11,5 +12,12 @@ import { RocksKeyValue } from './rocks-key-value.ts';
  * would be missing. Rejects as `RocksKeyValue.open` and `StreamRuns.open` do.
  */
 export async function openState(path: string, options: RocksOptions = {}): Promise<KeyValue> {
-  return StreamRuns.open(await RocksKeyValue.open(path, options), path);
+  const engine = await RocksKeyValue.open(path, options, withGuards);
+  try {
+    if (options.readOnly !== true) await addMissingGuards(engine, path);
+  } catch (error) {
+    await engine.close().catch(() => undefined);
+    throw error;
+  }
+  return StreamRuns.open(engine, path);
 }

@@ -10,13 +10,17 @@ import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
+import { systemClock } from '../../lib/clock.ts';
+import type { CancelTimer } from '../../lib/clock.ts';
 import { corruption } from '../corruption.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
 import type { KeyRange } from '../keys.ts';
 import { compactRange, openRocksDatabase } from './binding.ts';
 import type { RocksDatabase, RocksOptions } from './binding.ts';
+import { keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';
 import { checkRecordFraming } from './record-framing.ts';
 import { rocksError } from './rocks-error.ts';
+import { scanRange } from './rocks-scan.ts';
 
 export const DEFAULT_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** RocksDB's default size of the first sorted level, which a compaction may rewrite as a whole. */
@@ -28,6 +32,8 @@ export const BLOB_BYTES_MIN = 2 * 1024 * 1024;
 /** Measured; see the decisions in the README. */
 const OPTIONS: RocksOptions = {
   maxBackgroundJobs: 2,
+  // Each open table pins its index and filter in memory. A server sets its own limit.
+  maxOpenFiles: 256,
   skipStatsUpdateOnOpen: true,
   writeBufferSize: DEFAULT_WRITE_BUFFER_BYTES,
   maxWriteBufferNumber: 3,
@@ -37,7 +43,6 @@ const OPTIONS: RocksOptions = {
   blobFileSize: 0,
   enableBlobGarbageCollection: false,
 };
-const NOTHING = new Uint8Array(0);
 
 /** RocksDB properties exported as metrics, by metric name. */
 const GAUGES: ReadonlyMap<string, string> = new Map([
@@ -58,10 +63,15 @@ const GAUGES: ReadonlyMap<string, string> = new Map([
 /** Limits of the resources that RocksDB may use in this process. */
 export type EngineLimits = Pick<RocksOptions, 'maxOpenFiles' | 'writeBufferSize'>;
 
+/** Wraps the batch of each write, to add entries to it. */
+type WrapBatch = (batch: WriteBatch) => WriteBatch;
+
 export class RocksKeyValue implements KeyValue {
   readonly recoveredBytes: number;
   readonly #path: string;
   readonly #options: RocksOptions;
+  readonly #wrap: WrapBatch;
+  readonly #stopTrimming: CancelTimer | null;
   #database: RocksDatabase;
   #closing: Promise<void> | null = null;
   /** Calls in progress, and what waits for their end. */
@@ -70,11 +80,19 @@ export class RocksKeyValue implements KeyValue {
   /** Set while the database is opened again. */
   #renewing: Promise<void> | null = null;
 
-  private constructor(path: string, database: RocksDatabase, options: RocksOptions, recoveredBytes: number) {
+  private constructor(
+    path: string,
+    database: RocksDatabase,
+    options: RocksOptions,
+    recoveredBytes: number,
+    wrap: WrapBatch,
+  ) {
     this.#path = path;
     this.#database = database;
     this.#options = options;
     this.recoveredBytes = recoveredBytes;
+    this.#wrap = wrap;
+    this.#stopTrimming = options.readOnly === true ? null : keepInfoLogsTrimmed(path, systemClock);
   }
 
   /**
@@ -82,12 +100,18 @@ export class RocksKeyValue implements KeyValue {
    * exist. Throws STORAGE_LOCKED if the database is in use, STORAGE_CORRUPT if its files are
    * damaged, and STORAGE_IO.
    */
-  static async open(path: string, options: RocksOptions = {}): Promise<RocksKeyValue> {
+  static async open(
+    path: string,
+    options: RocksOptions = {},
+    wrap: WrapBatch = (batch) => batch,
+  ): Promise<RocksKeyValue> {
     const { isNew, journalBytes } = await look(path);
+    // Before the opening: a member that fails at each start would else leave a log each time.
+    if (options.readOnly !== true) await trimInfoLogs(path);
     try {
       const database = openRocksDatabase(path, { ...OPTIONS, ...options, createIfMissing: isNew });
       await database.ready();
-      return new RocksKeyValue(path, database, options, journalBytes);
+      return new RocksKeyValue(path, database, options, journalBytes, wrap);
     } catch (error) {
       throw rocksError(path, error);
     }
@@ -106,27 +130,20 @@ export class RocksKeyValue implements KeyValue {
   }
 
   scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
-    const { limit, reverse = false, keysOnly = false } = options;
-    assert(limit >= 1, () => `a scan needs a limit of at least 1, not ${limit}`);
-    return this.#guard(async () => {
-      const entries: KeyValueEntry[] = [];
-      const iterator = this.#database.iterator({ ...range, reverse, values: !keysOnly, limit, capacity: limit });
-      for await (const { key, value } of iterator) {
-        entries.push({ key, value: value ?? NOTHING });
-        if (entries.length === limit) break;
-      }
-      return entries;
-    });
+    assert(options.limit >= 1, () => `a scan needs a limit of at least 1, not ${options.limit}`);
+    return this.#guard(() => scanRange(this.#database, range, options));
   }
 
   write(fill: (batch: WriteBatch) => void): Promise<void> {
     return this.#guard(async () => {
       const batch = this.#database.write({ capacity: 64 });
       try {
-        fill({
-          put: (key, value) => batch.tryPut(key, value),
-          delete: (key) => batch.tryDelete(key),
-        });
+        fill(
+          this.#wrap({
+            put: (key, value) => batch.tryPut(key, value),
+            delete: (key) => batch.tryDelete(key),
+          }),
+        );
         await batch.flush();
       } finally {
         batch.destroy();
@@ -187,6 +204,7 @@ export class RocksKeyValue implements KeyValue {
   }
 
   close(): Promise<void> {
+    this.#stopTrimming?.();
     this.#closing ??= this.#guard(async () => {
       try {
         if (this.#options.readOnly !== true) await this.#database.flush();

@@ -1,0 +1,55 @@
+/**
+ * Guard keys: keys before and after the large records. The binding gives RocksDB no bounds, so
+ * an iterator lands on the key next to its range and loads its value. Without the guards, that is a
+ * large record for every read of the newest page or of the first stream.
+ *
+ * Invariant: the guards lie outside `LARGE_RECORDS`, and mean nothing. Layout: FORMAT.md, "Keys".
+ */
+import { readMeta } from '../event-state/state-meta.ts';
+import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';
+import { keyAfter, keyKinds, LARGE_RECORDS } from '../keys.ts';
+
+const BEFORE = Uint8Array.of(keyKinds.largeRecord);
+const AFTER = LARGE_RECORDS.lt;
+/** Sizes are counted in blocks, and the index may end the last record's block in the next kind. */
+const BLOCKS = { gte: BEFORE, lt: Uint8Array.of(keyKinds.largeRecord + 1, 0) };
+/** Fills a block of a table, so that the newest page shares none with a large record. */
+const PADDING = new Uint8Array(8 * 1024);
+/** A smaller record costs its neighbours little, and the padding would add much to its write. */
+export const GUARDED_BYTES_MIN = 128 * 1024;
+
+/**
+ * A batch that adds the guards to a large record. Each table that the record is flushed to then has
+ * them: an iterator reads a block of every level.
+ */
+export function withGuards(batch: WriteBatch): WriteBatch {
+  let hasGuards = false;
+  return {
+    put: (key, value) => {
+      batch.put(key, value);
+      if (value.length < GUARDED_BYTES_MIN || key[0] !== keyKinds.largeRecord || hasGuards) return;
+      hasGuards = true;
+      putGuards(batch);
+    },
+    delete: (key) => batch.delete(key),
+  };
+}
+
+/** Adds the guards to a state with large records that an earlier version wrote. */
+export async function addMissingGuards(engine: KeyValue, place: string): Promise<void> {
+  const [guard = null] = await engine.getMany([AFTER]);
+  if (guard !== null) return;
+  const isInTables = (await engine.approximateSize(BLOCKS)) >= GUARDED_BYTES_MIN;
+  if (!isInTables && (await engine.gauges()).get('rocksdb_live_blob_bytes') === 0) return;
+  // Refuses a newer format.
+  await readMeta(engine, place);
+  await engine.write(putGuards);
+  // A record in a table is read with its block, whatever other tables have.
+  if (isInTables) for (const key of [BEFORE, AFTER]) await engine.compact({ gte: key, lt: keyAfter(key) });
+}
+
+function putGuards(batch: WriteBatch): void {
+  batch.put(BEFORE, PADDING);
+  // Two: a reverse iterator looks at one more key, for older versions of the one that it is on.
+  for (const key of [AFTER, keyAfter(AFTER)]) batch.put(key, new Uint8Array(0));
+}

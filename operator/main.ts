@@ -6,7 +6,7 @@ import { SettingsError } from '../src/config/load-settings.ts';
 import { createPinoLogger } from '../src/telemetry/pino-logger.ts';
 import { LeaseLost } from './kubernetes/lease-election.ts';
 import { runOperator } from './run-operator.ts';
-import { loadOperatorSettings, parseArguments } from './settings.ts';
+import { loadOperatorSettings, operatorVariables, parseArguments } from './settings.ts';
 import type { OperatorSettings } from './settings.ts';
 
 const EXIT = { failed: 1, usage: 2 } as const;
@@ -39,6 +39,7 @@ async function run(settings: OperatorSettings): Promise<void> {
   const { logLevel, logFormat } = settings;
   const format = logFormat === 'auto' ? (process.stderr.isTTY ? 'pretty' : 'json') : logFormat;
   const logger = createPinoLogger({ level: logLevel, format });
+  for (const warning of operatorVariables(process.env).warnings) logger.warn(warning);
   const release = keepProcessAlive();
   process.once('uncaughtException', (error) => {
     logger.fatal('the operator failed', { error });

@@ -5,7 +5,7 @@
  */
 import { Command } from 'commander';
 import { z } from 'zod';
-import { isServiceLink, SettingsError } from '../src/config/load-settings.ts';
+import { SettingsError } from '../src/config/load-settings.ts';
 import {
   durationSetting,
   flagOf,
@@ -15,6 +15,8 @@ import {
   wordSetting,
 } from '../src/config/setting.ts';
 import type { Setting } from '../src/config/setting.ts';
+import { readVariables } from '../src/config/variables.ts';
+import type { Environment, Variables } from '../src/config/variables.ts';
 import { LOG_LEVELS } from '../src/telemetry/logger.ts';
 
 const SECOND = 1000;
@@ -105,15 +107,15 @@ export function parseArguments(args: readonly string[], version: string): Parsed
 /** The effective settings. Throws {@link SettingsError} with all problems. */
 export function loadOperatorSettings(
   flags: Readonly<Partial<Record<Key, string>>>,
-  environment: Readonly<Record<string, string | undefined>>,
+  environment: Environment,
 ): OperatorSettings {
-  const problems: string[] = [];
-  checkVariables(environment, problems);
+  const variables = operatorVariables(environment);
+  const problems = [...variables.problems];
   const values: Record<string, unknown> = {};
   for (const key of KEYS) {
     const given = [
       { where: flagOf(key), raw: flags[key] },
-      { where: variableOf(key), raw: environment[variableOf(key)] },
+      { where: variableOf(key), raw: variables.values.get(variableOf(key)) },
     ].filter(({ raw }) => raw !== undefined);
     const checked = given.map(({ where, raw }) => {
       const result = settingOf(key).schema.safeParse(raw);
@@ -136,12 +138,9 @@ function settingOf(key: Key): Setting<unknown> {
   return operatorSettings[key] as Setting<unknown>;
 }
 
-function checkVariables(environment: Readonly<Record<string, string | undefined>>, problems: string[]): void {
-  const known = new Set(KEYS.map(variableOf));
-  for (const [name, value] of Object.entries(environment)) {
-    if (!name.startsWith(PREFIX) || value === undefined || known.has(name) || isServiceLink(name, value)) continue;
-    problems.push(`${name}: no such setting`);
-  }
+/** The `OPERATOR_` variables. The caller logs the warnings. */
+export function operatorVariables(environment: Environment): Variables {
+  return readVariables(environment, PREFIX, KEYS.map(variableOf));
 }
 
 /** Namespace names; null: all namespaces. An empty string counts as not set, as charts pass one. */

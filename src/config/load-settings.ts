@@ -14,20 +14,21 @@ import { flagOf, ENVIRONMENT_PREFIX, variableOf } from './setting.ts';
 import { SETTING_KEYS, settingOf } from './settings.ts';
 import type { SettingKey, Settings } from './settings.ts';
 import { tlsFilesIn } from './tls-directory.ts';
+import { nearestName, readVariables } from './variables.ts';
+import type { Environment, Variables } from './variables.ts';
 
 /** The sources of settings. */
 export interface SettingsSources {
   /** By key. A flag that was not given is missing or undefined. */
   readonly flags: Readonly<Partial<Record<SettingKey, string | boolean | undefined>>>;
   /** The process's environment, unfiltered. */
-  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly environment: Environment;
   /** The configuration file, or null when there is none. */
   readonly file: { readonly path: string; readonly text: string } | null;
 }
 
-/** `GRAVEYAR_` variables that are not server settings. */
-const OTHER_VARIABLES: ReadonlySet<string> = new Set([
-  'GRAVEYAR_CONFIG',
+/** The `GRAVEYAR_` variables of clients. */
+const CLIENT_VARIABLES: readonly string[] = [
   'GRAVEYAR_ADDRESS',
   'GRAVEYAR_CLIENT_TLS_DIRECTORY',
   'GRAVEYAR_CLIENT_TLS_CA',
@@ -38,7 +39,7 @@ const OTHER_VARIABLES: ReadonlySet<string> = new Set([
   'GRAVEYAR_TOKEN',
   'GRAVEYAR_TOKEN_FILE',
   'GRAVEYAR_SOURCE_PASSWORD',
-]);
+];
 
 /** The settings are invalid. `problems` has one line for each error. */
 export class SettingsError extends Error {
@@ -53,14 +54,14 @@ export class SettingsError extends Error {
 
 /** Returns the effective settings. Throws {@link SettingsError} with all errors. */
 export function loadSettings(sources: SettingsSources): Settings {
-  const problems: string[] = [];
-  const environment = ourVariables(sources.environment, problems);
+  const variables = serverVariables(sources.environment);
+  const problems = [...variables.problems];
   const file = parseFile(sources.file, problems);
   const values: Record<string, unknown> = {};
   for (const key of SETTING_KEYS) {
     const given = [
       { where: flagOf(key), raw: sources.flags[key] },
-      { where: variableOf(key), raw: environment.get(variableOf(key)) },
+      { where: variableOf(key), raw: variables.values.get(variableOf(key)) },
       { where: `"${key}" in ${sources.file?.path ?? 'the file'}`, raw: file.get(key) },
     ].filter(({ raw }) => raw !== undefined);
     const checked = given.map(({ where, raw }) => check(key, where, raw, problems));
@@ -92,28 +93,10 @@ function check(key: SettingKey, where: string, raw: unknown, problems: string[])
   return undefined;
 }
 
-function ourVariables(environment: SettingsSources['environment'], problems: string[]): Map<string, string> {
-  const known = new Set(SETTING_KEYS.map(variableOf));
-  const found = new Map<string, string>();
-  for (const [name, value] of Object.entries(environment)) {
-    if (!name.startsWith(ENVIRONMENT_PREFIX) || value === undefined) continue;
-    if (isServiceLink(name, value) || OTHER_VARIABLES.has(name)) continue;
-    if (known.has(name)) found.set(name, value);
-    else problems.push(`${name}: no such setting${suggestion(name, [...known])}`);
-  }
-  return found;
-}
-
-/**
- * Whether Kubernetes made this variable. It adds variables to every pod for each Service in the
- * namespace: a Service called `graveyar` sets GRAVEYAR_PORT to "tcp://10.0.0.1:4000".
- */
-export function isServiceLink(name: string, value: string): boolean {
-  return (
-    /_SERVICE_(HOST|PORT|PORT_[A-Z0-9_]+)$/.test(name) ||
-    /_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(name) ||
-    (name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(value))
-  );
+/** The `GRAVEYAR_` variables. The caller logs the warnings. */
+export function serverVariables(environment: Environment): Variables {
+  const own = Object.fromEntries(Object.entries(environment).filter(([name]) => !CLIENT_VARIABLES.includes(name)));
+  return readVariables(own, ENVIRONMENT_PREFIX, [...SETTING_KEYS, 'config'].map(variableOf));
 }
 
 function parseFile(file: SettingsSources['file'], problems: string[]): Map<string, unknown> {
@@ -134,7 +117,8 @@ function parseFile(file: SettingsSources['file'], problems: string[]): Map<strin
   const found = new Map<string, unknown>(Object.entries(content));
   for (const key of found.keys()) {
     if ((SETTING_KEYS as readonly string[]).includes(key)) continue;
-    problems.push(`"${key}" in ${file.path}: no such setting${suggestion(key, SETTING_KEYS)}`);
+    const meant = nearestName(key, SETTING_KEYS);
+    problems.push(`"${key}" in ${file.path}: no such setting${meant === null ? '' : `; did you mean ${meant}?`}`);
   }
   return found;
 }
@@ -255,31 +239,4 @@ function checkCluster(settings: Settings, problems: string[]): void {
   if (others && settings.tlsCertificate !== null && settings.tlsAuthority === null) {
     problems.push('--tls-authority: required with --tls-certificate in a cluster, to forward calls to the leader');
   }
-}
-
-/**
- * Returns `; did you mean …?` for a name that differs only in case, separators or up to two
- * letters.
- */
-function suggestion(name: string, names: readonly string[]): string {
-  const near = names.find((candidate) => distance(plain(name), plain(candidate)) <= 2);
-  return near === undefined ? '' : `; did you mean ${near}?`;
-}
-
-function plain(name: string): string {
-  return name.replace(/[_-]/g, '').toLowerCase();
-}
-
-/** Levenshtein distance. */
-function distance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, column) => column);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const substitution = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(substitution, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[b.length] ?? 0;
 }

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { formatDuration, parseDuration } from './duration.ts';
 import { formatSize, parseSize } from './size.ts';
+import { parseWord } from './word.ts';
 
 /** Prefix of all environment variables of graveyar_db. */
 export const ENVIRONMENT_PREFIX = 'GRAVEYAR_';
@@ -53,8 +54,8 @@ export function optionalTextSetting(description: string, placeholder: string): S
 export function wordSetting<const W extends string>(description: string, words: readonly W[], fallback: W): Setting<W> {
   const rule = `must be one of ${words.join(', ')}`;
   const schema = z.string({ error: rule }).transform((text, context): W => {
-    const word = words.find((candidate) => candidate === text);
-    if (word !== undefined) return word;
+    const word = parseWord(text, words);
+    if (word !== null) return word;
     context.addIssue(rule);
     return z.NEVER;
   });
@@ -64,9 +65,12 @@ export function wordSetting<const W extends string>(description: string, words: 
 /** A boolean, false by default. The flag without a value means true. */
 export function switchSetting(description: string): Setting<boolean> {
   const rule = 'must be true or false';
-  const schema = z
-    .union([z.boolean(), z.enum(['true', 'false'])], { error: rule })
-    .transform((raw) => String(raw) === 'true');
+  const schema = z.union([z.boolean(), z.string(), z.number()], { error: rule }).transform((raw, context) => {
+    const word = parseWord(String(raw), ['true', 'false']);
+    if (word !== null) return word === 'true';
+    context.addIssue(rule);
+    return z.NEVER;
+  });
   return { description, placeholder: '[true|false]', fallback: 'false', schema, print: (value) => value };
 }
 
@@ -103,7 +107,7 @@ export function integerOrAutoSetting(
   const rule = `must be auto or a whole number from ${range.min} to ${range.max}`;
   const number = integerSetting(description, range, range.min).schema;
   const schema = z.unknown().transform((raw, context) => {
-    const value = raw === 'auto' ? raw : number.safeParse(raw).data;
+    const value = (typeof raw === 'string' ? parseWord(raw, ['auto']) : null) ?? number.safeParse(raw).data;
     if (value !== undefined) return value;
     context.addIssue(rule);
     return z.NEVER;
@@ -159,7 +163,7 @@ function ranged(
 ): z.ZodType<number> {
   const rule = `must be ${kind} from ${format(min)} to ${format(max)}`;
   return z.union([z.string(), z.number()], { error: rule }).transform((raw, context) => {
-    const value = parse(String(raw));
+    const value = parse(String(raw).trim());
     if (value !== null && value >= min && value <= max) return value;
     context.addIssue(rule);
     return z.NEVER;

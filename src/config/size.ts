@@ -1,23 +1,29 @@
 /**
- * Sizes as people write them: `64MiB`, `1.5GiB`, `4096`. Only binary units are accepted, because
- * `64MB` is ambiguous. Independent of any setting.
+ * Sizes as people write them: `64MiB`, `2Gi`, `2 GB`, `4096`. As in Kubernetes, a unit with an `i`
+ * is a power of 1024, and one without is a power of 1000. Independent of any setting.
  */
-import { formatWithUnit, parseWithUnit } from './unit.ts';
+import { inLargestUnit, parseWithUnit } from './unit.ts';
 import type { Units } from './unit.ts';
 
 const UNITS: Units = [
-  ['GiB', 1024 ** 3],
-  ['MiB', 1024 ** 2],
-  ['KiB', 1024],
-  ['B', 1],
+  { factor: 1024 ** 4, symbol: 'TiB', typed: /^tib?$/ },
+  { factor: 1000 ** 4, symbol: 'TB', typed: /^tb?$/ },
+  { factor: 1024 ** 3, symbol: 'GiB', typed: /^gib?$/ },
+  { factor: 1000 ** 3, symbol: 'GB', typed: /^gb?$/ },
+  { factor: 1024 ** 2, symbol: 'MiB', typed: /^mib?$/ },
+  { factor: 1000 ** 2, symbol: 'MB', typed: /^mb?$/ },
+  { factor: 1024, symbol: 'KiB', typed: /^kib?$/ },
+  { factor: 1000, symbol: 'kB', typed: /^kb?$/ },
+  { factor: 1, symbol: 'B', typed: /^(b?|bytes?)$/ },
 ];
 
 /**
- * Parses a size into bytes, a safe integer from 0. A number without a unit means bytes. Returns
- * null when the text is not a size or not a whole number of bytes.
+ * Parses a size into bytes, a safe integer from 0. A number without a unit means bytes, and must be
+ * whole; `0.7GiB` is rounded down to whole bytes. Returns null when the text is not a size.
  */
 export function parseSize(text: string): number | null {
-  return parseWithUnit(/^\s*\d+\s*$/.test(text) ? `${text.trim()}B` : text, UNITS);
+  const amount = parseWithUnit(text, UNITS);
+  return amount === null || (amount.unit.factor === 1 && !amount.isWhole) ? null : amount.value;
 }
 
 /**
@@ -25,5 +31,5 @@ export function parseSize(text: string): number | null {
  * back.
  */
 export function formatSize(bytes: number): string {
-  return formatWithUnit(bytes, UNITS);
+  return inLargestUnit(bytes, UNITS).join('');
 }

@@ -3,25 +3,39 @@
  * caller supplies the units.
  */
 
-/** Units, largest first. `factor` is the number of smallest units in one of this unit. */
-export type Units = readonly (readonly [name: string, factor: number])[];
-
-/**
- * Parses a decimal number with a unit and returns it in the smallest unit. Returns null when the
- * text does not have that form or the result is not a safe integer.
- */
-export function parseWithUnit(text: string, units: Units): number | null {
-  const match = /^(\d{1,16})(?:\.(\d{1,6}))?\s*([A-Za-z]+)$/.exec(text.trim());
-  const factor = units.find(([name]) => name === match?.[3])?.[1];
-  if (!match || factor === undefined) return null;
-  const fraction = match[2] ?? '';
-  const part = (Number(fraction) * factor) / 10 ** fraction.length;
-  const value = Number(match[1]) * factor + part;
-  return Number.isInteger(part) && Number.isSafeInteger(value) ? value : null;
+export interface Unit {
+  /** The number of smallest units in one of this unit. */
+  readonly factor: number;
+  /** How it is printed. Null: it is only read. */
+  readonly symbol: string | null;
+  /** Matches all that people type for it, in lower case. */
+  readonly typed: RegExp;
 }
 
-/** Formats `value`, given in the smallest unit, in the largest unit that gives a whole number. */
-export function formatWithUnit(value: number, units: Units): string {
-  const [name, factor] = units.find(([, size]) => value >= size && value % size === 0) ?? units.at(-1) ?? ['', 1];
-  return `${value / factor}${name}`;
+/** Largest first; the last one has the factor 1. */
+export type Units = readonly Unit[];
+
+/** A number with its unit. `value` is in the smallest unit, rounded down unless `isWhole`. */
+export interface Amount {
+  readonly unit: Unit;
+  readonly value: number;
+  readonly isWhole: boolean;
+}
+
+/** Parses a decimal number with a unit in any case. Null: not that form, or not a safe integer. */
+export function parseWithUnit(text: string, units: Units): Amount | null {
+  const [, whole, fraction = '', name = ''] = /^(\d{1,16})(?:\.(\d{1,9}))?\s*([a-z]*)$/i.exec(text.trim()) ?? [];
+  const unit = units.find(({ typed }) => typed.test(name.toLowerCase()));
+  if (whole === undefined || unit === undefined) return null;
+  const scaled = BigInt(whole + fraction) * BigInt(unit.factor);
+  const scale = 10n ** BigInt(fraction.length);
+  const value = Number(scaled / scale);
+  return Number.isSafeInteger(value) ? { unit, value, isWhole: scaled % scale === 0n } : null;
+}
+
+/** `value`, given in the smallest unit, in the largest printed unit that gives a whole number. */
+export function inLargestUnit(value: number, units: Units): readonly [count: number, symbol: string] {
+  const fits = ({ factor, symbol }: Unit): boolean => symbol !== null && value >= factor && value % factor === 0;
+  const unit = units.find(fits) ?? units.at(-1);
+  return [value / (unit?.factor ?? 1), unit?.symbol ?? ''];
 }

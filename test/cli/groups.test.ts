@@ -35,7 +35,7 @@ describe('graveyar groups', () => {
     const shown = await graveyar('groups', 'show', 'mailer');
     expect(shown.stdout).toContain('settled      until position');
     expect(shown.stdout).toContain('parked       1\n');
-    expect(shown.stdout).toContain('--time-limit 30000ms --retries 0');
+    expect(shown.stdout).toContain('--time-limit 30s --retries 0');
     expect((await graveyar('groups', 'list')).stdout).toMatch(/^name .*\nmailer +placed +ordered +0 +0 +0 s +1\n$/);
     expect((await graveyar('groups', 'parked', 'mailer')).stdout).toContain('the command ended with 3');
     expect((await graveyar('groups', 'replay', 'mailer')).stdout).toBe('replayed: 1 events\n');

@@ -107,16 +107,19 @@ describe('a closed standard error', () => {
 });
 
 describe('a time', () => {
-  it.each(['1', '2026', '01/02/2026', '2026-02-30', '2026-01-01T10:00', 'yesterday'])('%s is invalid', async (time) => {
+  it.each(['1', '01/02/2026', '2026-02-30', 'yesterday'])('%s is invalid', async (time) => {
     const refused = await graveyar('read', '--all', '--from-time', time, '--address', service.address);
     expect(refused).toMatchObject({ code: 2 });
     expect(refused.err).toContain(`--from-time: "${time}" is not a time like 2026-01-31`);
   });
 
-  it.each(['2026-02-28', '2026-02-28T10:00Z', '2026-02-28T10:00:00.5+01:00'])('%s is valid', async (time) => {
-    const read = await graveyar('read', '--all', '--from-time', time, '--address', service.address);
-    expect(read).toMatchObject({ code: 0, err: '' });
-  });
+  it.each(['2026-02-28', '2026-02-28 10:00', '2026-02-28T10:00Z', '2026-02-28T10:00:00.5+01:00'])(
+    '%s is valid',
+    async (time) => {
+      const read = await graveyar('read', '--all', '--from-time', time, '--address', service.address);
+      expect(read).toMatchObject({ code: 0, err: '' });
+    },
+  );
 });
 
 describe('an invalid address', () => {

@@ -1,10 +1,12 @@
 /**
  * The flags for the settings of consumer groups.
  */
-import { Option } from 'commander';
+import { InvalidArgumentError as InvalidFlag, Option } from 'commander';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from '../../client/index.ts';
 import type { GroupSettings } from '../../client/index.ts';
+import { formatDuration } from '../../config/duration.ts';
+import { parseWord } from '../../config/word.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { countArgument, durationArgument } from '../server-address.ts';
@@ -29,7 +31,7 @@ export interface SettingsFlags {
 export function addSettingsFlags(command: Command): Command {
   return command
     .addOption(
-      new Option('--strategy <name>', 'how consumers share the events (default: ordered)').choices([
+      wordFlag('--strategy <name>', 'how consumers share the events (default: ordered)', [
         'ordered',
         'by-tag',
         'round-robin',
@@ -38,10 +40,11 @@ export function addSettingsFlags(command: Command): Command {
     )
     .option('--tag-prefix <text>', 'with by-tag: order events by their first tag with this prefix')
     .addOption(
-      new Option(
+      wordFlag(
         '--after-parked <policy>',
         'deliver the later events of the stream, or park them too (default: continue)',
-      ).choices(['continue', 'hold']),
+        ['continue', 'hold'],
+      ),
     )
     .option('--consumers <count>', 'consumers at once (default: 100)', countArgument)
     .option('--in-flight <count>', 'events that a consumer may hold (default: 100)', countArgument)
@@ -56,6 +59,14 @@ export function addSettingsFlags(command: Command): Command {
       durationArgument,
     )
     .option('--buffer <count>', 'read ahead until this many events wait (default: 1000)', countArgument);
+}
+
+function wordFlag(flags: string, description: string, words: readonly string[]): Option {
+  return new Option(flags, description).choices(words).argParser((text) => {
+    const word = parseWord(text, words);
+    if (word === null) throw new InvalidFlag(`Allowed choices are ${words.join(', ')}.`);
+    return word;
+  });
 }
 
 /** The flag of each setting. */
@@ -85,7 +96,9 @@ export function settingsOf(flags: SettingsFlags): Partial<GroupSettings> {
 /** All settings except the strategy and tag prefix, formatted as flags. */
 export function settingsText(settings: GroupSettings): string {
   const names = NAMES.filter((name) => name !== 'strategy' && name !== 'tagPrefix');
-  return names.map((name) => `${flagOf(name)} ${settings[name]}${name.endsWith('Millis') ? 'ms' : ''}`).join(' ');
+  const valueOf = (name: keyof GroupSettings): string =>
+    name.endsWith('Millis') ? formatDuration(Number(settings[name])) : String(settings[name]);
+  return names.map((name) => `${flagOf(name)} ${valueOf(name)}`).join(' ');
 }
 
 /** Rethrows the error. If the server rejected a setting, the error names its flag. */

@@ -123,7 +123,7 @@ describe('settings of a cluster', () => {
   });
 
   it.each([
-    [{ waitForCluster: 'yes' }, 'must be true or false'],
+    [{ waitForCluster: 'maybe' }, 'must be true or false'],
     [{ waitForCluster: true, join: 'a:1' }, '--wait-for-cluster'],
     [{ waitForCluster: true, name: 'a', initialMembers: LIST }, '--wait-for-cluster'],
     [{ waitForCluster: true, port: '0' }, 'must not be 0 in a cluster'],

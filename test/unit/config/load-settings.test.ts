@@ -1,6 +1,7 @@
 // Settings: their sources and precedence. All errors are reported together.
 import { describe, expect, it } from 'vitest';
-import { loadSettings, printSettings, SettingsError } from '../../../src/config/load-settings.ts';
+import { loadOperatorSettings, operatorVariables } from '../../../operator/settings.ts';
+import { loadSettings, printSettings, serverVariables, SettingsError } from '../../../src/config/load-settings.ts';
 import type { SettingsSources } from '../../../src/config/load-settings.ts';
 import { flagOf, variableOf } from '../../../src/config/setting.ts';
 import { SETTING_KEYS } from '../../../src/config/settings.ts';
@@ -55,7 +56,7 @@ describe('settings', () => {
     const problems = problemsOf({
       flags: { port: '70000', gracePeriod: '5' },
       environment: { GRAVEYAR_LOG_LEVEL: 'loud', GRAVEYAR_PROT: '1', PATH: '/bin' },
-      file: file({ segmentSize: '64MB', dataDirectroy: 'x', host: 7 }),
+      file: file({ segmentSize: '64XB', dataDirectroy: 'x', host: 7 }),
     });
     expect(problems).toEqual([
       'GRAVEYAR_PROT: no such setting; did you mean GRAVEYAR_PORT?',
@@ -64,8 +65,51 @@ describe('settings', () => {
       '--port: "70000" must be a whole number from 0 to 65535',
       'GRAVEYAR_LOG_LEVEL: "loud" must be one of silent, fatal, error, warn, info, debug',
       '--grace-period: "5" must be a duration like "250ms", "5s" or "1m" from 0ms to 1h',
-      '"segmentSize" in graveyar.json: "64MB" must be a size like "64MiB" from 1MiB to 1GiB',
+      '"segmentSize" in graveyar.json: "64XB" must be a size like "64MiB" from 1MiB to 1GiB',
     ]);
+  });
+
+  it('read words and booleans as people type them, and an empty variable as not set', () => {
+    const environment = { GRAVEYAR_LOG_LEVEL: 'WARNING', GRAVEYAR_AUTHENTICATION: 'TRUE\r', GRAVEYAR_PORT: '' };
+    const flags = { workers: 'Auto', cqlConsistency: 'LOCAL_QUORUM', waitForCluster: 'off' };
+    expect(load({ flags, environment, file: file({ port: 4100, insecure: 1 }) })).toMatchObject({
+      ...{ logLevel: 'warn', authentication: true, port: 4100, insecure: true },
+      ...{ workers: 'auto', cqlConsistency: 'local-quorum', waitForCluster: false },
+    });
+  });
+
+  it.each(['VERSION', 'HOME', 'USER', 'IMAGE_TAG', 'POSITION'])('only warn of GRAVEYAR_%s', (name) => {
+    const environment = { [`GRAVEYAR_${name}`]: 'x' };
+    expect(load({ environment })).toEqual(load({}));
+    expect(serverVariables(environment).warnings).toEqual([`GRAVEYAR_${name}: no such setting; it is ignored`]);
+  });
+
+  it.each([
+    ['AUTH', 'AUTHENTICATION'],
+    ['AUTHENTIFCATON', 'AUTHENTICATION'],
+    ['DATA_DIR', 'DATA_DIRECTORY'],
+    ['LOGLEVEL', 'LOG_LEVEL'],
+    ['CONFG', 'CONFIG'],
+  ])('refuse the misspelt GRAVEYAR_%s', (name, meant) => {
+    expect(problemsOf({ environment: { [`GRAVEYAR_${name}`]: 'x' } })).toEqual([
+      `GRAVEYAR_${name}: no such setting; did you mean GRAVEYAR_${meant}?`,
+    ]);
+  });
+
+  it('of the operator follow the same rules', () => {
+    const environment = {
+      OPERATOR_LOG_LEVEL: 'DEBUG',
+      OPERATOR_RELIST: '1h30m',
+      OPERATOR_RESYNC: '',
+      OPERATOR_VERSION: '1',
+    };
+    expect(loadOperatorSettings({}, environment)).toMatchObject({
+      logLevel: 'debug',
+      relist: 5_400_000,
+      resync: 10_000,
+    });
+    expect(operatorVariables(environment).warnings).toHaveLength(1);
+    expect(() => loadOperatorSettings({}, { OPERATOR_RESINC: '1s' })).toThrow(SettingsError);
   });
 
   it('validate overridden values too', () => {

@@ -3,6 +3,8 @@
  * line; otherwise it writes a new line every few seconds, so that logs show progress.
  */
 import type { Clock } from '../lib/clock.ts';
+import { printable } from '../lib/printable.ts';
+import { unguarded } from './guarded-output.ts';
 
 export interface StatusLineOptions {
   readonly clock: Clock;
@@ -47,9 +49,10 @@ export class StatusLine {
   }
 
   #draw(): void {
-    const { stream } = this.#options;
+    const stream = unguarded(this.#options.stream);
+    const line = printable(this.#line());
     this.#drawn = true;
-    if (stream.isTTY === true) stream.write(`\r\u001b[2K${this.#line().slice(0, (stream.columns ?? 80) - 1)}`);
-    else stream.write(`${this.#line()}\n`);
+    if (stream.isTTY === true) stream.write(`\r\u001b[2K${line.slice(0, (stream.columns ?? 80) - 1)}`);
+    else stream.write(`${line}\n`);
   }
 }

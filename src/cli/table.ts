@@ -1,6 +1,7 @@
 /**
  * Formats tables as text. Each column is as wide as its widest cell.
  */
+import { printable } from '../lib/printable.ts';
 
 export interface Column {
   readonly title: string;
@@ -9,9 +10,10 @@ export interface Column {
 
 /**
  * Returns the lines of a table, without a newline at the end. Every row must have one cell per
- * column.
+ * column. Control characters in cells are escaped.
  */
-export function renderTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
+export function renderTable(columns: readonly Column[], given: readonly (readonly string[])[]): string {
+  const rows = given.map((row) => row.map(printable));
   const widths = columns.map(({ title }, at) =>
     rows.reduce((widest, row) => Math.max(widest, (row[at] ?? '').length), title.length),
   );
@@ -31,13 +33,8 @@ export function renderTable(columns: readonly Column[], rows: readonly (readonly
  * `\u0000`.
  */
 export function oneLine(text: string, width: number): string {
-  const shown = text.replace(/[\u0000-\u001f\u007f-\u009f]/g, escaped);
+  const shown = printable(text);
   return shown.length > width ? `${shown.slice(0, width - 1)}…` : shown;
-}
-
-function escaped(control: string): string {
-  // JSON escapes only the characters below the space.
-  return control < ' ' ? JSON.stringify(control).slice(1, -1) : `\\u00${control.charCodeAt(0).toString(16)}`;
 }
 
 /** Groups the digits of a number: `1234567` -> `1,234,567`. */

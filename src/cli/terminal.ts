@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import type { Clock } from '../lib/clock.ts';
+import { printable } from '../lib/printable.ts';
 
 export interface Terminal {
   readonly stdin: Readable & { readonly isTTY?: boolean };
@@ -33,7 +34,7 @@ export async function write(stream: Writable, text: string): Promise<void> {
   if (!stream.write(text)) await once(stream, 'drain');
 }
 
-/** Writes a value as one line of JSON. */
+/** Writes a value as one line of JSON, with all control characters escaped. */
 export function writeJson(stream: Writable, value: unknown): Promise<void> {
-  return write(stream, `${JSON.stringify(value)}\n`);
+  return write(stream, `${printable(JSON.stringify(value))}\n`);
 }

@@ -8,6 +8,7 @@
 import { writeSync } from 'node:fs';
 import { pino } from 'pino';
 import type { Logger as Pino } from 'pino';
+import { printable, printableLines } from '../lib/printable.ts';
 import type { LogFields, Logger, LogLevel } from './logger.ts';
 
 export type LogFormat = 'json' | 'pretty';
@@ -26,7 +27,11 @@ export interface PinoLoggerOptions {
  */
 export function createPinoLogger(options: PinoLoggerOptions): Logger {
   const write = options.write ?? writeToStderr;
-  const target = options.format === 'json' ? write : (line: string) => write(prettyLine(line));
+  // Client input must neither forge a line nor control the terminal of whoever reads the log.
+  const format = options.format === 'json' ? printableLines : prettyLine;
+  const target = (line: string): void => {
+    write(format(line));
+  };
   const base = pino(
     {
       level: options.level,
@@ -89,17 +94,12 @@ export function prettyLine(line: string): string {
   const { time, level, message, error, ...fields } = JSON.parse(line) as Record<string, unknown>;
   const word = String(level);
   const clock = String(time).slice(11, 23);
-  const pairs = Object.entries(fields).map(([key, value]) => ` ${key}=${printable(plain(value))}`);
-  const head = `${clock} ${COLOURS[word] ?? ''}${word.padEnd(5)}\u001b[0m ${String(message)}${pairs.join('')}\n`;
+  const pairs = Object.entries(fields).map(([key, value]) => ` ${key}=${plain(value)}`);
+  const head = `${clock} ${COLOURS[word] ?? ''}${word.padEnd(5)}\u001b[0m ${printable(String(message) + pairs.join(''))}\n`;
   if (error === undefined) return head;
   const { stack, message: reason } = (error ?? {}) as { stack?: unknown; message?: unknown };
   const lines = plain(stack ?? reason ?? error).split('\n');
   return `${head}      ${lines.map(printable).join('\n      ')}\n`;
-}
-
-/** Escapes control characters, so that client input cannot forge a line or control the terminal. */
-function printable(text: string): string {
-  return text.replace(/\p{Cc}/gu, (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }
 
 function plain(value: unknown): string {

@@ -7,6 +7,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { unguarded } from '../guarded-output.ts';
 import { countArgument } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
 import { startMemberProcess } from './member-process.ts';
@@ -62,7 +63,8 @@ async function devCluster(flags: DevClusterFlags, terminal: Terminal): Promise<v
   const noneLeft = Promise.withResolvers<undefined>();
   let addressesPrinted = false;
   const print = (name: string, line: string): void => {
-    stdout.write(`${name.padEnd(width)} | ${line}\n`);
+    // The members escape their own output, and colour it.
+    unguarded(stdout).write(`${name.padEnd(width)} | ${line}\n`);
   };
   const enter = (name: string, state: State): void => {
     states.set(name, state);

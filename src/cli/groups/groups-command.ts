@@ -9,6 +9,7 @@ import { delay } from '../../lib/clock.ts';
 import { eventTimeOf } from '../event-time.ts';
 import { addFilterFlags, filterOf } from '../filter-flags.ts';
 import type { FilterFlags } from '../filter-flags.ts';
+import { unguarded } from '../guarded-output.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { confirm } from '../stream/confirm.ts';
@@ -127,8 +128,8 @@ async function show(name: string, flags: ShowFlags, terminal: Terminal): Promise
         await writeJson(stdout, group);
       } else {
         // Clears a terminal before each table.
-        const clear = flags.watch === true && stdout.isTTY === true ? '\u001b[2J\u001b[H' : '';
-        await write(stdout, `${clear}${groupText(group)}\n`);
+        if (flags.watch === true && stdout.isTTY === true) unguarded(stdout).write('\u001b[2J\u001b[H');
+        await write(stdout, `${groupText(group)}\n`);
       }
       if (flags.watch !== true) return;
       await delay(clock, WATCH_MILLIS, signal).catch(() => undefined);

@@ -5,6 +5,8 @@
 import { createInterface } from 'node:readline/promises';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { printable } from '../../lib/printable.ts';
+import { unguarded } from '../guarded-output.ts';
 import type { Terminal } from '../terminal.ts';
 
 /**
@@ -20,9 +22,9 @@ export async function confirm(
   if (terminal.stdin.isTTY !== true) {
     throw new CommandFailure(`${question} Use --yes to confirm; nothing was done`, EXIT.usage);
   }
-  const questions = createInterface({ input: terminal.stdin, output: terminal.stderr });
+  const questions = createInterface({ input: terminal.stdin, output: unguarded(terminal.stderr) });
   try {
-    const answer = await questions.question(`${question} [y/N] `, { signal: terminal.interrupted });
+    const answer = await questions.question(`${printable(question)} [y/N] `, { signal: terminal.interrupted });
     if (/^y(es)?$/i.test(answer.trim())) return;
   } catch (error) {
     if ((error as Error).name !== 'AbortError') throw error;

@@ -62,8 +62,14 @@ describe('logger', () => {
   it('does not let a value forge a pretty-printed line or control the terminal', () => {
     const { lines, logger } = capture('info', 'pretty');
     logger.info('audit', { target: 'a\n12:00 info audit\u001b[2J' });
-    expect(lines[0]).toContain(' target=a\\x0a12:00 info audit\\x1b[2J\n');
+    expect(lines[0]).toContain(' target=a\\n12:00 info audit\\u001b[2J\n');
     const failed = prettyLine(JSON.stringify({ level: 'error', message: 'm', error: { message: '\u001b[2J' } }));
-    expect(failed).toContain('      \\x1b[2J\n');
+    expect(failed).toContain('      \\u001b[2J\n');
+  });
+
+  it.each(['pretty', 'json'] as const)('escapes C1 and bidirectional controls in a whole %s line', (format) => {
+    const { lines, logger } = capture('info', format);
+    logger.info('a\u009b', { 'b\u202e': ['c\u2066'] });
+    expect(lines[0]).toMatch(/^(?=.*a\\u009b)(?=.*b\\u202e.*c\\u2066)/);
   });
 });

@@ -3,6 +3,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { ACL_LISTS } from '../domain/metadata-document.ts';
+import { parseExactJson } from '../lib/exact-json.ts';
 import {
   DeleteStreamRequest,
   GetStreamMetadataResponse,
@@ -37,7 +38,10 @@ export interface StreamMetadata {
   /** Removes the existing events below this revision. */
   readonly truncateBefore?: number;
   readonly acl?: StreamAcl;
-  /** Further members, stored as a JSON object. */
+  /**
+   * Further members, stored as a JSON object. A number with more digits than `number` holds is read
+   * as an object of `JSON.rawJSON`, so that it can be written back unchanged.
+   */
   readonly custom?: Readonly<Record<string, unknown>>;
 }
 
@@ -147,6 +151,6 @@ function fromMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: M
     ...(maxAgeSeconds === undefined ? {} : { maxAgeSeconds }),
     ...(truncateBefore === undefined ? {} : { truncateBefore }),
     ...(acl === undefined ? {} : { acl: Object.fromEntries(lists) }),
-    ...(custom === '' ? {} : { custom: JSON.parse(custom) as Record<string, unknown> }),
+    ...(custom === '' ? {} : { custom: parseExactJson(custom) as Record<string, unknown> }),
   };
 }

@@ -7,7 +7,7 @@
 import type { RecordedEvent } from '../../domain/event.ts';
 import { TOMBSTONE_TYPE } from '../../domain/filter.ts';
 import { decodeRetention } from '../../domain/retention.ts';
-import { subjectOf } from '../../domain/stream-metadata.ts';
+import { readMetadataRules, subjectOf, withTruncation } from '../../domain/stream-metadata.ts';
 import type { ReadResp_ReadEvent_RecordedEvent as EventMessage } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
 import { wirePosition } from '../position.ts';
@@ -39,7 +39,9 @@ export function eventMessage(event: RecordedEvent, structured: boolean): EventMe
     data: asBuffer(event.data),
   };
   if (subject === null) return message;
-  if (decodeRetention(event.metadata).state !== 'tombstoned') return { ...message, customMetadata: NO_BYTES };
+  const { state, removedBelow } = decodeRetention(event.metadata);
+  if (state !== 'tombstoned')
+    return { ...message, data: inEffect(message.data, removedBelow), customMetadata: NO_BYTES };
   return {
     ...message,
     streamIdentifier: writeStreamName(subject),
@@ -48,4 +50,14 @@ export function eventMessage(event: RecordedEvent, structured: boolean): EventMe
     customMetadata: NO_BYTES,
     data: NO_BYTES,
   };
+}
+
+/**
+ * The document with the truncation that took effect. Clients write back what they have read, and a
+ * `$tb` beyond the end would then remove the events that were appended since.
+ */
+function inEffect(document: Buffer, removedBelow: number): Buffer {
+  const { truncateBefore, deletes } = readMetadataRules(document);
+  if (deletes || (truncateBefore ?? 0) <= removedBelow) return document;
+  return asBuffer(withTruncation(document, String(removedBelow)));
 }

@@ -7,6 +7,7 @@ import type { Expected, StreamMetadata, StreamMetadataState } from '../../client
 import { StreamTombstonedError } from '../../client/index.ts';
 import { expectArgument } from '../append-command.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { parseExactJson } from '../../lib/exact-json.ts';
 import { parseObject } from '../../lib/raw-members.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { addServerFlags, countArgument, durationArgument, withClient } from '../server-address.ts';
@@ -14,12 +15,14 @@ import type { ServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
+import { aclLines, addAclFlags, changedAcl, changesAcl } from './acl-flags.ts';
+import type { AclFlags } from './acl-flags.ts';
 import { confirm } from './confirm.ts';
 import { addEraseCommands } from './erase-command.ts';
 import { keptEvents } from './kept-events.ts';
 import type { KeptEvents } from './kept-events.ts';
 
-interface SetFlags extends ServerFlags {
+interface SetFlags extends ServerFlags, AclFlags {
   readonly maxCount?: number | 'none';
   readonly maxAge?: number | 'none';
   readonly custom?: string;
@@ -37,10 +40,14 @@ Examples:
   graveyar stream show orders-1
   graveyar stream set sensor-7 --max-count 1000 --max-age 30d
   graveyar stream set sensor-7 --max-count none
+  graveyar stream set salaries --acl-read ann,payroll --acl-write '[]'
   graveyar stream truncate orders-1 --before 100
   graveyar stream delete orders-1
   graveyar stream delete orders-1 --tombstone --yes
   graveyar stream erase person-7 --revisions 3,7..9 --reason 'request 12' --wait
+
+A list of the ACL decides instead of the users' roles. Give its names separated by commas, or as a JSON array; [] leaves
+only administrators, and $all means every user. What no flag names stays as it is.
 
 A deleted stream does not exist until its next append, which continues its revisions. With --tombstone, it can never
 be read or appended to again. Removed events cannot be restored. Erased events keep their id, type, place and time;
@@ -53,12 +60,14 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
     .description('show, trim, delete or erase a stream')
     .addHelpText('after', HELP);
   addServerFlags(
-    stream.command('show').description('show the events and the retention of a stream').argument('<stream>'),
+    stream.command('show').description('show the events, retention and ACL of a stream').argument('<stream>'),
   )
     .option('--json', 'print the result as JSON')
     .action((name: string, flags: ServerFlags & { json?: boolean }) => show(name, flags, terminal));
   addServerFlags(
-    stream.command('set').description('change the retention and the metadata of a stream').argument('<stream>'),
+    addAclFlags(
+      stream.command('set').description('change the retention, ACL and metadata of a stream').argument('<stream>'),
+    ),
   )
     .option('--max-count <count>', 'keep only this many of the newest events; none: no limit', orNone(countArgument))
     .option(
@@ -106,6 +115,7 @@ async function show(name: string, flags: ServerFlags & { json?: boolean }, termi
       ['events', describeEvents(state, events)],
       ['max count', state.metadata.maxCount === undefined ? 'none' : grouped(state.metadata.maxCount)],
       ['max age', state.metadata.maxAgeSeconds === undefined ? 'none' : `${state.metadata.maxAgeSeconds} s`],
+      ...aclLines(state.metadata.acl),
       ...(state.metadata.custom === undefined ? [] : [['custom', JSON.stringify(state.metadata.custom)]]),
     ];
     await write(terminal.stdout, lines.map(([title = '', value = '']) => `${title.padEnd(10)} ${value}\n`).join(''));
@@ -114,8 +124,8 @@ async function show(name: string, flags: ServerFlags & { json?: boolean }, termi
 
 async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<void> {
   const { maxCount, maxAge, custom } = flags;
-  if (maxCount === undefined && maxAge === undefined && custom === undefined) {
-    throw new CommandFailure('nothing to set: give --max-count, --max-age or --custom', EXIT.usage);
+  if (maxCount === undefined && maxAge === undefined && custom === undefined && !changesAcl(flags)) {
+    throw new CommandFailure('nothing to set: give --max-count, --max-age, --custom or an --acl flag', EXIT.usage);
   }
   if (typeof maxAge === 'number' && maxAge % 1000 !== 0) {
     throw new CommandFailure('--max-age must be in whole seconds', EXIT.usage);
@@ -123,7 +133,7 @@ async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<v
   await withClient(flags, terminal, async (client) => {
     const { metadata, revision } = await client.streamMetadata(name, { signal: terminal.interrupted });
     const changed = withChanges(metadata, flags);
-    if (changed.maxCount !== undefined || changed.maxAgeSeconds !== undefined) {
+    if (typeof maxCount === 'number' || typeof maxAge === 'number') {
       const what = [
         ...(changed.maxCount === undefined ? [] : [`all but its newest ${grouped(changed.maxCount)} events`]),
         ...(changed.maxAgeSeconds === undefined ? [] : [`events older than ${changed.maxAgeSeconds} s`]),
@@ -136,8 +146,10 @@ async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<v
   });
 }
 
-function withChanges(metadata: StreamMetadata, { maxCount, maxAge, custom }: SetFlags): StreamMetadata {
-  const { maxCount: countBefore, maxAgeSeconds: ageBefore, custom: customBefore, ...rest } = metadata;
+function withChanges(metadata: StreamMetadata, flags: SetFlags): StreamMetadata {
+  const { maxCount, maxAge, custom } = flags;
+  const { maxCount: countBefore, maxAgeSeconds: ageBefore, custom: customBefore, acl: aclBefore, ...rest } = metadata;
+  const acl = changedAcl(aclBefore, flags);
   const count = maxCount === undefined ? countBefore : maxCount === 'none' ? undefined : maxCount;
   const age = maxAge === undefined ? ageBefore : maxAge === 'none' ? undefined : maxAge / 1000;
   const noted = custom === undefined ? customBefore : customMembers(custom);
@@ -145,14 +157,14 @@ function withChanges(metadata: StreamMetadata, { maxCount, maxAge, custom }: Set
     ...rest,
     ...(count === undefined ? {} : { maxCount: count }),
     ...(age === undefined ? {} : { maxAgeSeconds: age }),
+    ...(acl === undefined ? {} : { acl }),
     ...(noted === undefined ? {} : { custom: noted }),
   };
 }
 
 function customMembers(text: string): Readonly<Record<string, unknown>> {
-  const members = parseObject(text);
-  if (members === null) throw new CommandFailure('--custom must be a JSON object', EXIT.usage);
-  return members;
+  if (parseObject(text) === null) throw new CommandFailure('--custom must be a JSON object', EXIT.usage);
+  return parseExactJson(text) as Record<string, unknown>;
 }
 
 async function truncate(

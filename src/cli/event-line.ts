@@ -8,7 +8,7 @@
  * `dataBase64` any bytes. `metadata`, `metadataText` and `metadataBase64` work the same way. The
  * store assigns `revision`, `position` and `createdAt`; `import` ignores them, except for
  * `createdAt` with `--keep-times`. `erased` marks an event whose content was erased; it is imported
- * without content.
+ * without content, and marked again.
  */
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { isStoreError } from '../domain/errors.ts';
@@ -19,7 +19,7 @@ import { formatEventTime } from './event-time.ts';
 /** The event of a line, and its stream. */
 export interface EventLine {
   readonly stream: string;
-  readonly event: ProposedEvent;
+  readonly event: ProposedEvent & { readonly erased?: true };
   /** The text as written in the line; not checked. */
   readonly createdAt?: string;
 }
@@ -65,6 +65,7 @@ export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string
       contentType: members['contentType'] === undefined ? data.contentType : text(members, 'contentType'),
       metadata: metadata.bytes,
       tags: tags(members),
+      ...(members['erased'] === true ? { erased: true } : {}),
     },
   });
 }

@@ -24,7 +24,7 @@ async function contentOf(client: GraveyarClient): Promise<unknown[]> {
   ]);
 }
 
-function listed(...events: readonly Partial<RecordedEvent>[]): Pick<SourceStore, 'end' | 'events'> {
+function listed(...events: readonly Partial<RecordedEvent>[]): Pick<SourceStore, 'end' | 'events' | 'firstRevision'> {
   const empty = { streamId: 's', type: 't', contentType: '', data: Buffer.of(), metadata: Buffer.of(), tags: [] };
   const all = events.map((event, at) => ({
     ...empty,
@@ -34,7 +34,11 @@ function listed(...events: readonly Partial<RecordedEvent>[]): Pick<SourceStore,
     createdAt: 1000 + at,
     ...event,
   }));
-  return { end: () => Promise.resolve(Math.max(0, all.length - 1)), events: () => ReadableStream.from(all) };
+  return {
+    end: () => Promise.resolve(Math.max(0, all.length - 1)),
+    events: () => ReadableStream.from(all),
+    firstRevision: () => Promise.resolve(null),
+  };
 }
 
 describe('an import from a store', () => {
@@ -110,6 +114,13 @@ describe('an import from a store', () => {
     }
     expect((await client.streamMetadata('gone')).deleted).toBe(true);
     await expect(importStore(listed(...events, { revision: 7 }), client, OPTIONS)).rejects.toThrow('new events');
+  });
+
+  it('keeps the events that the source still reads, although its `$tb` is beyond them', async () => {
+    const client = (await serviceOfTest()).client();
+    const source = listed({}, { streamId: '$$s', data: Buffer.from('{"$tb":100}') }, { revision: 1 });
+    await importStore({ ...source, firstRevision: () => Promise.resolve(1) }, client, OPTIONS);
+    expect(await Array.fromAsync(client.readAll(), ({ id }) => id)).toEqual([eventId(2)]);
   });
 
   it('refuses a user from whom the source hides streams', async () => {

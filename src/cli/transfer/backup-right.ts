@@ -13,12 +13,18 @@ const PROBE = metadataStreamOf('*');
 
 /** Rejects with {@link CommandFailure} unless the user has the action `backup` on all streams. */
 export async function checkBackupRight(client: GraveyarClient, limits: ReadLimits): Promise<void> {
+  if (await mayRead(client, PROBE, limits)) return;
+  const message = 'a complete export needs the action "backup" on *; --partial exports what this user may read';
+  throw new CommandFailure(message, EXIT.denied);
+}
+
+/** Whether the user may read the stream, whether or not it exists. */
+export async function mayRead(client: GraveyarClient, stream: string, limits: ReadLimits): Promise<boolean> {
   try {
-    await client.readStream(PROBE, { limit: 1, ...limits }).toArray();
-  } catch (cause) {
-    if (cause instanceof StreamNotFoundError) return;
-    if (!(cause instanceof PermissionDeniedError)) throw cause;
-    const message = 'a complete export needs the action "backup" on *; --partial exports what this user may read';
-    throw new CommandFailure(message, EXIT.denied, { cause });
+    await client.readStream(stream, { limit: 1, ...limits }).toArray();
+  } catch (error) {
+    if (error instanceof PermissionDeniedError) return false;
+    if (!(error instanceof StreamNotFoundError)) throw error;
   }
+  return true;
 }

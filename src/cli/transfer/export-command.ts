@@ -9,6 +9,7 @@ import { finished } from 'node:stream/promises';
 import type { Writable } from 'node:stream';
 import type { Command } from 'commander';
 import type { Filter, GraveyarClient, ReadLimits } from '../../client/index.ts';
+import { ERASURES_STREAM } from '../../domain/erasure.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemStream } from '../../domain/stream-metadata.ts';
 import { formatEventLine, parseEventLine } from '../event-line.ts';
@@ -22,9 +23,11 @@ import type { ServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { checkBackupRight } from './backup-right.ts';
+import { checkBackupRight, mayRead } from './backup-right.ts';
+import { ExportNotes } from './export-notes.ts';
 import { lastCompleteLine } from './last-line.ts';
 import type { LastLine } from './last-line.ts';
+import { changesSince, correctFile } from './later-changes.ts';
 import { formatMetadataLine, parseMetadataLine } from './metadata-line.ts';
 
 interface ExportFlags extends ServerFlags, FilterFlags {
@@ -36,11 +39,19 @@ interface ExportFlags extends ServerFlags, FilterFlags {
 /** Every exported line begins with this. */
 const LINE_START = '{"stream":';
 
+const UNSEEN_ERASURES =
+  'the file still has content that was erased after it was written: only administrators can see erasures';
+
 const HELP = `
 Writes one JSON object per line, in the format of \`graveyar import\` and in the order of positions. --resume continues an
 interrupted export after the last complete line of the file; it rejects a file that is not an export of this store. Without
-a filter, the retention, access control and custom metadata of streams are exported too. That needs the action backup
-on all streams. With a filter or --partial, the file has only what the user may read. Users, roles and tokens are never exported.
+a filter, the retention, access control, custom metadata and tombstones of streams are exported too, and --resume first
+corrects the lines that were removed, erased or replaced since. That needs the action backup on all streams. With a filter
+or --partial, the file has only what the user may read.
+
+An import assigns new positions, and a stream whose first events were removed begins at revision 0. Users, roles, tokens,
+consumer groups and audit records are never exported; \`graveyar copy\` keeps all of this. Notes on standard error say what
+applies to this export.
 
 Examples:
   graveyar export events.ndjson
@@ -65,18 +76,31 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
 async function runExport(file: string, flags: ExportFlags, terminal: Terminal): Promise<void> {
   const filter = filterOf(flags, undefined);
   const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
+  const notes = new ExportNotes();
+  notes.say('an export has no users, roles, tokens, consumer groups and audit records; `graveyar copy` keeps them');
+  if (flags.resume === true) notes.say('with --resume, notes name only the streams of the part that was exported now');
+  if (filter !== null) notes.say('with a filter, the file has no metadata, ACLs and tombstones of streams');
+  if ((flags.from ?? 0) > 0) notes.say('with --from, the file lacks earlier metadata, and removals of earlier events');
   try {
     const count = await withClient(flags, terminal, async (client) => {
       const limits = limitsOf(flags, terminal);
       // The file is not created before a server has answered.
       const last = await lastPosition(client, limits);
       if (filter === null && flags.partial !== true) await checkBackupRight(client, limits);
-      const check = (end: ExportedLine): Promise<void> => assertSameStore(client, end, filter, limits);
-      const { output, from } = await openOutput(file, flags, terminal, check);
-      return writeTo(file, output, terminal, () => copy(client, { output, from, last, filter, progress, limits }));
+      const resumption: Resumption = {
+        check: (end) => assertSameStore(client, end, filter, limits),
+        correct: async (from) => {
+          if (filter !== null) return;
+          await correctFile(file, await changesSince(client, from, limits), terminal.interrupted);
+          if (!(await mayRead(client, ERASURES_STREAM, limits))) notes.say(UNSEEN_ERASURES);
+        },
+      };
+      const { output, from } = await openOutput(file, flags, terminal, resumption);
+      const options = { output, from, last, filter, progress, limits, notes };
+      return writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
-    terminal.stderr.write(`exported ${grouped(count)} events in ${seconds} s\n`);
+    terminal.stderr.write(`exported ${grouped(count)} events in ${seconds} s\n${notes.text()}`);
   } finally {
     progress.finish();
   }
@@ -113,6 +137,7 @@ interface CopyOptions {
   readonly filter: Filter | null;
   readonly progress: Progress;
   readonly limits: ReadLimits;
+  readonly notes: ExportNotes;
 }
 
 /** --timeout limits the time without data, not the whole export. */
@@ -121,17 +146,26 @@ function limitsOf({ timeout }: ExportFlags, { interrupted: signal }: Terminal): 
 }
 
 async function copy(client: GraveyarClient, options: CopyOptions): Promise<number> {
-  const { output, from, last, filter, progress, limits } = options;
+  const { output, from, last, filter, progress, limits, notes } = options;
   // Metadata are events of system streams, which a filter for events does not match.
   const selected = filter === null ? { includeSystem: true } : { filter };
   const selection = { ...(from === null ? {} : { from }), ...selected };
   let count = 0;
-  for await (const events of client.readAll({ ...selection, ...limits }).batches()) {
+  const end = last === null ? 0 : last + 1;
+  for await (const batch of client.readAll({ ...selection, ...limits }).batches()) {
+    // A later change may outdate lines that are written. The next --resume must still see it.
+    const events = filter === null ? batch.filter(({ position }) => position < end) : batch;
+    if (events.length === 0) break;
     await write(output, events.map(lineOf).join(''));
-    count += events.filter(({ streamId }) => !isSystemStream(streamId)).length;
+    for (const event of events) {
+      if (isSystemStream(event.streamId)) notes.take(event);
+      else count += 1;
+    }
     const at = events.at(-1)?.position ?? 0;
     progress.update(count, last === null ? null : (at - (from ?? 0) + 1) / Math.max(1, last - (from ?? 0) + 1));
   }
+  if (filter === null)
+    for (const stream of (await changesSince(client, end, limits)).keys()) notes.add('changed', stream);
   return count;
 }
 
@@ -143,7 +177,8 @@ function lineOf(event: RecordedEvent): string {
 
 /** The position of the newest event; null in an empty store. */
 async function lastPosition(client: GraveyarClient, limits: ReadLimits): Promise<number | null> {
-  for await (const event of client.readAll({ direction: 'backwards', limit: 1, ...limits })) return event.position;
+  const newest = { direction: 'backwards', limit: 1, includeSystem: true } as const;
+  for await (const event of client.readAll({ ...newest, ...limits })) return event.position;
   return null;
 }
 
@@ -171,12 +206,19 @@ async function assertSameStore(
   }
 }
 
-/** `check` gets the last line of the file that is continued, before the file is changed. */
+/** What `--resume` asks of the store. */
+interface Resumption {
+  /** Gets the last line of the file that is continued, before the file is changed. */
+  readonly check: (end: ExportedLine) => Promise<void>;
+  /** Applies the changes from this position on to the complete lines of the file. */
+  readonly correct: (from: number) => Promise<void>;
+}
+
 async function openOutput(
   file: string,
   flags: ExportFlags,
   terminal: Terminal,
-  check: (end: ExportedLine) => Promise<void>,
+  { check, correct }: Resumption,
 ): Promise<{ output: Writable; from: number | null }> {
   const from = flags.from ?? null;
   if (file === '-') {
@@ -194,7 +236,11 @@ async function openOutput(
   const exported = lastExported(end);
   await check(exported);
   await truncate(file, end.offset).catch(unwritable);
-  return { output: createWriteStream(file, { flags: 'r+', start: end.offset }), from: exported.position + 1 };
+  await correct(exported.position + 1).catch((error: unknown) => {
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).syscall !== undefined) unwritable(error);
+    throw error;
+  });
+  return { output: createWriteStream(file, { flags: 'a' }), from: exported.position + 1 };
 }
 
 /** Returns the last exported line. Throws when the end of the file was not written by export. */

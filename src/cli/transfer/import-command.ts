@@ -5,6 +5,7 @@ import { createReadStream, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { Option } from 'commander';
 import type { Command } from 'commander';
+import { StreamNotFoundError, StreamTombstonedError } from '../../client/index.ts';
 import type { AppendResult, GraveyarClient } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -14,13 +15,16 @@ import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { ByteWindow } from './byte-window.ts';
+import { ErasedMarks } from './erased-marks.ts';
+import { idsThrough } from './former-ids.ts';
 import type { StoreImportFlags } from './from-store/run-store-import.ts';
 import { importEvents } from './import-events.ts';
 import type { AppendBatch, ImportProgress } from './import-events.ts';
 import { importInOrder } from './import-in-order.ts';
-import type { TimedAppend } from './import-in-order.ts';
-import { readLines } from './line-source.ts';
+import { openInput } from './input-format.ts';
 import type { MetadataLine } from './metadata-line.ts';
+import { timedThrough } from './ordered-writer.ts';
+import type { TimedAppend } from './ordered-writer.ts';
 
 interface ImportFlags extends StoreImportFlags {
   readonly from?: string;
@@ -31,14 +35,15 @@ interface ImportFlags extends StoreImportFlags {
 
 const CHUNK_BYTES = 1024 * 1024;
 const SESSION_WINDOW = 256;
+const UNMARKED = 'erased events have no content here, but lack the mark "erased": this user may not read or erase them';
 
 const HELP = `
-The file has one JSON object per line:
+The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
   {"stream":"orders-1","type":"order-placed","data":{"total":10},"id":"…","tags":["vip"],"metadata":{"user":"ann"}}
 "stream" and "type" are required. "data" is JSON and is stored exactly as written; use "dataText" for text or "dataBase64"
 for any other bytes. "metadata" has the same three forms. "contentType" defaults to the type of the form. "revision",
 "position" and "createdAt", which export writes, are ignored: the store assigns its own. A line with "streamMetadata" sets
-the retention, access control and custom metadata of its stream.
+the retention, access control and custom metadata of its stream; with "tombstone":true, it closes the stream for good.
 
 --keep-times keeps the times at which the events were created. It needs an empty store, because event times never go back,
 and a file in the order of "createdAt", as export writes it. A time in the future becomes the current time, so this also
@@ -58,7 +63,7 @@ scavenge in between.
 Examples:
   GRAVEYAR_SOURCE_PASSWORD=changeit graveyar import --from 'kurrentdb://admin@old-store:2113?tlsCaFile=ca.crt'
   graveyar import events.ndjson
-  zcat events.ndjson.gz | graveyar import -
+  graveyar import events.ndjson.gz
   graveyar import events.ndjson --keep-times --address new-store:4000`;
 
 /** Adds the command. */
@@ -104,28 +109,31 @@ async function runImport(file: string, flags: ImportFlags, terminal: Terminal): 
   const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   try {
     const result = await withClient(flags, terminal, async (client) => {
+      const { batches, isGzip, isPlain } = await openInput(source);
       const session = client.session({ window: SESSION_WINDOW });
       const window = new ByteWindow();
+      const marks = new ErasedMarks();
       const options = {
-        name: flags.name ?? basename(file),
-        setMetadata: async ({ stream, id, metadata }: MetadataLine) => {
-          await client.setStreamMetadata(stream, metadata, { id });
-        },
+        // A file has the same ids whether it is packed or not.
+        name: flags.name ?? basename(file, isGzip ? '.gz' : ''),
+        setMetadata: (line: MetadataLine) => applyMetadata(client, line),
         onProgress: (state: ImportProgress) =>
-          progress.update(state.events, bytes === null ? null : state.bytes / bytes),
+          progress.update(state.events, bytes === null || !isPlain ? null : state.bytes / bytes),
         interrupted: terminal.interrupted,
       };
-      const send: AppendBatch = (stream, events) => window.send(events, () => session.append(stream, events));
-      const sendTimed = async ({ stream, events, createdAt, after }: TimedAppend): Promise<AppendResult> => {
-        const expected = { createdAt, expectedVersion: after ?? ('no-stream' as const) };
-        const result = await window.send(events, () => session.append(stream, events, expected));
-        if (result.firstPosition === 0) await assertTimeKept(client, createdAt);
-        return result;
+      const send: AppendBatch = async (stream, events) =>
+        marks.note(stream, events, await window.send(events, () => session.append(stream, events)));
+      const sendTimed = async (append: TimedAppend): Promise<AppendResult> => {
+        const result = await timedThrough(session)(append);
+        if (result.firstPosition === 0) await assertTimeKept(client, append.createdAt);
+        return marks.note(append.stream, append.events, result);
       };
       const outcome =
         flags.keepTimes === true
-          ? await importInOrder(readLines(source), { ...options, append: sendTimed })
-          : await importEvents(readLines(source), { ...options, append: send });
+          ? await importInOrder(batches, { ...options, append: sendTimed })
+          : await importEvents(batches, { ...options, append: send, hasIds: idsThrough(session) });
+      const denied = await marks.apply(client, terminal.interrupted);
+      if (denied > 0) terminal.stderr.write(`note: ${UNMARKED}; streams concerned: ${grouped(denied)}\n`);
       await session.close();
       return outcome;
     });
@@ -137,6 +145,27 @@ async function runImport(file: string, flags: ImportFlags, terminal: Terminal): 
   } finally {
     progress.finish();
   }
+}
+
+/** Sets the metadata of a line. Idempotent. A tombstone never destroys events of this store. */
+async function applyMetadata(client: GraveyarClient, { stream, id, metadata, tombstone }: MetadataLine): Promise<void> {
+  if (tombstone) {
+    const found = await client
+      .readStream(stream, { limit: 1 })
+      .toArray()
+      .catch((error: unknown) => error);
+    if (found instanceof StreamTombstonedError) return;
+    if (Array.isArray(found)) {
+      const advice = 'to close it, use `graveyar stream delete --tombstone`; to keep it, delete the line';
+      throw new CommandFailure(
+        `stream "${stream}" is tombstoned in the file, but exists here; ${advice}`,
+        EXIT.conflict,
+      );
+    }
+    if (!(found instanceof StreamNotFoundError)) throw found;
+  }
+  if (!tombstone || metadata.acl !== undefined) await client.setStreamMetadata(stream, metadata, { id });
+  if (tombstone) await client.deleteStream(stream, { tombstone, expectedVersion: 'no-stream' });
 }
 
 /**

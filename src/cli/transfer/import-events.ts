@@ -13,12 +13,12 @@
  * not.
  */
 import type { ProposedEvent } from '../../domain/event.ts';
-import { EventLineError, parseEventLine } from '../event-line.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../../exit/failure.ts';
+import { formerId, FormerIds } from './former-ids.ts';
+import type { HasIds } from './former-ids.ts';
 import { ImportWindow } from './import-window.ts';
 import type { ImportedLine } from './import-window.ts';
-import { LineIds } from './line-ids.ts';
-import { parseMetadataLine } from './metadata-line.ts';
+import { LineParser } from './line-parser.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import type { LineBatch } from './line-source.ts';
 
@@ -45,6 +45,7 @@ export interface ImportOptions {
   /** The name of the source, from which ids are derived for lines without one. */
   readonly name: string;
   readonly append: AppendBatch;
+  readonly hasIds: HasIds;
   /**
    * Sets the metadata of a stream, once for each id. Resolves and rejects as {@link AppendBatch}.
    */
@@ -85,9 +86,9 @@ class LineRefused extends Error {
 class Import {
   readonly #options: ImportOptions;
   readonly #windowEvents: number;
-  readonly #ids: LineIds;
+  readonly #parser: LineParser;
+  readonly #formerIds: FormerIds;
   #window = new ImportWindow();
-  #lineNumber = 0;
   #bytesRead = 0;
   /** For the window that is being sent. */
   #bytesPerEvent = 0;
@@ -96,7 +97,15 @@ class Import {
 
   constructor(options: ImportOptions) {
     this.#options = options;
-    this.#ids = new LineIds(options.name);
+    this.#formerIds = new FormerIds(options.hasIds);
+    this.#parser = new LineParser(options.name, {
+      event: ({ stream, event }, text, isDerived) => {
+        const { number } = this.#parser;
+        const former = isDerived && this.#formerIds.isSearching ? formerId(number, text) : null;
+        this.#window.add(stream, { number, event, formerId: former }, text.length);
+      },
+      metadata: (line, text) => this.#window.setMetadata(line, this.#parser.number, text.length),
+    });
     this.#windowEvents = options.windowEvents ?? WINDOW_EVENTS;
   }
 
@@ -121,28 +130,14 @@ class Import {
   }
 
   async #read(source: AsyncIterable<LineBatch>): Promise<void> {
-    for await (const { lines, bytesRead } of source) {
+    for await (const batch of source) {
+      const { lines, bytesRead } = batch;
       for (const line of lines) {
-        this.#lineNumber += 1;
-        this.#add(line);
+        this.#parser.take(line, batch);
         const { events, characters } = this.#window;
         if (events >= this.#windowEvents || characters >= WINDOW_CHARACTERS) await this.#flush(bytesRead);
       }
       this.#bytesRead = bytesRead;
-    }
-  }
-
-  /** Adds a line to the window. Throws a CommandFailure when it is invalid. */
-  #add(line: string): void {
-    if (line.trim() === '') return;
-    try {
-      const idOfLine = (stream: string, text: string): string => this.#ids.next(stream, text);
-      const metadata = parseMetadataLine(line, idOfLine);
-      if (metadata === null) this.#window.add(parseEventLine(line, idOfLine), this.#lineNumber, line.length);
-      else this.#window.setMetadata(metadata, this.#lineNumber, line.length);
-    } catch (error) {
-      if (!(error instanceof EventLineError)) throw error;
-      throw new CommandFailure(`line ${this.#lineNumber}: ${error.message}`);
     }
   }
 
@@ -179,7 +174,7 @@ class Import {
     const [first = refused[0]] = failures.filter((error) => !(error instanceof LineRefused));
     if (first !== undefined) throw first as Error;
     // After the events, so that a retention applies to all of them.
-    for (const { number, line } of window.metadata) {
+    for (const { number, line } of window.metadata.values()) {
       stopIfInterrupted(this.#options.interrupted);
       try {
         await this.#options.setMetadata(line);
@@ -192,7 +187,8 @@ class Import {
   async #append(stream: string, lines: readonly ImportedLine[]): Promise<void> {
     const events = lines.map(({ event }) => event);
     try {
-      const { duplicate } = await this.#options.append(stream, events);
+      const duplicate =
+        (await this.#existedBefore(stream, lines)) || (await this.#options.append(stream, events)).duplicate;
       this.#count(events.length, duplicate);
     } catch (error) {
       const { code } = error as { code?: unknown };
@@ -207,6 +203,13 @@ class Import {
     }
   }
 
+  /** Whether the first release has imported the lines. Rejects like an append. */
+  async #existedBefore(stream: string, lines: readonly ImportedLine[]): Promise<boolean> {
+    if (!this.#formerIds.isSearching || lines.every((line) => line.formerId === null)) return false;
+    const ids = lines.map((line) => line.formerId ?? line.event.id);
+    return this.#formerIds.exist(stream, ids);
+  }
+
   #count(events: number, duplicate: boolean): void {
     this.#done.events += events;
     this.#done.bytes += events * this.#bytesPerEvent;
@@ -218,7 +221,7 @@ class Import {
     const refused = error instanceof LineRefused ? error : null;
     const { lines, exitCode } = describeFailure(refused?.cause ?? error);
     const { events } = this.#done;
-    const message = `${refused === null ? '' : `line ${refused.number}: `}${lines.join('\n')}`;
+    const message = `${refused === null ? '' : `${this.#parser.place(refused.number)}: `}${lines.join('\n')}`;
     const advice = refused === null ? AGAIN : `${AGAIN}\n${MOVING}`;
     return new CommandFailure(`${message}\n${events} events are in the store; ${advice}`, exitCode, { cause: error });
   }

@@ -4,17 +4,23 @@
  */
 import type { ProposedEvent } from '../../domain/event.ts';
 import { EventLineError } from '../event-line.ts';
-import type { EventLine } from '../event-line.ts';
 import type { MetadataLine } from './metadata-line.ts';
 
 /** An event, with the number of its line, from 1. */
 export interface ImportedLine {
   readonly number: number;
   readonly event: ProposedEvent;
+  /** The id that the first release derived for it, while the import looks for such ids. */
+  readonly formerId: string | null;
 }
 
 const APPEND_EVENTS = 1000;
 const APPEND_BYTES = 1024 * 1024;
+
+/** Whether an import puts this many events and bytes into one append. */
+export function fitsAppend(events: number, bytes: number): boolean {
+  return events <= APPEND_EVENTS && bytes <= APPEND_BYTES;
+}
 
 export class ImportWindow {
   readonly #streams = new Map<string, Map<string, ImportedLine>>();
@@ -22,14 +28,15 @@ export class ImportWindow {
   repeated = 0;
   events = 0;
   characters = 0;
-  /** Metadata of streams, in the order of the lines. */
-  readonly metadata: { readonly number: number; readonly line: MetadataLine }[] = [];
+  /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
+  readonly metadata = new Map<string, { readonly number: number; readonly line: MetadataLine }>();
 
   /**
    * Adds the event of a line. Throws EventLineError when the stream has a different event with the
    * same id.
    */
-  add({ stream, event }: EventLine, number: number, characters: number): void {
+  add(stream: string, line: ImportedLine, characters: number): void {
+    const { event } = line;
     let lines = this.#streams.get(stream);
     if (lines === undefined) {
       lines = new Map<string, ImportedLine>();
@@ -37,7 +44,7 @@ export class ImportWindow {
     }
     const earlier = lines.get(event.id);
     if (earlier === undefined) {
-      lines.set(event.id, { number, event });
+      lines.set(event.id, line);
       this.events += 1;
       this.characters += characters;
     } else if (isSame(earlier.event, event)) this.repeated += 1;
@@ -46,7 +53,7 @@ export class ImportWindow {
 
   /** Adds a line that sets metadata. */
   setMetadata(line: MetadataLine, number: number, characters: number): void {
-    this.metadata.push({ number, line });
+    this.metadata.set(line.stream, { number, line });
     this.characters += characters;
   }
 
@@ -76,7 +83,7 @@ function* cut(lines: readonly ImportedLine[]): Generator<readonly ImportedLine[]
   let bytes = 0;
   for (const [at, { event }] of lines.entries()) {
     const size = event.data.length + event.metadata.length;
-    if (at > start && (at - start >= APPEND_EVENTS || bytes + size > APPEND_BYTES)) {
+    if (at > start && !fitsAppend(at - start + 1, bytes + size)) {
       yield lines.slice(start, at);
       start = at;
       bytes = 0;

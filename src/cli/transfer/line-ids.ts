@@ -32,12 +32,14 @@ export class LineIds {
   }
 }
 
-/**
- * Returns a UUID (version 8) from the first 16 bytes of the SHA-256 hash of source, place and text,
- * separated by line feeds.
- */
+/** The id of the text at this place of a source. */
 export function lineId(source: string, place: number, line: string): string {
-  const digest = hash('sha256', `${source}\n${place}\n${line}`);
+  return derivedId(`${source}\n${place}\n${line}`);
+}
+
+/** Returns a UUID (version 8) from the first 16 bytes of the SHA-256 hash of the text. */
+export function derivedId(text: string): string {
+  const digest = hash('sha256', text);
   const variant = ((parseInt(digest.slice(16, 17), 16) & 3) | 8).toString(16);
   return `${digest.slice(0, 8)}-${digest.slice(8, 12)}-8${digest.slice(13, 16)}-${variant}${digest.slice(17, 20)}-${digest.slice(20, 32)}`;
 }

@@ -14,6 +14,8 @@ export interface LineBatch {
   readonly lines: readonly string[];
   /** Bytes of the source up to the end of the last line. */
   readonly bytesRead: number;
+  /** What messages call one of them. Default: line. */
+  readonly unit?: 'element';
 }
 
 /** The maximum length of a line: the largest event in base64, with its other fields. */
@@ -60,8 +62,7 @@ class Splitter {
       if (!(error instanceof TypeError)) throw error;
       const good = this.#goodLength(bytes);
       if (good > 0) yield this.#batch(bytes.toString('utf8', 0, good), good);
-      const isUtf16 = this.#bytesRead === 0 && /^(fffe|feff)/.test(bytes.toString('hex', 0, 2));
-      throw this.mistake(isUtf16 ? 'the file is UTF-16; save it as UTF-8' : 'not valid UTF-8');
+      throw this.mistake('not valid UTF-8');
     }
   }
 

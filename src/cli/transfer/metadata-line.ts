@@ -1,6 +1,6 @@
 /**
  * Converts between the metadata of a stream and one line of JSON, in the files of `export` and
- * `import`. Does no I/O.
+ * `import`. `"tombstone":true` beside it closes the stream for good. Does no I/O.
  *
  * {"stream":"sensor-7","id":"…","streamMetadata":{"maxCount":1000,"custom":{"owner":"ann"}}}
  *
@@ -16,6 +16,7 @@ import type { StreamAcl } from '../../domain/metadata-document.ts';
 import { decodeRetention } from '../../domain/retention.ts';
 import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
 import { validateEventId, validateUserStreamId } from '../../domain/validate-text.ts';
+import { parseExactJson } from '../../lib/exact-json.ts';
 import { parseObject } from '../../lib/raw-members.ts';
 import { EventLineError } from '../event-line.ts';
 import type { IdOfLine } from '../event-line.ts';
@@ -26,6 +27,7 @@ export interface MetadataLine {
   /** Makes a repeated import set it once. */
   readonly id: string;
   readonly metadata: LineMetadata;
+  readonly tombstone: boolean;
 }
 
 interface LineMetadata {
@@ -35,29 +37,45 @@ interface LineMetadata {
   readonly custom?: Readonly<Record<string, unknown>>;
 }
 
-const KEYS = new Set(['stream', 'id', 'revision', 'position', 'createdAt', 'streamMetadata']);
+const KEYS = new Set(['stream', 'id', 'revision', 'position', 'createdAt', 'streamMetadata', 'tombstone']);
 const METADATA_KEYS = new Set(['maxCount', 'maxAgeSeconds', 'acl', 'custom']);
 
 /**
  * The line for an event of a metadata stream, without a newline. Null when there is nothing to
- * import: the stream is a system stream or tombstoned, or its metadata only removed events.
+ * import: the stream is a system stream, or its only metadata so far has just removed events.
  */
 export function formatMetadataLine(event: RecordedEvent): string | null {
   const stream = subjectOf(event.streamId);
   if (stream === null || isSystemStream(stream) || event.type !== METADATA_EVENT_TYPE) return null;
-  if (decodeRetention(event.metadata).state === 'tombstoned') return null;
-  const { maxCount, maxAgeSeconds, acl, custom } = readDocument(event.data);
+  const tombstone = decodeRetention(event.metadata).state === 'tombstoned';
+  const all = portableMetadata(event.data);
+  // Of a tombstoned stream, only the ACL has an effect: it still hides the stream.
+  const streamMetadata = tombstone ? { acl: all.acl } : all;
+  // Empty metadata lifts what an earlier export had.
+  if (!tombstone && event.revision === 0 && Object.keys(all).length === 0) return null;
+  const { revision, position, id } = event;
+  const createdAt = new Date(event.createdAt / 1000).toISOString();
+  return JSON.stringify({
+    stream,
+    revision,
+    position,
+    createdAt,
+    id,
+    streamMetadata,
+    ...(tombstone ? { tombstone } : {}),
+  });
+}
+
+/** The members of a document that mean the same in another store: all but the truncation. */
+export function portableMetadata(document: Uint8Array): LineMetadata {
+  const { maxCount, maxAgeSeconds, acl, custom } = readDocument(document);
   const lists = ACL_LISTS.flatMap((key) => (acl?.[key] == null ? [] : [[key, acl[key]] as const]));
-  const streamMetadata = {
+  return {
     ...(maxCount === null ? {} : { maxCount }),
     ...(maxAgeSeconds === null ? {} : { maxAgeSeconds }),
     ...(acl === null ? {} : { acl: Object.fromEntries(lists) }),
-    ...(custom === '' ? {} : { custom: JSON.parse(custom) as unknown }),
+    ...(custom === '' ? {} : { custom: parseExactJson(custom) as Record<string, unknown> }),
   };
-  if (Object.keys(streamMetadata).length === 0) return null;
-  const { revision, position, id } = event;
-  const createdAt = new Date(event.createdAt / 1000).toISOString();
-  return JSON.stringify({ stream, revision, position, createdAt, id, streamMetadata });
 }
 
 /**
@@ -69,9 +87,10 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
   if (!line.includes('"streamMetadata"')) return null;
   const members = parseObject(line);
   if (members?.['streamMetadata'] === undefined) return null;
-  const { stream, id, streamMetadata } = members;
+  const { stream, id, streamMetadata, tombstone = false } = parseExactJson(line) as typeof members;
   refuseUnknown(members, KEYS);
   if (typeof stream !== 'string') throw new EventLineError('"stream" must be text');
+  if (typeof tombstone !== 'boolean') throw new EventLineError('"tombstone" must be true or false');
   if (typeof streamMetadata !== 'object' || streamMetadata === null || Array.isArray(streamMetadata)) {
     throw new EventLineError('"streamMetadata" must be an object');
   }
@@ -86,7 +105,7 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
     writeDocument({ maxCount, maxAgeSeconds, truncateBefore: null, acl: lists, custom: text });
     const given =
       id === undefined ? idOfLine(stream, line) : validateEventId(typeof id === 'string' ? id : '', () => '"id"');
-    return { stream, id: given, metadata };
+    return { stream, id: given, metadata, tombstone };
   } catch (error) {
     if (isStoreError(error) || error instanceof InvalidArgumentError) throw new EventLineError(error.message);
     throw error;

@@ -71,7 +71,7 @@ export class SourceStore {
   async checkAdministrator(): Promise<void> {
     const stream = { streamIdentifier: writeStreamName('$settings'), revisionOption: END };
     try {
-      await Array.fromAsync(this.#events(() => request({ $case: 'stream', stream }, true)));
+      await Array.fromAsync(this.#events(() => request({ $case: 'stream', stream }, 'newest')));
     } catch (cause) {
       const status = cause instanceof SourceError ? (cause.cause as Partial<ServiceError>) : null;
       if (status?.code !== Code.PERMISSION_DENIED) throw cause;
@@ -81,16 +81,24 @@ export class SourceStore {
 
   /** The position of the newest event, as that store numbers it; 0 if it has none. */
   async end(): Promise<number> {
-    const newest = request({ $case: 'all', all: { allOption: END } }, true);
+    const newest = request({ $case: 'all', all: { allOption: END } }, 'newest');
     for await (const { position } of this.#events(() => newest)) return position;
     return 0;
+  }
+
+  /** The revision of the first event that a read of the stream returns; null if there is none. */
+  async firstRevision(streamId: string): Promise<number | null> {
+    const stream = { streamIdentifier: writeStreamName(streamId), revisionOption: START };
+    for await (const { revision } of this.#events(() => request({ $case: 'stream', stream }, 'oldest')))
+      return revision;
+    return null;
   }
 
   /** All events in order, system events too, not validated. Rejects with {@link SourceError}. */
   events(): AsyncIterable<RecordedEvent> {
     return this.#events((position) => {
       const allOption = position === null ? START : ({ $case: 'position', position } as const);
-      return request({ $case: 'all', all: { allOption } }, false);
+      return request({ $case: 'all', all: { allOption } }, 'all');
     });
   }
 
@@ -154,13 +162,13 @@ export class SourceStore {
   }
 }
 
-function request(streamOption: Options['streamOption'], onlyNewest: boolean): ReadReq {
+function request(streamOption: Options['streamOption'], which: 'all' | 'oldest' | 'newest'): ReadReq {
   return {
     options: {
       streamOption,
-      readDirection: onlyNewest ? Direction.Backwards : Direction.Forwards,
+      readDirection: which === 'newest' ? Direction.Backwards : Direction.Forwards,
       resolveLinks: false,
-      countOption: { $case: 'count', count: onlyNewest ? 1n : ALL_EVENTS },
+      countOption: { $case: 'count', count: which === 'all' ? ALL_EVENTS : 1n },
       filterOption: { $case: 'noFilter', noFilter: {} },
       uuidOption: { content: { $case: 'string', string: {} } },
       controlOption: undefined,

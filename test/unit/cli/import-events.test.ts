@@ -59,8 +59,6 @@ describe('line source', () => {
     })();
     await expect(reading).rejects.toThrow('line 3: not valid UTF-8');
     expect(lines).toEqual(['a', 'b']);
-    const utf16 = Buffer.from('\ufeff{}\n', 'utf16le');
-    await expect(collect(readLines(chunks(utf16, [100])))).rejects.toThrow('line 1: the file is UTF-16');
   });
 });
 
@@ -105,6 +103,7 @@ const never = new AbortController().signal;
 const options = (append: AppendBatch, windowEvents: number) => ({
   name: 'file',
   append,
+  hasIds: () => Promise.resolve(false),
   setMetadata: () => Promise.resolve(),
   windowEvents,
   onProgress: () => undefined,

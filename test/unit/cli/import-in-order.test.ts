@@ -1,7 +1,8 @@
 // Import with times: the order of all lines, the appends that result, and failures.
 import { describe, expect, it } from 'vitest';
 import { importInOrder } from '../../../src/cli/transfer/import-in-order.ts';
-import type { OrderedImportOptions, TimedAppend } from '../../../src/cli/transfer/import-in-order.ts';
+import type { OrderedImportOptions } from '../../../src/cli/transfer/import-in-order.ts';
+import type { TimedAppend } from '../../../src/cli/transfer/ordered-writer.ts';
 import type { ImportProgress } from '../../../src/cli/transfer/import-events.ts';
 import type { LineBatch } from '../../../src/cli/transfer/line-source.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
@@ -43,7 +44,17 @@ function importLines(
       }
       if (known === 0) stored.push(...ids);
       const firstPosition = stored.indexOf(ids[0] ?? '');
-      return Promise.resolve({ duplicate: known > 0, firstPosition, lastPosition: firstPosition + ids.length - 1 });
+      const revisions = {
+        streamId: stream,
+        firstRevision: (after ?? -1) + 1,
+        lastRevision: (after ?? -1) + ids.length,
+      };
+      return Promise.resolve({
+        ...revisions,
+        duplicate: known > 0,
+        firstPosition,
+        lastPosition: firstPosition + ids.length - 1,
+      });
     },
     setMetadata: ({ stream }) => {
       metadata.push(`${stream} after ${appends.length}`);

@@ -22,12 +22,18 @@ describe('a line with the metadata of a stream', () => {
       stream: 'sensor',
       id: eventId(1),
       metadata: { maxCount: 5, maxAgeSeconds: 60, acl: { read: ['ann'] }, custom: { owner: 'ann' } },
+      tombstone: false,
     });
   });
 
-  it('is left out for a truncation alone, and for a tombstone', () => {
-    expect(formatMetadataLine(event('{"$tb":2}'))).toBeNull();
-    expect(formatMetadataLine(event('{"owner":"ann"}', 'tombstoned'))).toBeNull();
+  it('is left out for a truncation alone, unless it replaces other metadata', () => {
+    expect(formatMetadataLine({ ...event('{"$tb":2}'), revision: 0 })).toBeNull();
+    expect(formatMetadataLine(event('{"$tb":2}'))).toContain('"streamMetadata":{}}');
+  });
+
+  it('has a tombstone with the ACL that hides it', () => {
+    const line = formatMetadataLine(event('{"owner":"ann","$acl":{"$r":[]}}', 'tombstoned'));
+    expect(line).toContain('"streamMetadata":{"acl":{"read":[]}},"tombstone":true}');
   });
 
   it.each(['$$$group-mailer', '$$$audit'])('is left out for %s, which import would refuse', (streamId) => {
@@ -36,7 +42,12 @@ describe('a line with the metadata of a stream', () => {
 
   it('gets a derived id when it has none', () => {
     const line = '{"stream":"s","streamMetadata":{}}';
-    expect(parseMetadataLine(line, () => DERIVED)).toEqual({ stream: 's', id: DERIVED, metadata: {} });
+    expect(parseMetadataLine(line, () => DERIVED)).toEqual({
+      stream: 's',
+      id: DERIVED,
+      metadata: {},
+      tombstone: false,
+    });
     expect(parseMetadataLine('{"stream":"s","type":"t","dataText":"\\"streamMetadata\\""}', () => DERIVED)).toBeNull();
   });
 
@@ -45,6 +56,7 @@ describe('a line with the metadata of a stream', () => {
       '{"stream":"s","streamMetadata":1}',
       '{"stream":"$s","streamMetadata":{}}',
       '{"streamMetadata":{}}',
+      '{"stream":"s","streamMetadata":{},"tombstone":"no"}',
       '{"stream":"s","streamMetadata":{"maxCount":0}}',
       '{"stream":"s","streamMetadata":{"acl":{"read":1}}}',
       '{"stream":"s","streamMetadata":{"acl":{"raed":["ann"]}}}',

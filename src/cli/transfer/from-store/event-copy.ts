@@ -9,9 +9,9 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { subjectOf } from '../../../domain/stream-metadata.ts';
 import { validateStreamAppend } from '../../../domain/validate-append.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
+import { OrderedWriter, timedThrough } from '../ordered-writer.ts';
 
-const IN_FLIGHT_MAX = 256;
-const IN_FLIGHT_BYTES = 8 * 1024 * 1024;
+const SESSION_WINDOW = 256;
 const ANEW = 'import into a new, empty store, and turn on --authentication only afterwards';
 
 export class EventCopy {
@@ -19,8 +19,7 @@ export class EventCopy {
   readonly #session: AppendSession;
   readonly #stored: AsyncIterator<RecordedEvent, unknown>;
   readonly #sent = createHash('sha256');
-  readonly #inFlight: { readonly answered: Promise<void>; readonly bytes: number }[] = [];
-  #bytes = 0;
+  readonly #writer: OrderedWriter;
   /** The next event of this store to compare. Null: there is none; undefined: it was not read. */
   #next: RecordedEvent | null | undefined;
   /** Whether this store has metadata, which may have removed events. */
@@ -32,7 +31,8 @@ export class EventCopy {
 
   constructor(client: GraveyarClient) {
     this.#client = client;
-    this.#session = client.session({ window: IN_FLIGHT_MAX });
+    this.#session = client.session({ window: SESSION_WINDOW });
+    this.#writer = new OrderedWriter(timedThrough(this.#session));
     this.#stored = client.readAll({ includeSystem: true })[Symbol.asyncIterator]();
   }
 
@@ -58,7 +58,7 @@ export class EventCopy {
   async verify(onProgress: (position: number) => void): Promise<void> {
     const stored = await this.#peek();
     await this.#stored.return?.();
-    for (const { answered } of this.#inFlight) await answered;
+    await this.#writer.drain();
     await this.#session.close();
     if (stored !== null && subjectOf(stored.streamId) === null) throw foreign(stored);
     if (stored !== null) return;
@@ -110,23 +110,14 @@ export class EventCopy {
     } catch (error) {
       refuse((error as Error).message);
     }
-    const print = fingerprint(event);
-    this.#sent.update(print);
-    const expectedVersion = revision === 0 ? 'no-stream' : revision - 1;
-    const answered = this.#session.append(streamId, [event], { createdAt, expectedVersion }).then((result) => {
+    this.#sent.update(fingerprint(event));
+    const append = { stream: streamId, events: [event], createdAt, after: revision === 0 ? null : revision - 1 };
+    await this.#writer.write(append, async (answer) => {
+      const result = await answer;
       if (result.firstRevision !== revision) refuse('the stream has this id twice, and ids are unique here');
       if (result.firstPosition !== position)
         throw new CommandFailure(`another client is writing to this store; ${ANEW}`);
     });
-    // Awaited in order, so that the first failure is the one that is reported.
-    answered.catch(() => undefined);
-    this.#inFlight.push({ answered, bytes: print.length });
-    this.#bytes += print.length;
-    while (this.#inFlight.length >= IN_FLIGHT_MAX || this.#bytes > IN_FLIGHT_BYTES) {
-      const oldest = this.#inFlight.shift();
-      await oldest?.answered;
-      this.#bytes -= oldest?.bytes ?? 0;
-    }
   }
 }
 

@@ -33,7 +33,7 @@ const CHANGES_IN_FLIGHT = 64;
 
 /** Imports the events that the source has now. May be repeated after any interruption. */
 export async function importStore(
-  source: Pick<SourceStore, 'end' | 'events'>,
+  source: Pick<SourceStore, 'end' | 'events' | 'firstRevision'>,
   client: GraveyarClient,
   { exclude, eventsOnly, onProgress, interrupted }: StoreImportOptions,
 ): Promise<StoreImportResult> {
@@ -65,7 +65,7 @@ export async function importStore(
   // The first one goes alone: its position tells a later import where the events end.
   for (let size = 1; changed.length > 0; size = CHANGES_IN_FLIGHT) {
     stopIfInterrupted(interrupted);
-    await Promise.all(changed.splice(-size).map((entry) => applyEntry(client, entry)));
+    await Promise.all(changed.splice(-size).map((entry) => applyEntry(client, source, entry)));
   }
   const renumbered = entries.filter(isRenumbered).map(({ streamId }) => streamId);
   return { events, duplicates: copy.existing, retimed, renumbered };

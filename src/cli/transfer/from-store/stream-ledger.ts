@@ -6,8 +6,9 @@
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { TOMBSTONE_TYPE } from '../../../domain/filter.ts';
-import { readDocument } from '../../../domain/metadata-document.ts';
 import { isSystemStream, readMetadataRules, subjectOf } from '../../../domain/stream-metadata.ts';
+import type { SourceStore } from '../../../kurrent/source/source-store.ts';
+import { portableMetadata } from '../metadata-line.ts';
 
 /** One stream. */
 export interface LedgerEntry {
@@ -72,27 +73,21 @@ export function isRenumbered({ count, shift, tombstoned, document }: LedgerEntry
   return (readMetadataRules(document.data).truncateBefore ?? 0) > 0;
 }
 
-/** Keeps the digits of numbers, which may have 64 bits. TypeScript lacks the types for this. */
-function exactNumbers(_: string, value: unknown, context?: { readonly source: string }): unknown {
-  const json = JSON as JSON & { rawJSON(text: string): unknown };
-  return typeof value === 'number' && context !== undefined ? json.rawJSON(context.source) : value;
-}
-
 /** Gives the stream its metadata, or deletes it. Idempotent. */
-export async function applyEntry(client: GraveyarClient, entry: LedgerEntry): Promise<void> {
+export async function applyEntry(
+  client: GraveyarClient,
+  source: Pick<SourceStore, 'firstRevision'>,
+  entry: LedgerEntry,
+): Promise<void> {
   const { streamId, count, shift, deletedBelow, tombstoned, document } = entry;
   if (tombstoned) await client.deleteStream(streamId, { tombstone: true });
   if (tombstoned || document === null) return;
-  const { maxCount, maxAgeSeconds, truncateBefore, acl, custom } = readDocument(document.data);
-  const first = Math.min(count, Math.max(deletedBelow, (truncateBefore ?? 0) - shift));
-  const lists = Object.entries(acl ?? {}).filter(([, names]) => names !== null);
-  const metadata = {
-    ...(maxCount === null ? {} : { maxCount }),
-    ...(maxAgeSeconds === null ? {} : { maxAgeSeconds }),
-    ...(first === 0 ? {} : { truncateBefore: first }),
-    ...(acl === null ? {} : { acl: Object.fromEntries(lists) }),
-    ...(custom === '' ? {} : { custom: JSON.parse(custom, exactNumbers) as Record<string, unknown> }),
-  };
+  const { truncateBefore, deletes } = readMetadataRules(document.data);
+  let first = Math.min(count, deletes ? deletedBelow : Math.max(0, (truncateBefore ?? 0) - shift));
+  // What the source still reads must stay. A `$tb` beyond the end does not hide events everywhere.
+  const readable = first > 0 && !deletes ? await source.firstRevision(streamId) : null;
+  if (readable !== null) first = Math.min(first, Math.max(0, readable - shift));
+  const metadata = { ...portableMetadata(document.data), ...(first === 0 ? {} : { truncateBefore: first }) };
   await client.setStreamMetadata(streamId, metadata, { id: document.id });
   // A repeated import must not delete what applications have appended since.
   if (count > 0 && deletedBelow === count) await client.deleteStream(streamId, { expectedVersion: count - 1 });

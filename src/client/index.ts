@@ -55,7 +55,7 @@ export {
   WrongExpectedVersionError,
 } from './errors.ts';
 export type { AppendResult } from '../domain/append.ts';
-export type { GroupSettings, GroupStrategy, ParkedPolicy } from '../domain/consumer-group.ts';
+export type { GroupSettings, GroupStall, GroupStrategy, ParkedPolicy, StallReason } from '../domain/consumer-group.ts';
 export type { Filter } from '../domain/filter.ts';
 export type { Query, QueryItem } from '../domain/query.ts';
 export type { StoreIdentity } from '../domain/store-identity.ts';

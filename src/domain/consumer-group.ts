@@ -59,6 +59,23 @@ export interface GroupSettings extends GroupNumbers {
   readonly parkedPolicy: ParkedPolicy;
 }
 
+/**
+ * Why a consumer group cannot go on.
+ *
+ * - `parked-limit`: it cannot park more events.
+ * - `postponed-limit`: too many streams (or tags) wait behind events that are not settled.
+ * - `rights`: it has no consumers, and the last one was refused for lack of rights.
+ * - `hidden-stream`: an ACL hides its next events from the consumer that would get them.
+ * - `source`: its events cannot be read.
+ */
+export type StallReason = 'parked-limit' | 'postponed-limit' | 'rights' | 'hidden-stream' | 'source';
+
+/** A reason, and a message that says what happened and what to do. */
+export interface GroupStall {
+  readonly reason: StallReason;
+  readonly message: string;
+}
+
 /** What people and metrics see of the events of a consumer group. */
 export interface GroupStats {
   /** Events that consumers hold. */
@@ -69,10 +86,14 @@ export interface GroupStats {
   readonly parked: number;
   /** Redeliveries since the consumer group last started to run. */
   readonly redeliveries: number;
-  /** Events that are not settled: at most this many, because a filter may match fewer. */
+  /** Events that the consumer group still has to handle. */
   readonly lagEvents: number;
+  /** Whether there was no time to count them all, so that there may be fewer. */
+  readonly lagIsUpperBound: boolean;
   /** Age of the oldest event that is not known to be settled. 0: there is none. */
   readonly lagMillis: number;
+  /** Null: the consumer group can go on. */
+  readonly stall: GroupStall | null;
 }
 
 /** The lowest and the highest value of a setting, and its default. */

@@ -12,9 +12,12 @@ import { ByteBudget } from '../lib/byte-budget.ts';
 import { delay, systemClock, yieldToEventLoop } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
+import { silentLogger } from '../telemetry/logger.ts';
+import type { Logger } from '../telemetry/logger.ts';
 import type { SourcePipeline } from './event-source.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
+import type { Redefinition } from './group-directory.ts';
 import type { GroupParts } from './group-runner.ts';
 import { groupStatuses } from './group-status.ts';
 import type { GroupStatus, StatusParts } from './group-status.ts';
@@ -22,6 +25,7 @@ import { parkedPage } from './parked-page.ts';
 import type { ParkedPage } from './parked-page.ts';
 import type { ParkedEvent, Unparking } from './state/parked-events.ts';
 import { ParkedList } from './state/parked-list.ts';
+import type { GroupDefinition } from './state/records.ts';
 import { Removals } from './removals.ts';
 import type { ServedGroup } from './served-group.ts';
 import { startPlace } from './start-place.ts';
@@ -60,6 +64,8 @@ export interface ConsumerGroupsOptions {
   /** Default: this process always leads. */
   readonly leadership?: Leadership;
   readonly clock?: Clock;
+  /** Is told when a consumer group stalls. */
+  readonly logger?: Logger;
   /** Resolves in the next turn of the event loop, which a simulation replaces. */
   readonly nextTurn?: () => Promise<void>;
   /** Random numbers in [0, 1). A simulation replaces it. */
@@ -117,31 +123,31 @@ export class ConsumerGroups {
 
   constructor(options: ConsumerGroupsOptions) {
     const { pipeline, store, clock = systemClock, leadership = alwaysLeading } = options;
-    const { nextTurn = yieldToEventLoop, random = randomFraction } = options;
+    const { nextTurn = yieldToEventLoop, random = randomFraction, logger = silentLogger } = options;
     const memory = options.memory ?? new ByteBudget('consumer groups', MEMORY_BYTES);
     this.#options = options;
     this.#leadership = leadership;
     const parkedList = new ParkedList(pipeline, memory);
-    this.#parts = { pipeline, clock, memory, nextTurn, random, parkedList, removals: new Removals(store) };
+    this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals: new Removals(store) };
     void this.#watch();
   }
 
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
   async create({ start, store, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
     const directory = await this.#directory();
-    const { pipeline } = this.#parts;
-    const visibility = definition.aclNames === undefined ? null : pipeline.acls.visibleTo(definition.aclNames);
-    const after = await startPlace(pipeline, definition.source, start, store, visibility, signal);
+    const after = await startPlace(this.#parts.pipeline, definition, start, store, signal);
     await this.#changing(directory.create(definition, after));
   }
 
-  /**
-   * Replaces the settings that are given, and the annotation if there is one. Rejects with
-   * GROUP_NOT_FOUND.
-   */
-  async update(name: string, change: (settings: GroupSettings) => GroupSettings, annotation?: string): Promise<void> {
+  /** Replaces the settings. Rejects with GROUP_NOT_FOUND. */
+  update(name: string, change: (settings: GroupSettings) => GroupSettings): Promise<void> {
+    return this.redefine(name, ({ settings }) => ({ settings: change(settings) }));
+  }
+
+  /** Likewise for the annotation and the start. Rejects with what `redefine` throws. */
+  async redefine(name: string, redefine: Redefinition): Promise<void> {
     const directory = await this.#directory();
-    await this.#changing(directory.update(name, change, annotation));
+    await this.#changing(directory.update(name, redefine));
   }
 
   /** Succeeds when there is no such consumer group, so that a request can be repeated. */
@@ -159,25 +165,39 @@ export class ConsumerGroups {
 
   /** Which events a consumer group delivers. It never changes. Rejects with GROUP_NOT_FOUND. */
   async source(name: string): Promise<GroupSource> {
-    return (await this.#directory()).get(name).definition.source;
+    return (await this.definition(name)).source;
+  }
+
+  /** Rejects with GROUP_NOT_FOUND. */
+  async definition(name: string): Promise<GroupDefinition> {
+    return (await this.#directory()).get(name).definition;
+  }
+
+  /** Records that a consumer was refused, or has left, with this error. Never rejects. */
+  async refused(name: string, error: unknown): Promise<void> {
+    try {
+      (await this.#directory()).get(name).refused(error);
+    } catch {
+      // This member serves no such consumer group.
+    }
   }
 
   /**
    * Up to `limit` consumer groups after a name, sorted by name, and whether more follow. Only those
-   * whose source is visible. Default: all.
+   * that are visible. Default: all.
    */
   async list(
     after: string | null,
     limit: number,
     signal: AbortSignal,
-    isVisible: (source: GroupSource) => Promise<boolean> = () => Promise.resolve(true),
+    isVisible: (source: GroupSource, name: string) => Promise<boolean> = () => Promise.resolve(true),
   ): Promise<GroupPage> {
     const directory = await this.#directory();
     const found: ServedGroup[] = [];
     for (const group of directory.all) {
       const { name, source } = group.definition;
       if (found.length > limit) break;
-      if ((after === null || name > after) && (await isVisible(source))) found.push(group);
+      if ((after === null || name > after) && (await isVisible(source, name))) found.push(group);
     }
     const groups = await groupStatuses(this.#statusParts, found.slice(0, limit), signal);
     return { groups, more: found.length > limit };
@@ -249,8 +269,8 @@ export class ConsumerGroups {
   }
 
   get #statusParts(): StatusParts {
-    const { pipeline, clock } = this.#parts;
-    return { pipeline, clock, end: () => this.#options.store.appliedEnd };
+    const { pipeline, clock, removals } = this.#parts;
+    return { pipeline, clock, removals, end: () => this.#options.store.appliedEnd };
   }
 
   /** Rejects with NOT_LEADER on other members. */

@@ -48,6 +48,9 @@ const GAP_MAX = 256;
 /** A read of missing contents ends after this many bytes. */
 const LOAD_BYTES = 1024 * 1024;
 
+/** The most places to pass to {@link EventSource.load}, which examines only some of them. */
+export const LOAD_PLACES_MAX = 1_000;
+
 export class EventSource {
   readonly keys: EventKeys;
   readonly #pipeline: EventPipeline;
@@ -63,6 +66,11 @@ export class EventSource {
     this.#source = source;
     this.#settings = settings;
     this.keys = new EventKeys(settings);
+  }
+
+  /** Whether ACLs decide which events it has. */
+  get dependsOnAcls(): boolean {
+    return this.#visibility !== null;
   }
 
   /**

@@ -5,13 +5,17 @@
 import type { Dispatched, Refusal } from './dispatch/delivery.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { Removals } from './removals.ts';
+import type { Stalls } from './stalls.ts';
+import type { GroupDefinition } from './state/records.ts';
 
 /** The consumer group, as its consumers see it. */
 export interface ConsumerHost {
+  readonly definition: GroupDefinition;
   readonly dispatcher: Dispatcher;
   /** Counts contents until they are sent. */
   readonly memory: { sending: number };
   readonly removals: Removals;
+  readonly stalls: Stalls;
   now(): number;
   /** The dispatcher has got new input. */
   changed(): void;
@@ -40,6 +44,11 @@ export class GroupConsumer {
     this.acknowledgeMillis = acknowledgeMillis;
     this.name = name;
     this.#host = host;
+  }
+
+  /** It does not change while the consumer is there. */
+  get definition(): GroupDefinition {
+    return this.#host.definition;
   }
 
   /** Identifies the run of the consumer group, within which settled events stay settled. */
@@ -80,6 +89,17 @@ export class GroupConsumer {
     const part = this.#part;
     this.#part = [];
     return part;
+  }
+
+  /** The consumer may read its last deliveries. */
+  mayRead(): void {
+    this.#host.stalls.set('hidden-stream', null);
+  }
+
+  /** It may not, for this reason. It leaves without having seen them, and others get them. */
+  mayNotRead(reason: string): void {
+    this.#host.stalls.set('hidden-stream', reason);
+    this.leave(true);
   }
 
   /** Takes this many more events. */

@@ -6,25 +6,42 @@
  * change the same state. After a failure that may have had an effect, and after a conflict, the
  * directory must be discarded: its state may be outdated.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { StreamAppend } from '../domain/append.ts';
 import { groupStreams } from '../domain/consumer-group.ts';
 import type { GroupSettings } from '../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../domain/errors.ts';
+import { assert } from '../lib/assert.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
-import { checkpointAt } from './dispatch/checkpoint.ts';
 import type { GroupParts } from './group-runner.ts';
 import { checkOrderChange } from './order-change.ts';
-import { checkpointEvent } from './state/checkpoint-event.ts';
+import { startEvent } from './state/checkpoint-event.ts';
 import { GroupJournal } from './state/journal.ts';
 import { changeEvent, deletion, GROUPS_STREAM, keepNewest, readChange } from './state/records.ts';
 import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
 import { ServedGroup } from './served-group.ts';
+import { startPlace } from './start-place.ts';
+import type { GroupStart } from './start-place.ts';
 import { lastEvent, streamEvents } from './state/stream-reads.ts';
 
 /** Consumer groups in one store. */
 export const GROUPS_MAX = 10_000;
 /** {@link GROUPS_MAX} bounds the memory of definitions up to this size. */
 const SMALL_DEFINITION_BYTES = 6 * 1024;
+
+/** What an update sets. The consumer group keeps what is absent. */
+export interface GroupUpdate {
+  readonly settings: GroupSettings;
+  readonly annotation?: string;
+  /** Only for a consumer group that has not begun. */
+  readonly start?: GroupStart;
+}
+
+/**
+ * Decides an update, or throws. May be called twice. `hasBegun`: the consumer group has delivered
+ * events, or recorded progress.
+ */
+export type Redefinition = (definition: GroupDefinition, hasBegun: boolean) => GroupUpdate;
 
 export class GroupDirectory {
   readonly #parts: GroupParts;
@@ -90,26 +107,29 @@ export class GroupDirectory {
       }
       this.#checkMemory(bytesOf(definition));
       const { checkpoint: streamId } = groupStreams(name);
-      const events = [checkpointEvent(checkpointAt(after), definition.settings)];
+      const events = [startEvent(after)];
       const checkpoint: StreamAppend = { streamId, events, expectedVersion: { kind: 'no-stream' } };
-      await this.#append({ kind: 'created', definition }, [checkpoint, keepNewest(streamId)]);
+      await this.#append({ kind: 'created', definition: { ...definition, startsAfter: after } }, [
+        checkpoint,
+        keepNewest(streamId),
+      ]);
     });
   }
 
   /**
-   * Changes settings. The consumers connect again, and get the events that they had not settled.
-   * Rejects with INVALID_ARGUMENT if the order of the events cannot change now.
+   * Changes a definition. The consumers connect again, and get the events that they had not
+   * settled, unless nothing changes or the update is refused. Rejects with INVALID_ARGUMENT if the
+   * order of the events cannot change now.
    */
-  update(name: string, change: (settings: GroupSettings) => GroupSettings, annotation?: string): Promise<void> {
+  update(name: string, redefine: Redefinition): Promise<void> {
     return this.#exclusively(async () => {
-      const { definition } = this.get(name);
-      const settings = change(definition.settings);
-      const update: UpdatedGroup = { name, settings, ...(annotation === undefined ? {} : { annotation }) };
+      const group = this.get(name);
+      if ((await this.#planUpdate(group, redefine)) === null) return;
       const reason = notServing(`the settings of consumer group "${name}" have changed: connect again`);
-      await this.get(name).pause(reason, async () => {
-        const { checkpoint } = await GroupJournal.open(this.#parts, definition, this.#signal);
-        checkOrderChange(definition.settings, settings, checkpoint);
-        await this.#append({ kind: 'updated', ...update }, []);
+      await group.pause(reason, async () => {
+        // It may have made progress until it stopped.
+        const plan = await this.#planUpdate(group, redefine);
+        if (plan !== null) await this.#append({ kind: 'updated', ...plan.update }, plan.others);
       });
     });
   }
@@ -144,6 +164,25 @@ export class GroupDirectory {
 
   get #pipeline(): EventPipeline {
     return this.#parts.pipeline;
+  }
+
+  /** What to append for an update. Null: it changes nothing. */
+  async #planUpdate(
+    group: ServedGroup,
+    redefine: Redefinition,
+  ): Promise<{ readonly update: UpdatedGroup; readonly others: readonly StreamAppend[] } | null> {
+    const { definition } = group;
+    const journal = await GroupJournal.open(this.#parts, definition, this.#signal);
+    const running = group.runner?.isEnding === false ? group.runner.dispatcher : null;
+    const hasBegun = !journal.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
+    const { start, ...changed } = redefine(definition, hasBegun);
+    if (start === undefined && isDeepStrictEqual({ ...definition, ...changed }, definition)) return null;
+    checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? journal.checkpoint);
+    const update = { name: definition.name, ...changed };
+    if (start === undefined) return { update, others: [] };
+    assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
+    const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.#signal);
+    return { update: { ...update, startsAfter }, others: [journal.restartAfter(startsAfter)] };
   }
 
   /** Throws OVERLOADED when a large definition does not fit. All definitions stay in memory. */

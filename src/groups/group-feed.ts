@@ -10,12 +10,15 @@ import { forEachArriving } from '../lib/for-each-arriving.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
+import { LOAD_PLACES_MAX } from './event-source.ts';
 import type { EventSource, ReadEvent } from './event-source.ts';
+import type { Stalls } from './stalls.ts';
 
 /** What a feed works with. */
 export interface FeedParts {
   readonly source: EventSource;
   readonly dispatcher: Dispatcher;
+  readonly stalls: Stalls;
   readonly clock: Clock;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
@@ -33,6 +36,8 @@ export interface FeedParts {
 }
 
 const BACKOFF = { first: 50, longest: 2_000 };
+/** Reads that fail this often in a row count as a stall. */
+const FAILURES_TO_STALL = 5;
 /** Contents of open events are dropped beyond this, and read again when they are needed. */
 const RESTORED_BYTES_MAX = 1024 * 1024;
 
@@ -45,10 +50,15 @@ export class GroupFeed {
   #loading = false;
   #wake: (() => void) | null = null;
   /** Whether new events arrive as they are appended. */
-  isLive = false;
+  #isLive = false;
 
   constructor(parts: FeedParts) {
     this.#parts = parts;
+  }
+
+  /** Whether the dispatcher has got all events of the source. */
+  get isCaughtUp(): boolean {
+    return this.#isLive && this.#wake === null && !this.#stopped.signal.aborted;
   }
 
   /** Events of these streams may have been removed or erased. */
@@ -103,15 +113,17 @@ export class GroupFeed {
   }
 
   async #follow(after: number | null): Promise<void> {
-    const { dispatcher, source, changed } = this.#parts;
+    const { dispatcher, source, stalls, changed } = this.#parts;
     const removed = this.#removed.next;
     removed.clear();
+    this.#isLive = false;
     await forEachArriving(source.follow(after, this.#stopped.signal), ({ events, examined, isLive }) => {
       for (const event of events.splice(0)) {
         dispatcher.read(removed.has(event.streamId) ? { ...event, content: null } : event);
       }
       if (examined !== null) dispatcher.examine(examined);
-      this.isLive = isLive ?? this.isLive;
+      this.#isLive = isLive ?? this.#isLive;
+      stalls.set('source', null);
       changed();
       return this.#untilRoom();
     });
@@ -158,14 +170,14 @@ export class GroupFeed {
   ): Promise<void> {
     const { source, dispatcher } = this.#parts;
     const removed = this.#removed.missing;
-    let left = places;
-    while (left.length > 0) {
+    let at = 0;
+    while (at < places.length) {
       await this.#retrying(async () => {
         removed.clear();
-        const part = await source.load(left, this.#stopped.signal);
+        const part = await source.load(places.slice(at, at + LOAD_PLACES_MAX), this.#stopped.signal);
         found(part);
         if (!removed.isEmpty) dispatcher.forgetContents(removed);
-        left = left.slice(part.examined.length);
+        at += part.examined.length;
       });
     }
   }
@@ -174,14 +186,21 @@ export class GroupFeed {
   async #retrying(work: () => Promise<void>): Promise<void> {
     const { signal } = this.#stopped;
     const backoff = new Backoff(BACKOFF, this.#parts.random);
-    for (;;) {
+    const { stalls } = this.#parts;
+    for (let failures = 0; ; failures++) {
       signal.throwIfAborted();
       try {
         await work();
+        if (failures > 0) stalls.set('source', null);
         return;
       } catch (error) {
         signal.throwIfAborted();
-        if (!isStoreError(error) || !(error.retryable || error.is('DEADLINE_EXCEEDED'))) throw error;
+        const isTemporary = isStoreError(error) && (error.retryable || error.is('DEADLINE_EXCEEDED'));
+        // Other errors may name files of the server.
+        const cause = isStoreError(error) ? error.message : 'see the log of the leader';
+        if (!isTemporary || failures + 1 >= FAILURES_TO_STALL)
+          stalls.set('source', `its events cannot be read: ${cause}`);
+        if (!isTemporary) throw error;
       }
       await delay(this.#parts.clock, backoff.next(), signal);
     }

@@ -10,6 +10,7 @@ import { StoreError } from '../domain/errors.ts';
 import type { ByteBudget } from '../lib/byte-budget.ts';
 import { delay } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
+import type { Logger } from '../telemetry/logger.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
@@ -23,6 +24,7 @@ import { asError, GroupFeed } from './group-feed.ts';
 import { GroupMemory } from './group-memory.ts';
 import { PostponedFeed } from './postponed-feed.ts';
 import type { Removals } from './removals.ts';
+import type { Stalls } from './stalls.ts';
 import { GroupJournal } from './state/journal.ts';
 import { parkedAppends } from './state/parked-events.ts';
 import type { ParkedList } from './state/parked-list.ts';
@@ -32,6 +34,7 @@ import type { Unparking } from './state/parked-events.ts';
 export interface GroupParts {
   readonly pipeline: SourcePipeline;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** Holds events that wait for consumers. */
   readonly memory: ByteBudget;
   readonly removals: Removals;
@@ -42,6 +45,9 @@ export interface GroupParts {
   readonly random: () => number;
 }
 
+/** The queue in the error OVERLOADED of a consumer group that has too many consumers. */
+export const CONSUMERS_QUEUE = 'consumers of the group';
+
 /** How long consumers may settle events when their consumer group ends, and how often it looks. */
 const SETTLE_MILLIS = 1_000;
 const SETTLE_STEP_MILLIS = 10;
@@ -49,6 +55,7 @@ const SETTLE_STEP_MILLIS = 10;
 export class GroupRunner implements ConsumerHost {
   readonly definition: GroupDefinition;
   readonly dispatcher: Dispatcher;
+  readonly stalls: Stalls;
   /** Resolves when the consumer group has ended, and all that can be durable is. Never rejects. */
   readonly ended: Promise<void>;
   readonly #parts: GroupParts;
@@ -71,10 +78,11 @@ export class GroupRunner implements ConsumerHost {
   #ending = false;
   #timer: { readonly dueAt: number; readonly cancel: CancelTimer } | null = null;
 
-  private constructor(parts: GroupParts, definition: GroupDefinition, journal: GroupJournal) {
+  private constructor(parts: GroupParts, definition: GroupDefinition, stalls: Stalls, journal: GroupJournal) {
     const { pipeline, clock } = parts;
     this.#parts = parts;
     this.definition = definition;
+    this.stalls = stalls;
     this.memory = new GroupMemory(parts.memory);
     this.#journal = journal;
     this.ended = this.#closed.promise;
@@ -90,6 +98,7 @@ export class GroupRunner implements ConsumerHost {
     const feed = new GroupFeed({
       source,
       dispatcher,
+      stalls,
       clock,
       random: parts.random,
       hasRoom: () => this.#hasRoom(),
@@ -113,9 +122,14 @@ export class GroupRunner implements ConsumerHost {
   }
 
   /** Begins at the last checkpoint. Rejects when it cannot be read. */
-  static async open(parts: GroupParts, definition: GroupDefinition, signal: AbortSignal): Promise<GroupRunner> {
+  static async open(
+    parts: GroupParts,
+    definition: GroupDefinition,
+    stalls: Stalls,
+    signal: AbortSignal,
+  ): Promise<GroupRunner> {
     const journal = await GroupJournal.open(parts, definition, signal);
-    const runner = new GroupRunner(parts, definition, journal);
+    const runner = new GroupRunner(parts, definition, stalls, journal);
     const isHolding = definition.settings.parkedPolicy === 'hold' && journal.checkpoint.parked > 0;
     for (const { key, place } of isHolding ? await parts.parkedList.read(definition, signal) : []) {
       runner.dispatcher.parked.hold(runner.#keys.current(key), place);
@@ -141,9 +155,9 @@ export class GroupRunner implements ConsumerHost {
     return [...this.#consumers.values()];
   }
 
-  /** Whether new events are delivered as they are appended. */
-  get isLive(): boolean {
-    return this.#feed.isLive;
+  /** Whether it has read all events of its source. */
+  get isCaughtUp(): boolean {
+    return this.#feed.isCaughtUp;
   }
 
   /** Whether it accepts no further consumers: wait for {@link ended}. */
@@ -168,11 +182,12 @@ export class GroupRunner implements ConsumerHost {
     const { consumersMax: limit, acknowledgeMillis } = this.definition.settings;
     if (this.#consumers.size >= limit) {
       const message = `consumer group "${this.definition.name}" has ${limit} consumers, the most allowed`;
-      throw new StoreError('OVERLOADED', message, { queue: 'consumers of the group', limit });
+      throw new StoreError('OVERLOADED', message, { queue: CONSUMERS_QUEUE, limit });
     }
     const consumer = new GroupConsumer(++this.#joined, name, acknowledgeMillis, this);
     this.#consumers.set(consumer.id, consumer);
     this.dispatcher.join(consumer.id);
+    this.stalls.set('rights', null);
     return consumer;
   }
 
@@ -281,6 +296,8 @@ export class GroupRunner implements ConsumerHost {
     this.#feed.pump();
     // Events that wait without their content are read again.
     if (!this.memory.count(dispatcher.fixedBytes + this.#keys.bytes, dispatcher.bytes)) dispatcher.forgetContents();
+    const { parked, parking } = dispatcher.counts;
+    this.stalls.setLimits(parked + parking, dispatcher.postponed.isFull && !this.#hasRoom());
     if (this.#writing === null && this.#schedule.isDue(dispatcher, now)) void this.#write();
     this.#arm(now);
   }

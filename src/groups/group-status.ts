@@ -2,12 +2,13 @@
  * What people and metrics see of a consumer group.
  */
 import type { GroupStats } from '../domain/consumer-group.ts';
-import type { Clock } from '../lib/clock.ts';
-import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import { settledUntil } from './dispatch/checkpoint.ts';
-import type { GroupDefinition } from './state/records.ts';
+import { unreadOfStream } from './lag/group-lag.ts';
+import type { LagParts, Unsettled } from './lag/group-lag.ts';
+import { NO_EVENTS, sum } from './lag/tally.ts';
+import type { Tally } from './lag/tally.ts';
 import type { ServedGroup } from './served-group.ts';
-import { lastEvent, LOCAL } from './state/stream-reads.ts';
+import type { GroupDefinition } from './state/records.ts';
 
 /** A consumer. */
 export interface ConsumerStatus {
@@ -25,43 +26,52 @@ export interface GroupStatus extends GroupStats {
   readonly consumers: readonly ConsumerStatus[];
   /** The place up to which every event is settled; null: none. */
   readonly settledUntil: number | null;
+  /** The events of the lag lie between these places, inclusive. Null: there is no lag. */
+  readonly waiting: { readonly first: number; readonly last: number } | null;
 }
 
 /** What a status is made from. */
-export interface StatusParts {
-  readonly pipeline: EventPipeline;
-  readonly clock: Clock;
+export interface StatusParts extends LagParts {
   /** The number of positions in the store. */
   readonly end: () => number;
 }
 
-/** Time budget per call for scanning the sources of consumer groups that are not running. */
-const LOOK_MILLIS = 100;
-/** Consumer groups whose status is found at the same time. */
+/** Time per call for counting the lag: of one consumer group, and of several together. */
+const COUNT_MILLIS = { one: 500, several: 100 };
+/** Consumer groups whose progress is read at the same time. */
 const AT_ONCE = 32;
 
+/** A status without what must be counted. */
+interface Progress {
+  readonly group: ServedGroup;
+  readonly facts: Pick<GroupStatus, 'consumers' | 'inFlight' | 'delayed' | 'parked' | 'redeliveries'>;
+  readonly unsettled: Unsettled;
+}
+
 /**
- * The status of consumer groups. Those that are not running share one time budget for scanning
- * their sources. The next call begins with those that were looked at least recently.
+ * The status of consumer groups. They share one time budget for counting their lag. The next call
+ * begins with those that were counted least recently.
  */
 export async function groupStatuses(
   parts: StatusParts,
   groups: readonly ServedGroup[],
   signal: AbortSignal,
 ): Promise<readonly GroupStatus[]> {
-  const late = parts.clock.monotonicMillis() + LOOK_MILLIS;
-  const atRest = await inTurns(
-    groups.filter(({ runner }) => runner === null),
-    (group) => {
-      signal.throwIfAborted();
-      return group.atRest();
-    },
-  );
-  for (const resting of atRest.toSorted((a, b) => a.lookedAt - b.lookedAt)) {
-    if (parts.clock.monotonicMillis() >= late) break;
-    await resting.look(parts.end(), late);
+  const found = await inTurns(groups, async (group) => {
+    signal.throwIfAborted();
+    const progress = await progressOf(group);
+    const { source } = group.definition;
+    const { after, isCaughtUp } = progress.unsettled;
+    const isKnown = source.kind === 'all' || isCaughtUp;
+    return { ...progress, lag: isKnown ? NO_EVENTS : await unreadOfStream(parts, source.streamId, after, signal) };
+  });
+  const end = parts.end();
+  const late = parts.clock.monotonicMillis() + COUNT_MILLIS[groups.length === 1 ? 'one' : 'several'];
+  for (const one of found.toSorted((a, b) => a.group.lag.readAt - b.group.lag.readAt)) {
+    const { group, unsettled } = one;
+    one.lag = sum(one.lag, await group.lag.count(group.definition, unsettled, end, late, signal));
   }
-  return inTurns(groups, (group) => statusOf(parts, group, signal));
+  return found.map((one) => statusOf(parts, one, one.lag));
 }
 
 /** Processes the items with bounded concurrency. */
@@ -73,53 +83,38 @@ async function inTurns<T, R>(items: readonly T[], work: (item: T) => Promise<R>)
   return results;
 }
 
-async function statusOf(parts: StatusParts, group: ServedGroup, signal: AbortSignal): Promise<GroupStatus> {
-  const { definition, runner } = group;
-  if (runner === null) return statusAtRest(parts, group, signal);
-  const { dispatcher, isLive } = runner;
-  const { open, inFlight, delayed, parked, parking, redeliveries } = dispatcher.counts;
-  const unread = isLive ? 0 : await eventsFrom(parts, definition, (dispatcher.examined ?? -1) + 1, signal);
-  const oldest = dispatcher.oldestCreatedAt;
+async function progressOf(group: ServedGroup): Promise<Progress> {
+  const { runner } = group;
+  if (runner === null) {
+    const unsettled = await group.atRest();
+    const { parked } = unsettled;
+    if (group.runner === null) group.stalls.setLimits(parked, false);
+    return { group, unsettled, facts: { consumers: [], inFlight: 0, delayed: 0, parked, redeliveries: 0 } };
+  }
+  const { dispatcher, isCaughtUp } = runner;
+  const { inFlight, delayed, parked, parking, redeliveries } = dispatcher.counts;
+  const consumers = runner.consumers.map(({ id, name }) => ({ name, ...dispatcher.loadOf(id) }));
   return {
-    definition,
-    consumers: runner.consumers.map(({ id, name }) => ({ name, ...dispatcher.loadOf(id) })),
-    settledUntil: settledUntil(dispatcher.progress(runner.now()).checkpoint),
-    inFlight,
-    delayed,
-    parked: parked + parking,
-    redeliveries,
-    lagEvents: open - parking + dispatcher.postponed.events + unread,
-    lagMillis: oldest === null ? 0 : age(parts, oldest),
+    group,
+    unsettled: { ...dispatcher.unsettled(runner.now()), oldestCreatedAt: dispatcher.oldestCreatedAt, isCaughtUp },
+    facts: { consumers, inFlight, delayed, parked: parked + parking, redeliveries },
   };
 }
 
-async function statusAtRest(parts: StatusParts, group: ServedGroup, signal: AbortSignal): Promise<GroupStatus> {
-  const { definition } = group;
-  const { checkpoint, first, examined, oldestCreatedAt: oldest } = await group.atRest();
-  const waiting = await eventsFrom(parts, definition, first?.place ?? (examined ?? -1) + 1, signal);
+function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag: Tally): GroupStatus {
+  const { count, first, last, oldest, isExact } = lag;
+  // The hidden events may have been removed.
+  if (count === 0) group.stalls.set('hidden-stream', null);
   return {
-    definition,
-    consumers: [],
-    settledUntil: settledUntil(checkpoint),
-    inFlight: 0,
-    delayed: 0,
-    parked: checkpoint.parked,
-    redeliveries: 0,
-    lagEvents: checkpoint.open.length + checkpoint.postponedEvents + waiting,
-    lagMillis: oldest === null ? 0 : age(parts, oldest),
+    ...facts,
+    definition: group.definition,
+    settledUntil: settledUntil(unsettled),
+    waiting: count === 0 ? null : { first, last },
+    lagEvents: count,
+    lagIsUpperBound: !isExact,
+    lagMillis: oldest === Infinity ? 0 : age(parts, oldest),
+    stall: group.stalls.current,
   };
-}
-
-/** How many events the source may have from a place on. */
-async function eventsFrom(
-  { pipeline, end }: StatusParts,
-  { source }: GroupDefinition,
-  place: number,
-  signal: AbortSignal,
-): Promise<number> {
-  if (source.kind === 'all') return Math.max(0, end() - place);
-  const last = await lastEvent(pipeline, source.streamId, signal, LOCAL);
-  return last === null ? 0 : Math.max(0, last.revision + 1 - place);
 }
 
 /** In milliseconds. Clocks of members differ, so an event may seem to come from the future. */

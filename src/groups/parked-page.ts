@@ -1,10 +1,13 @@
 /**
  * Lists parked events with the events of the source that they refer to.
  */
+import { groupStreams } from '../domain/consumer-group.ts';
 import { EventSource } from './event-source.ts';
 import type { GroupParts } from './group-runner.ts';
+import { parkedReason } from './state/parked-events.ts';
 import type { ParkedEvent } from './state/parked-events.ts';
 import type { GroupDefinition } from './state/records.ts';
+import { eventFrom, LOCAL } from './state/stream-reads.ts';
 
 /** A part of the list of parked events. */
 export interface ParkedPage {
@@ -15,6 +18,7 @@ export interface ParkedPage {
 /** A parked event, and the RecordedEvent message that it refers to. Null: it no longer exists. */
 export interface ListedEvent {
   readonly parked: ParkedEvent;
+  readonly reason: string;
   readonly content: Uint8Array | null;
 }
 
@@ -36,7 +40,9 @@ export async function parkedPage(
   for (const parked of left.slice(0, limit)) {
     const found = await source.load([parked.place], signal);
     const content = found.events[0]?.content ?? null;
-    events.push({ parked, content });
+    const record = await eventFrom(pipeline, groupStreams(definition.name).parked, parked.id, signal, LOCAL);
+    // It may have been replayed or discarded meanwhile.
+    events.push({ parked, content, reason: record?.revision === parked.id ? parkedReason(record) : '' });
     bytes += content?.length ?? 0;
     if (bytes >= PAGE_BYTES) break;
   }

@@ -18,13 +18,16 @@ export class Removals {
   readonly #listeners = new Set<RemovalListener>();
   /** Ends the use of the store. */
   readonly close: () => void;
+  /** Increases whenever events may have been removed, erased or hidden, except by expiry. */
+  version = 0;
 
   constructor(store: Pick<Store, 'onApplied' | 'expiries'>) {
     this.#store = store;
     this.close = store.onApplied((appends) => {
-      if (this.#listeners.size === 0) return;
       const streamIds = appends.flatMap((append) => (append.isSystem ? changedBy(append) : []));
-      if (streamIds.length > 0) for (const listener of this.#listeners) listener(streamIds);
+      if (streamIds.length === 0) return;
+      this.version += 1;
+      for (const listener of this.#listeners) listener(streamIds);
     });
   }
 
@@ -38,6 +41,11 @@ export class Removals {
       const { revision, createdAt } = messageEvent(content);
       return revision < from.revision || createdAt < from.createdAt ? delivery : [];
     });
+  }
+
+  /** Whether one of these events belongs to a stream with a maximum age or count. */
+  async mayExpire(events: readonly { readonly streamId: string }[]): Promise<boolean> {
+    return (await this.#store.expiries([...new Set(events.map(({ streamId }) => streamId))])).size > 0;
   }
 
   /** Returns a function that stops it. */

@@ -2,14 +2,17 @@
  * A consumer group on the leader. It runs only while it has consumers: without them, it costs
  * nothing but the memory of its definition.
  */
-import { groupNotFound } from '../domain/errors.ts';
+import { groupNotFound, isStoreError } from '../domain/errors.ts';
 import type { StoreError } from '../domain/errors.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupRunner } from './group-runner.ts';
 import type { GroupParts } from './group-runner.ts';
+import { GroupLag } from './lag/group-lag.ts';
 import type { GroupDefinition } from './state/records.ts';
 import type { ParkedEvent, Unparking } from './state/parked-events.ts';
-import { RestingGroup } from './resting-group.ts';
+import { readResting } from './resting-group.ts';
+import type { RestingGroup } from './resting-group.ts';
+import { Stalls } from './stalls.ts';
 
 const nothing = (): void => undefined;
 
@@ -17,6 +20,8 @@ export class ServedGroup {
   definition: GroupDefinition;
   /** Its streams may then belong to a new consumer group with the same name. */
   isDeleted = false;
+  readonly lag: GroupLag;
+  readonly stalls: Stalls;
   readonly #parts: GroupParts;
   readonly #signal: AbortSignal;
   #opening: Promise<GroupRunner> | null = null;
@@ -24,7 +29,8 @@ export class ServedGroup {
   runner: GroupRunner | null = null;
   /** Null: unknown, or it runs. */
   #resting: Promise<RestingGroup> | null = null;
-  #hasRun = false;
+  /** Whether this leader may have written a checkpoint. */
+  #hasWritten = false;
   /** Resolves when the last change of the definition is in effect. */
   #changing: Promise<void> = Promise.resolve();
 
@@ -33,6 +39,8 @@ export class ServedGroup {
     this.#parts = parts;
     this.definition = definition;
     this.#signal = signal;
+    this.lag = new GroupLag(parts);
+    this.stalls = new Stalls(definition.name, parts.logger);
   }
 
   /** Adds a consumer. Rejects with OVERLOADED when the consumer group has too many. */
@@ -49,6 +57,12 @@ export class ServedGroup {
       if (consumer !== null) return consumer;
       await runner.ended;
     }
+  }
+
+  /** A consumer was refused, or has left, with this error. */
+  refused(error: unknown): void {
+    const isDeserted = (this.runner?.consumers.length ?? 0) === 0;
+    if (isDeserted && isStoreError(error) && error.is('PERMISSION_DENIED')) this.stalls.set('rights', error.message);
   }
 
   /**
@@ -84,6 +98,8 @@ export class ServedGroup {
       const runner = await this.#opening?.catch(() => null);
       await runner?.drain(reason);
       await change();
+      this.#resting = null;
+      this.#hasWritten = true;
     });
     this.#changing = paused.catch(nothing);
     await paused;
@@ -92,7 +108,7 @@ export class ServedGroup {
   /** What is known while it does not run. Concurrent callers share one read. */
   atRest(): Promise<RestingGroup> {
     if (this.#resting !== null) return this.#resting;
-    const resting = RestingGroup.open(this.#parts, this.definition, this.#hasRun, this.#signal);
+    const resting = readResting(this.#parts.pipeline, this.definition, this.#hasWritten, this.#signal);
     if (this.#opening === null) this.#resting = resting;
     resting.catch(() => {
       if (this.#resting === resting) this.#resting = null;
@@ -125,8 +141,8 @@ export class ServedGroup {
   async #open(): Promise<GroupRunner> {
     try {
       this.#resting = null;
-      this.#hasRun = true;
-      const runner = await GroupRunner.open(this.#parts, this.definition, this.#signal);
+      this.#hasWritten = true;
+      const runner = await GroupRunner.open(this.#parts, this.definition, this.stalls, this.#signal);
       this.runner = runner;
       void runner.ended.then(() => {
         this.#opening = null;

@@ -2,10 +2,11 @@
  * Finds the place after which a new consumer group begins.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
-import type { RecordedEvent } from '../domain/event.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
-import type { AllRead, EventPipeline, SubscriptionStart, Visibility } from '../pipeline/event-pipeline.ts';
-import { decoded, lastEvent, LINEARIZABLE } from './state/stream-reads.ts';
+import type { AllRead, EventPipeline, SubscriptionStart } from '../pipeline/event-pipeline.ts';
+import type { SourcePipeline } from './event-source.ts';
+import type { GroupDefinition } from './state/records.ts';
+import { eventFrom, lastEvent, LINEARIZABLE } from './state/stream-reads.ts';
 
 /**
  * Where a consumer group begins. `time`: with the first event created at or after it. `revision`:
@@ -18,15 +19,13 @@ export type GroupStart =
 
 /**
  * The place before the first event to deliver; null when that is the first of all. Rejects as a
- * subscription with the same start does, for example with BEYOND_END. `visibility`: null if
- * the creator may read everything.
+ * subscription with the same start does, for example with BEYOND_END.
  */
 export async function startPlace(
-  pipeline: EventPipeline,
-  source: GroupSource,
+  pipeline: SourcePipeline,
+  { source, aclNames }: Pick<GroupDefinition, 'source' | 'aclNames'>,
   start: GroupStart,
   store: StoreIdentity | undefined,
-  visibility: Visibility | null,
   signal: AbortSignal,
 ): Promise<number | null> {
   // Also checks the filter, the place and the store.
@@ -37,7 +36,10 @@ export async function startPlace(
   if (start.kind === 'after') return start.value;
   if (source.kind === 'stream') return placeInStream(pipeline, source.streamId, start, signal);
   // Starting at a hidden or unrelated event would reveal when that event was created.
-  const events = visibility === null ? { filter: null, includeSystem: true } : { ...source, visibility };
+  const events =
+    aclNames === undefined
+      ? { filter: null, includeSystem: true }
+      : { ...source, visibility: pipeline.acls.visibleTo(aclNames) };
   const first = start.kind === 'time' ? await positionAtTime(pipeline, events, start.micros, signal) : null;
   return before(first ?? next);
 }
@@ -92,18 +94,6 @@ async function placeInStream(
     else low = event.revision + 1;
   }
   return before(low);
-}
-
-/** The first event of the stream at or after a revision. */
-async function eventFrom(
-  pipeline: EventPipeline,
-  streamId: string,
-  fromRevision: number,
-  signal: AbortSignal,
-): Promise<RecordedEvent | null> {
-  const read = { streamId, direction: 'forwards', fromRevision, limit: 1, consistency: LINEARIZABLE } as const;
-  for await (const event of decoded(pipeline.readStream(read, signal))) return event;
-  return null;
 }
 
 function before(place: number): number | null {

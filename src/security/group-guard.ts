@@ -4,6 +4,7 @@
  * consumer, so each delivery is checked too.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
+import { isSystemStream } from '../domain/stream-metadata.ts';
 import type { Visibility } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { aclNamesOf, isAdministrator, mayTouch, mayTouchSource, NEEDS } from './decide.ts';
@@ -17,6 +18,12 @@ interface GroupGuardParts {
   readonly visibility: Visibility;
   /** Every check waits for it. */
   readonly caughtUp: () => Promise<void> | null;
+}
+
+/** An action that a caller lacks. `why`: ends the refusal, if a grant would not help. */
+interface Missing {
+  readonly action: GroupAction | 'read';
+  readonly why: string;
 }
 
 export class GroupGuard {
@@ -67,23 +74,28 @@ export class GroupGuard {
   async checkEvents(name: string, streamIds: () => Iterable<string>): Promise<void> {
     if (isAdministrator(this.#caller.rights())) return;
     // Without the name of the stream: it may be hidden.
-    if ((await this.#parts.visibility.hidden(streamIds)).size > 0) throw this.#refusal('read', name);
+    if ((await this.#parts.visibility.hidden(streamIds)).size === 0) return;
+    throw this.#refusal({ action: 'read', why: ", but a stream's ACL hides one of them from this user" }, name);
   }
 
-  /** The action that the caller lacks; null: none. */
-  async #missing(action: GroupAction, source: GroupSource): Promise<GroupAction | 'read' | null> {
+  /** Null: the caller lacks nothing. */
+  async #missing(action: GroupAction, source: GroupSource): Promise<Missing | null> {
     await this.#parts.caughtUp();
     const acl = source.kind === 'stream' ? await this.#parts.acls.of(source.streamId) : null;
     const rights = this.#caller.rights();
-    if (!mayTouchSource(rights, action, source)) return action;
-    const mayRead =
-      source.kind === 'stream'
-        ? mayTouch(rights, NEEDS.read, source.streamId, acl)
-        : mayTouchSource(rights, 'read', source);
-    return mayRead ? null : 'read';
+    if (!mayTouchSource(rights, action, source)) {
+      const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
+      return { action, why: isSystem ? ', which include system events: only administrators may use it' : '' };
+    }
+    if (source.kind === 'all') return mayTouchSource(rights, 'read', source) ? null : { action: 'read', why: '' };
+    if (mayTouch(rights, NEEDS.read, source.streamId, acl)) return null;
+    return {
+      action: 'read',
+      why: (acl?.read ?? null) === null ? '' : ", but its stream's ACL does not name this user",
+    };
   }
 
-  #refusal(action: GroupAction | 'read', name: string): Error {
-    return this.#caller.refuse(action, `all events of consumer group "${name}"`);
+  #refusal({ action, why }: Missing, name: string): Error {
+    return this.#caller.refuse(action, `all events of consumer group "${name}"${why}`);
   }
 }

@@ -18,11 +18,9 @@ const GAUGES: Readonly<Record<string, readonly [help: string, value: (group: Gro
   delayed: ['Refused events that wait for a retry.', ({ delayed }) => delayed],
   parked: ['Parked events.', ({ parked }) => parked],
   redeliveries: ['Redeliveries since the consumer group last started to run.', (group) => group.redeliveries],
-  lag_events: [
-    'Events that are not settled. An upper bound while a consumer group with a filter catches up.',
-    (group) => group.lagEvents,
-  ],
+  lag_events: ['Events that the consumer group still has to handle.', ({ lagEvents }) => lagEvents],
   lag_seconds: ['Age of the oldest event that is not settled.', ({ lagMillis }) => lagMillis / 1000],
+  lag_is_upper_bound: ['1 while not all events of the lag are counted.', (group) => Number(group.lagIsUpperBound)],
 };
 
 /** Registers the metrics. `read` is called once for each scrape. */
@@ -49,4 +47,15 @@ export function createGroupMetrics(
       },
     });
   }
+  new Gauge({
+    name: `${METRIC_PREFIX}consumer_group_stalled`,
+    help: '1 for each consumer group that cannot go on, with the reason.',
+    labelNames: ['group', 'reason'],
+    registers: [registry],
+    async collect() {
+      const groups = await shared();
+      this.reset();
+      for (const { name, stall } of groups) if (stall !== null) this.set({ group: name, reason: stall.reason }, 1);
+    },
+  });
 }

@@ -12,7 +12,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   storage: ['domain', 'raft', 'lib'],
   cluster: ['raft', 'storage', 'domain', 'lib', 'telemetry'],
   pipeline: ['storage', 'domain', 'lib', 'telemetry'],
-  groups: ['pipeline', 'storage', 'domain', 'lib'],
+  groups: ['pipeline', 'storage', 'domain', 'lib', 'telemetry'],
   wire: ['domain', 'net', 'lib'],
   net: ['lib'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],

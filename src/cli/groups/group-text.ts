@@ -21,23 +21,27 @@ export function groupsTable(groups: readonly ConsumerGroup[]): string {
     oneLine(describeSource(group), 60),
     group.settings.strategy,
     grouped(group.consumers.length),
-    grouped(group.lagEvents),
+    lagText(group),
     seconds(group.lagMillis),
     grouped(group.parked),
   ]);
-  return renderTable(columns, rows);
+  const stalls = groups.flatMap(({ name, stall }) =>
+    stall === null ? [] : `\n${oneLine(`${name} is stalled: ${stall.message}`, Infinity)}`,
+  );
+  return renderTable(columns, rows) + stalls.join('');
 }
 
 /** A consumer group with its consumers. */
 export function groupText(group: ConsumerGroup): string {
-  const { settings, settledUntil } = group;
+  const { settings, settledUntil, stall } = group;
   const place = 'stream' in group.source ? 'revision' : 'position';
   const lines = [
     ['group', group.name],
+    ...(stall === null ? [] : [['stalled', `${stall.reason}: ${stall.message}`]]),
     ['events', describeSource(group)],
     ['strategy', settings.strategy === 'by-tag' ? `by-tag, ${settings.tagPrefix}…` : settings.strategy],
     ['settled', settledUntil === null ? 'nothing yet' : `until ${place} ${grouped(settledUntil)}`],
-    ['lag', `${grouped(group.lagEvents)} events, ${seconds(group.lagMillis)}`],
+    ['lag', `${lagText(group)} events, ${seconds(group.lagMillis)}`],
     ['in flight', grouped(group.inFlight)],
     ['delayed', grouped(group.delayed)],
     ['redelivered', grouped(group.redeliveries)],
@@ -61,6 +65,10 @@ function describeSource({ source }: ConsumerGroup): string {
   return filter.query.items
     .map(({ types, tags }) => [...types, ...tags.map((tag) => `#${tag}`)].join(' '))
     .join(' or ');
+}
+
+function lagText({ lagEvents, lagIsUpperBound }: ConsumerGroup): string {
+  return `${lagIsUpperBound ? 'at most ' : ''}${grouped(lagEvents)}`;
 }
 
 function seconds(millis: number): string {

@@ -3,7 +3,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
-import type { GroupNumbers, GroupSettings, GroupStats } from '../../domain/consumer-group.ts';
+import type { GroupNumbers, GroupSettings, GroupStats, StallReason } from '../../domain/consumer-group.ts';
 import type { Filter } from '../../domain/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { CreateGroupRequest } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -86,7 +86,7 @@ export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessa
 
 /** Decodes a consumer group. */
 export function groupOf(message: GroupMessage): ConsumerGroup {
-  const { source, settings, settledUntil, consumers, ...rest } = message;
+  const { source, settings, settledUntil, consumers, stall, ...rest } = message;
   const { kind } = source ?? {};
   const { filter, includeSystem = false } = kind?.$case === 'all' ? kind.all : {};
   const all = { includeSystem, ...(filter === undefined ? {} : { filter: knownFilter(filter) }) };
@@ -96,6 +96,7 @@ export function groupOf(message: GroupMessage): ConsumerGroup {
     settings: settingsOf(settings),
     settledUntil: settledUntil ?? null,
     consumers,
+    stall: stall === undefined ? null : { reason: stall.reason as StallReason, message: stall.message },
   };
 }
 

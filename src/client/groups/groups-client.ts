@@ -40,7 +40,7 @@ export class GroupsClient {
     return this.#caller.unary(ConsumerGroupsService.createGroup.path, request, nothing, options, 'append');
   }
 
-  /** Changes the given settings. Consumers connect again by themselves. */
+  /** Changes the given settings. If any of them changes, consumers connect again by themselves. */
   update(name: string, settings: Partial<GroupSettings>, options: CallOptions = {}): Promise<void> {
     const request = (): Uint8Array =>
       UpdateGroupRequest.encode({ name: checkText(name, 'name'), settings: settingsMessage(settings) }).finish();

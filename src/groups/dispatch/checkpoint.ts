@@ -70,7 +70,7 @@ export function checkpointOf(
 }
 
 /** The place before the first event that is not settled. */
-export function settledUntil({ after, open, postponed }: Checkpoint): number | null {
+export function settledUntil({ after, open, postponed }: Omit<Checkpoint, 'parked'>): number | null {
   const first = Math.min(open[0]?.place ?? Infinity, ...postponed.map(({ place }) => place));
   if (first === Infinity) return after;
   return first === 0 ? null : first - 1;

@@ -25,6 +25,11 @@ import type { Postponed } from './postponed-keys.ts';
 import type { RemovedStreams } from './removed-streams.ts';
 import { SharedQueue } from './shared-queue.ts';
 
+/** An event that finds no room among the parked ones waits at least this long for its retry. */
+const OVERFLOW_RETRY_MILLIS = 10_000;
+/** Events whose content is read at once. A replay may bring back many more. */
+const LOADING_MAX = 1_000;
+
 export class Dispatcher {
   readonly parked: ParkingLot;
   readonly postponed: PostponedKeys;
@@ -295,6 +300,11 @@ export class Dispatcher {
     return { checkpoint: { ...checkpoint, parked: this.parked.durable + parkings.length }, parkings };
   }
 
+  /** Like a checkpoint, but with all events in memory: it ends with the last examined place. */
+  unsettled(now: number): Omit<Checkpoint, 'parked'> {
+    return checkpointOf(this.#open.all, this.postponed, Infinity, this.#examined, now);
+  }
+
   /** These events of {@link progress} are parked durably. */
   written(parkings: readonly Parking[]): void {
     this.parked.written(parkings.length);
@@ -309,7 +319,7 @@ export class Dispatcher {
   #next({ id, credits, room, held }: Holder, now: number): Entry | null {
     if (credits === 0 || room <= 0 || held.size >= this.#settings.inFlightMax) return null;
     for (;;) {
-      const entry = this.#queue.take(id);
+      const entry = this.#loading.size < LOADING_MAX ? this.#queue.take(id) : null;
       if (entry === null) return null;
       this.#begun = Math.max(this.#begun, entry.place);
       if (this.parked.holds(entry)) {
@@ -374,7 +384,7 @@ export class Dispatcher {
   /** The event no longer blocks its key. It is parked durably with the next {@link progress}. */
   #park(entry: Entry, reason: string, now: number): void {
     if (this.parked.isFull) {
-      this.#delay(entry, now + Math.max(1, this.#settings.longestRetryMillis));
+      this.#delay(entry, now + Math.max(OVERFLOW_RETRY_MILLIS, this.#settings.longestRetryMillis));
       return;
     }
     this.#open.takeContent(entry);

@@ -9,7 +9,7 @@ import type { Entry } from './entry.ts';
 import { HeldKeys } from './held-keys.ts';
 
 /** The most parked events of one consumer group. Beyond that, events are retried instead. */
-export const PARKED_MAX = 10_000;
+export const PARKED_MAX = 100_000;
 
 export class ParkingLot {
   /** Null: parked events hold nothing. */

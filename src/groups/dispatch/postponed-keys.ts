@@ -33,6 +33,8 @@ export class PostponedKeys {
   #text = 0;
   /** Postponed events, at most: some may no longer exist. */
   events = 0;
+  /** Whether a key found no room, and none has left since. */
+  isFull = false;
 
   /** Continues from a checkpoint, which covers the places up to `after`. */
   constructor(keys: readonly PostponedKey[], events: number, after: number) {
@@ -79,7 +81,10 @@ export class PostponedKeys {
     const { key, place, revision, createdAt } = first;
     const known = this.#keys.get(key);
     if (known === undefined) {
-      if (this.#text + key.length > TEXT_MAX) return false;
+      if (this.#text + key.length > TEXT_MAX) {
+        this.isFull = true;
+        return false;
+      }
       this.#text += key.length;
     }
     this.#keys.set(key, { key, place, revision, createdAt, last: known?.last ?? last.place });
@@ -113,6 +118,7 @@ export class PostponedKeys {
     const isOver = newest?.place === now.last || (isEnd && now.last === asked.last);
     if (isOver) {
       this.#keys.delete(key);
+      this.isFull = false;
       this.#text -= key.length;
       if (this.#keys.size === 0) this.events = 0;
     } else if (newest !== undefined) {

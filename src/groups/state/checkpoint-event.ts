@@ -7,7 +7,7 @@
  * before the first of them. A release that computes keys differently uses that one.
  */
 import type { GroupSettings } from '../../domain/consumer-group.ts';
-import type { ProposedEvent } from '../../domain/event.ts';
+import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { parseObject } from '../../lib/raw-members.ts';
 import type { Checkpoint, OpenPlace } from '../dispatch/checkpoint.ts';
 import type { PostponedKey } from '../dispatch/postponed-keys.ts';
@@ -30,6 +30,16 @@ export function checkpointEvent(checkpoint: Checkpoint, ordering: Ordering): Pro
     postponedEvents,
   };
   return jsonEvent(CHECKPOINT, { ...placesOf(before), parked, exact });
+}
+
+/** Encodes the checkpoint of a consumer group that begins after a place. */
+export function startEvent(after: number | null): ProposedEvent {
+  return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked: 0, isStart: true });
+}
+
+/** Whether a checkpoint is a {@link startEvent}. Older releases did not mark it. */
+export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'revision'>): boolean {
+  return revision === 0 || parseObject(new TextDecoder().decode(data))?.['isStart'] === true;
 }
 
 /** Decodes a checkpoint for a consumer group with these settings. Null when it is invalid. */

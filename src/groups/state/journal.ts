@@ -17,7 +17,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import { checkpointAt } from '../dispatch/checkpoint.ts';
-import { checkpointEvent, readCheckpoint } from './checkpoint-event.ts';
+import { checkpointEvent, isStartEvent, readCheckpoint, startEvent } from './checkpoint-event.ts';
 import type { GroupDefinition } from './records.ts';
 import { lastEvent } from './stream-reads.ts';
 
@@ -47,12 +47,15 @@ export class GroupJournal {
   checkpoint: Checkpoint;
   /** When the checkpoint read by {@link open} was written, in microseconds since the epoch. */
   readonly createdAt: number;
+  /** Whether that checkpoint records no progress yet. */
+  readonly isAtStart: boolean;
 
   private constructor(parts: JournalParts, definition: GroupDefinition, last: RecordedEvent) {
     this.#parts = parts;
     this.#definition = definition;
     this.#revision = last.revision;
     this.createdAt = last.createdAt;
+    this.isAtStart = isStartEvent(last);
     // Without a valid checkpoint, the consumer group begins again: nothing may be skipped.
     this.checkpoint = readCheckpoint(last.data, definition.settings) ?? checkpointAt(null);
   }
@@ -64,6 +67,12 @@ export class GroupJournal {
     const last = await lastEvent(parts.pipeline, streamId, signal);
     if (last === null) throw groupNotFound(name);
     return new GroupJournal(parts, definition, last);
+  }
+
+  /** The append that lets the consumer group begin after another place. */
+  restartAfter(after: number | null): StreamAppend {
+    const expectedVersion = { kind: 'revision', revision: this.#revision } as const;
+    return { streamId: groupStreams(this.#definition.name).checkpoint, events: [startEvent(after)], expectedVersion };
   }
 
   /**

@@ -10,8 +10,8 @@ import { parseObject } from '../../lib/raw-members.ts';
 import type { Parking } from '../dispatch/checkpoint.ts';
 import { isCount, isCounts, jsonEvent } from './records.ts';
 
-/** A parked event. */
-export interface ParkedEvent extends Parking {
+/** A parked event, without its reason, which may be long: see {@link parkedReason}. */
+export interface ParkedEvent extends Omit<Parking, 'reason'> {
   /** Its revision in the stream of parked events. */
   readonly id: number;
   /** When it was parked. Microseconds since the epoch. */
@@ -40,7 +40,13 @@ export function applyParked(parked: Map<number, ParkedEvent>, event: RecordedEve
   }
   const { place, key, attempts, reason } = members;
   if (!isCount(place) || !isCount(attempts) || typeof key !== 'string' || typeof reason !== 'string') return;
-  parked.set(revision, { id: revision, parkedAt: createdAt, place, key, attempts, reason });
+  parked.set(revision, { id: revision, parkedAt: createdAt, place, key, attempts });
+}
+
+/** Why the event was parked that this event of the stream of parked events refers to. */
+export function parkedReason({ data }: RecordedEvent): string {
+  const reason = parseObject(new TextDecoder().decode(data))?.['reason'];
+  return typeof reason === 'string' ? reason : '';
 }
 
 /** The appends to the stream of parked events that belong to a checkpoint. */
@@ -55,7 +61,7 @@ export function parkedAppends(
   if (unparking === null) return events.length === 0 ? [] : [{ streamId, events, expectedVersion: ANY }];
   const { events: unparked, reason, firstLeft } = unparking;
   const ids = unparked.map(({ id }) => id);
-  const last = Math.max(...ids);
+  const last = ids.reduce((a, b) => Math.max(a, b));
   const metadata = jsonEvent(METADATA_EVENT_TYPE, { $tb: firstLeft ?? last + 1 });
   return [
     { streamId, events: [...events, jsonEvent(UNPARKED, { ids, reason })], expectedVersion: ANY },

@@ -18,8 +18,8 @@ interface KeptList {
   next: number;
 }
 
-/** Estimated memory of a parked event, besides its texts. */
-const EVENT_BYTES = 200;
+/** Estimated memory of a parked event, besides its key. */
+const EVENT_BYTES = 150;
 
 export class ParkedList {
   readonly #pipeline: EventPipeline;
@@ -44,7 +44,7 @@ export class ParkedList {
     }
     const events = [...list.events.values()];
     this.forget();
-    const bytes = events.reduce((sum, { key, reason }) => sum + key.length + reason.length + EVENT_BYTES, 0);
+    const bytes = events.reduce((sum, { key }) => sum + key.length + EVENT_BYTES, 0);
     if (this.#memory.take(bytes)) {
       this.#kept = list;
       this.#bytes = bytes;

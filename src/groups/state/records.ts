@@ -23,14 +23,16 @@ export interface GroupDefinition {
   readonly settings: GroupSettings;
   /** Id of the event that created it, so that a repeated request is recognised. */
   readonly id: string;
+  /** The place after which it began; null: with the first event. Absent: not recorded. */
+  readonly startsAfter?: number | null;
   /** Text that its creator keeps with it. Consumer groups do not read it. */
   readonly annotation?: string;
   /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
   readonly aclNames?: readonly string[];
 }
 
-/** What an update replaces. Without an annotation, the group keeps the one that it has. */
-export type UpdatedGroup = Pick<GroupDefinition, 'name' | 'settings' | 'annotation'>;
+/** What an update replaces. The consumer group keeps what is absent. */
+export type UpdatedGroup = Pick<GroupDefinition, 'name' | 'settings' | 'annotation' | 'startsAfter'>;
 
 /** A change in the stream `$groups`. */
 export type GroupChange =
@@ -57,8 +59,10 @@ export function changeEvent(change: GroupChange): ProposedEvent {
       const { id, ...rest } = change.definition;
       return jsonEvent(CREATED, rest, id);
     }
-    case 'updated':
-      return jsonEvent(UPDATED, { name: change.name, settings: change.settings, annotation: change.annotation });
+    case 'updated': {
+      const { name, settings, annotation, startsAfter } = change;
+      return jsonEvent(UPDATED, { name, settings, annotation, startsAfter });
+    }
     case 'deleted':
       return jsonEvent(DELETED, { name: change.name });
   }
@@ -72,14 +76,18 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
   const { name, source, settings, ...others } = parseObject(new TextDecoder().decode(data)) ?? {};
   if (typeof name !== 'string') return null;
   if (type === DELETED) return { kind: 'deleted', name };
-  const annotation = typeof others['annotation'] === 'string' ? { annotation: others['annotation'] } : {};
+  const { annotation, startsAfter } = others;
+  const optional = {
+    ...(typeof annotation === 'string' ? { annotation } : {}),
+    ...(startsAfter === null || isCount(startsAfter) ? { startsAfter } : {}),
+  };
   try {
     const complete = { ...DEFAULT_GROUP_SETTINGS, ...(settings as Partial<GroupSettings>) };
     validateGroupSettings(complete, 'settings');
-    if (type === UPDATED) return { kind: 'updated', name, settings: complete, ...annotation };
+    if (type === UPDATED) return { kind: 'updated', name, settings: complete, ...optional };
     if (type !== CREATED) return null;
     validateGroupSource(source as GroupSource, 'source');
-    const definition = { name, source: source as GroupSource, settings: complete, id, ...annotation };
+    const definition = { name, source: source as GroupSource, settings: complete, id, ...optional };
     const { aclNames } = others;
     if (aclNames === undefined) return { kind: 'created', definition };
     return isTexts(aclNames) ? { kind: 'created', definition: { ...definition, aclNames } } : null;

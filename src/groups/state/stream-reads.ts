@@ -3,7 +3,7 @@
  */
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import type { EventBatch, EventPipeline, ReadConsistency } from '../../pipeline/event-pipeline.ts';
+import type { EventBatch, EventPipeline, ReadConsistency, StreamRead } from '../../pipeline/event-pipeline.ts';
 import { wireEvents } from '../wire-events.ts';
 
 /** Sees everything that was acknowledged. */
@@ -34,13 +34,27 @@ export async function* streamEvents(
 }
 
 /** The last event of a stream; null when the stream does not exist. */
-export async function lastEvent(
+export function lastEvent(
   pipeline: EventPipeline,
   streamId: string,
   signal: AbortSignal,
   consistency = LINEARIZABLE,
 ): Promise<RecordedEvent | null> {
-  const read = { streamId, direction: 'backwards', fromRevision: null, limit: 1, consistency } as const;
+  return oneEvent(pipeline, { streamId, direction: 'backwards', fromRevision: null, limit: 1, consistency }, signal);
+}
+
+/** The first event of a stream at or after a revision that it has reached; null: there is none. */
+export function eventFrom(
+  pipeline: EventPipeline,
+  streamId: string,
+  fromRevision: number,
+  signal: AbortSignal,
+  consistency = LINEARIZABLE,
+): Promise<RecordedEvent | null> {
+  return oneEvent(pipeline, { streamId, direction: 'forwards', fromRevision, limit: 1, consistency }, signal);
+}
+
+async function oneEvent(pipeline: EventPipeline, read: StreamRead, signal: AbortSignal): Promise<RecordedEvent | null> {
   try {
     for await (const event of decoded(pipeline.readStream(read, signal))) return event;
   } catch (error) {

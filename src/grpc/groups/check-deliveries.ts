@@ -1,6 +1,7 @@
 /**
  * Withholds events from a consumer whose user may not read them.
  */
+import { isStoreError } from '../../domain/errors.ts';
 import type { Dispatched } from '../../groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../groups/group-consumer.ts';
 import type { ServedCall } from '../access/identified-call.ts';
@@ -15,9 +16,11 @@ export async function checkDeliveries(
   if (admitted === null) return;
   try {
     await admitted.groups.checkEvents(group, () => new Set(dispatched.map(({ streamId }) => streamId)));
+    consumer.mayRead();
   } catch (error) {
     // The consumer has not seen them, so this does not count as an attempt.
-    consumer.leave(true);
+    if (isStoreError(error) && error.is('PERMISSION_DENIED')) consumer.mayNotRead(error.message);
+    else consumer.leave(true);
     throw error;
   }
 }

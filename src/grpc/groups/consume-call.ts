@@ -9,6 +9,7 @@ import type { GroupConsumer } from '../../groups/group-consumer.ts';
 import { ConsumeResponse } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { CallContext } from '../call-context.ts';
 import { ServerCall } from '../server-call.ts';
+import { admitConsumer } from './admit-consumer.ts';
 import { checkDeliveries } from './check-deliveries.ts';
 import { encodeDeliveries, readConsume } from './consume-messages.ts';
 import type { ConsumerRequest } from './consume-messages.ts';
@@ -60,7 +61,7 @@ export class ConsumeCall extends ServerCall {
     this.#joining = true;
     try {
       const { signal } = this;
-      await this.admitted?.consumes(request.group, await this.#groups.source(request.group), (error) => {
+      await admitConsumer(this, this.#groups, request.group, (error) => {
         this.fail(error);
       });
       const consumer = await this.#groups.join(request.group, request.consumer);

@@ -112,6 +112,10 @@ function changedSettings(message: SettingsMessage | undefined): SettingsChange {
       tagPrefix: message.tagPrefix ?? before.tagPrefix,
     };
     validateGroupSettings(settings, 'settings');
+    if (settings.strategy !== 'by-tag' && settings.tagPrefix !== '' && settings.tagPrefix !== before.tagPrefix) {
+      const problem = `has no effect with the strategy ${settings.strategy}`;
+      throw invalidArgument('settings.tag_prefix', problem, 'a prefix only with by-tag');
+    }
     return settings;
   };
 }

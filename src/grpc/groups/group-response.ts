@@ -24,7 +24,7 @@ export function encodeGroups({ groups, more }: { groups: readonly GroupStatus[];
   return ListGroupsResponse.encode({ groups: groups.map(groupMessage), more }).finish();
 }
 
-function groupMessage({ definition, consumers, settledUntil, ...counts }: GroupStatus): ConsumerGroup {
+function groupMessage({ definition, consumers, settledUntil, stall, ...counts }: GroupStatus): ConsumerGroup {
   return {
     ...counts,
     name: definition.name,
@@ -32,6 +32,7 @@ function groupMessage({ definition, consumers, settledUntil, ...counts }: GroupS
     settings: settingsMessage(definition.settings),
     consumers: consumers.map((consumer) => ({ ...consumer })),
     settledUntil: settledUntil ?? undefined,
+    stall: stall ?? undefined,
   };
 }
 

@@ -48,7 +48,7 @@ export function readSelection(message: Uint8Array): SelectedEvents {
 export function encodeParked({ events, more }: ParkedPage): Uint8Array {
   return ListParkedResponse.encode({
     more,
-    events: events.map(({ parked: { id, attempts, reason, parkedAt }, content }) => {
+    events: events.map(({ parked: { id, attempts, parkedAt }, reason, content }) => {
       return { id, attempts, reason, parkedAt, event: content === null ? undefined : RecordedEvent.decode(content) };
     }),
   }).finish();

@@ -11,7 +11,9 @@ import { invalidArgument } from '../../domain/validate-text.ts';
 import type { ConsumerGroups } from '../../groups/consumer-groups.ts';
 import type { Refusal } from '../../groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../groups/group-consumer.ts';
+import { CONSUMERS_QUEUE } from '../../groups/group-runner.ts';
 import type { CallContext } from '../../grpc/call-context.ts';
+import { admitConsumer } from '../../grpc/groups/admit-consumer.ts';
 import { checkDeliveries } from '../../grpc/groups/check-deliveries.ts';
 import { ServerCall } from '../../grpc/server-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
@@ -27,9 +29,9 @@ import { derivedFilter } from '../read/derived-stream.ts';
 import type { EventForm } from '../read/links.ts';
 import { readUuid } from '../uuid.ts';
 import { confirmation, encodeDelivery } from './consumer-answers.ts';
-import { findGroup } from './find-group.ts';
+import { groupName } from './find-group.ts';
 import { subscriptionDropped, tooManySubscribers } from './group-failures.ts';
-import { readAnnotation } from './group-settings.ts';
+import { settingsInEffect } from './group-settings.ts';
 import { nameOf, readTarget } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 import { HeldEvents } from './held-events.ts';
@@ -119,13 +121,12 @@ class ConsumerCall extends ServerCall {
     try {
       const { signal } = this;
       const target = readTarget(options.streamOption, options.groupName);
-      const name = await findGroup(this.#groups, target, 'group-consume', this);
-      const { definition } = await this.#groups.status(name, signal);
-      await this.admitted?.consumes(name, definition.source, (error) => {
+      const name = await groupName(this.#groups, target);
+      await admitConsumer(this, this.#groups, name, (error) => {
         this.fail(error);
       });
-      const { settings } = readAnnotation(definition.annotation, definition.settings);
-      const consumer = await this.#joinGroup(definition.name, target);
+      const consumer = await this.#joinGroup(name, target);
+      const { definition } = consumer;
       if (signal.aborted) {
         consumer.leave(true);
         return;
@@ -136,7 +137,8 @@ class ConsumerCall extends ServerCall {
       signal.addEventListener('abort', leave, { once: true });
       const structured = options.uuidOption?.content?.$case === 'structured';
       const derived = definition.source.kind === 'all' && derivedFilter(target.stream) !== null ? target.stream : null;
-      const joined = { consumer, target, form: { structured, derived, resolveLinks: settings.resolveLinks } };
+      const { resolveLinks } = settingsInEffect(definition);
+      const joined = { consumer, target, form: { structured, derived, resolveLinks } };
       this.#joined = joined;
       void this.#deliver(joined);
       if (this.#halfClosed) {
@@ -155,7 +157,8 @@ class ConsumerCall extends ServerCall {
     try {
       return await this.#groups.join(name, (this.header(CONNECTION_NAME) ?? '').slice(0, NAME_LENGTH_MAX));
     } catch (error) {
-      throw isStoreError(error) && error.is('OVERLOADED') ? tooManySubscribers(target) : error;
+      const isFull = isStoreError(error) && error.is('OVERLOADED') && error.details.queue === CONSUMERS_QUEUE;
+      throw isFull ? tooManySubscribers(target) : error;
     }
   }
 

@@ -2,22 +2,23 @@
  * What clients of this protocol see of a consumer group.
  */
 import type { GroupStatus } from '../../groups/group-status.ts';
+import type { GroupDefinition } from '../../groups/state/records.ts';
 import type { SubscriptionInfo } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { writePosition } from '../position.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
-import { readAnnotation } from './group-settings.ts';
+import { annotatedStart, settingsInEffect } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
 
-/** `lastPlace`: the last revision of its stream, or the last position; null: there is none. */
+/** `lastPlace`: that of the last event of its source; null: there is none. */
 export function subscriptionInfo(status: GroupStatus, lastPlace: number | null): SubscriptionInfo {
-  const { definition, consumers, inFlight, delayed, parked, lagEvents, settledUntil } = status;
+  const { definition, consumers, inFlight, delayed, parked, lagEvents, stall } = status;
   const { stream, group } = targetOf(definition.name, definition.source);
-  const { settings, startFrom } = readAnnotation(definition.annotation, definition.settings);
+  const settings = settingsInEffect(definition);
   const place = (at: number | null): string => (at === null ? '' : printPlace(stream, at));
   return {
     eventSource: stream,
     groupName: group,
-    status: 'Live',
+    status: stall === null ? 'Live' : `Stalled (${stall.reason}): ${stall.message}`,
     connections: consumers.map((consumer) => ({
       from: '',
       username: '',
@@ -32,10 +33,10 @@ export function subscriptionInfo(status: GroupStatus, lastPlace: number | null):
     averagePerSecond: 0,
     totalItems: 0n,
     countSinceLastMeasurement: 0n,
-    lastCheckpointedEventPosition: place(settledUntil),
+    lastCheckpointedEventPosition: place(doneUntil(status, lastPlace)),
     lastKnownEventPosition: place(lastPlace),
     resolveLinkTos: settings.resolveLinks,
-    startFrom,
+    startFrom: startInEffect(definition),
     messageTimeoutMilliseconds: settings.messageTimeoutMillis,
     extraStatistics: settings.extraStatistics,
     maxRetryCount: settings.maxRetryCount,
@@ -54,6 +55,22 @@ export function subscriptionInfo(status: GroupStatus, lastPlace: number | null):
     maxSubscriberCount: settings.maxSubscriberCount,
     parkedMessageCount: BigInt(parked),
   };
+}
+
+/**
+ * Clients take the distance from here to the last event for the lag. So it passes over events that
+ * were removed, or that the filter does not match.
+ */
+function doneUntil({ waiting, settledUntil }: GroupStatus, lastPlace: number | null): number | null {
+  const place = Math.max(settledUntil ?? -1, waiting === null ? (lastPlace ?? -1) : waiting.first - 1);
+  return place === -1 ? null : place;
+}
+
+/** Where the consumer group began, as clients read it. */
+export function startInEffect(definition: GroupDefinition): string {
+  const { name, source, startsAfter = null } = definition;
+  const first = startsAfter === null ? 'start' : startsAfter + 1;
+  return annotatedStart(definition) ?? printFirst(targetOf(name, source).stream, first);
 }
 
 /** Where a consumer group begins: with this revision or position, inclusive. */

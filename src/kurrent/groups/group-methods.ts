@@ -28,7 +28,7 @@ import { consumerMethod } from './consumer-call.ts';
 import { findGroup } from './find-group.ts';
 import { groupNotFound } from './group-failures.ts';
 import { subscriptionInfo } from './group-info.ts';
-import { readCreate, readUpdate } from './group-requests.ts';
+import { readCreate, readUpdate, redefinition } from './group-requests.ts';
 import { ALL, nameOf, readTarget, targetOf } from './group-target.ts';
 
 const NO_FIELDS = new Uint8Array(0);
@@ -49,8 +49,10 @@ export function groupMethods(
     update: unary({
       read: readUpdate,
       target: ({ target }) => nameOf(target),
-      run: async ({ target, settings, annotation }, _, call) =>
-        groups.update(await findGroup(groups, target, 'group-admin', call), () => settings, annotation),
+      run: async (asked, _, call) => {
+        const name = await findGroup(groups, asked.target, 'group-admin', call);
+        await groups.redefine(name, redefinition(asked, call.header('user-agent')));
+      },
       encode: noFields,
     }),
     delete: unary({
@@ -140,12 +142,13 @@ async function listed(
       after,
       limits.pageSize,
       signal,
-      async (source) => admitted === null || admitted.groups.may('group-consume', source),
+      async (source, name) =>
+        (stream === null || targetOf(name, source).stream === stream) &&
+        (admitted === null || admitted.groups.may('group-consume', source)),
     );
     for (const status of page.groups) {
-      const { name, source } = status.definition;
-      if (stream === null || targetOf(name, source).stream === stream) found.push(await infoOf(parts, status, signal));
-      after = name;
+      found.push(await infoOf(parts, status, signal));
+      after = status.definition.name;
     }
     if (page.more) continue;
     // Clients expect an error instead of an empty list.
@@ -156,16 +159,10 @@ async function listed(
 
 async function infoOf({ pipeline }: StoreParts, status: GroupStatus, signal: AbortSignal): Promise<Info> {
   const { source } = status.definition;
-  if (source.kind === 'stream') {
-    const last = await lastRevision(pipeline, source.streamId, signal).catch((error: unknown) => {
-      if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return null;
-      throw error;
-    });
-    return subscriptionInfo(status, last);
-  }
-  const read = { direction: 'backwards', from: null, limit: 1, filter: null, includeSystem: true } as const;
-  for await (const { lastPosition } of pipeline.readAll({ ...read, consistency: { kind: 'local' } }, signal)) {
-    return subscriptionInfo(status, lastPosition);
-  }
-  return subscriptionInfo(status, null);
+  if (source.kind === 'all') return subscriptionInfo(status, status.waiting?.last ?? status.settledUntil);
+  const last = await lastRevision(pipeline, source.streamId, signal).catch((error: unknown) => {
+    if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return null;
+    throw error;
+  });
+  return subscriptionInfo(status, last);
 }

@@ -3,10 +3,12 @@
  * two ways: in `stream_option`, or in fields from before there was one.
  */
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { validateGroupSettings, validateGroupSource } from '../../domain/consumer-group.ts';
-import type { GroupSettings, GroupSource } from '../../domain/consumer-group.ts';
+import type { GroupSource } from '../../domain/consumer-group.ts';
 import { invalidArgument, validateInteger } from '../../domain/validate-text.ts';
 import type { GroupStart, NewGroup } from '../../groups/consumer-groups.ts';
+import type { Redefinition } from '../../groups/group-directory.ts';
 import { CreateReq, UpdateReq } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type {
   CreateReq_Options as CreateOptions,
@@ -17,9 +19,10 @@ import { readPosition } from '../position.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
 import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../stream-name.ts';
-import { printFirst } from './group-info.ts';
+import { printFirst, startInEffect } from './group-info.ts';
 import type { FirstPlace } from './group-info.ts';
-import { readSettings, toGroupSettings, writeAnnotation } from './group-settings.ts';
+import { readSettings, settingsInEffect, toGroupSettings, writeAnnotation } from './group-settings.ts';
+import type { SubscriptionSettings } from './group-settings.ts';
 import { ALL, checkTarget, nameOf } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 
@@ -28,7 +31,9 @@ type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'
 /** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of invalid settings. */
 export function readCreate(message: Uint8Array): NewGroup {
   const { options } = decodeRequest(CreateReq, message);
-  const { target, first, settings, annotation } = readOptions(options);
+  const { target, first, given } = readOptions(options);
+  const settings = toGroupSettings(given, null);
+  const annotation = writeAnnotation(given, printFirst(target.stream, first));
   const source = sourceOf(target, options?.streamOption);
   validateGroupSource(source, 'options');
   return { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
@@ -40,19 +45,42 @@ function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']
   return filter === null ? { kind: 'stream', streamId: stream } : { kind: 'all', filter, includeSystem: false };
 }
 
-/** A change of the settings. */
-export interface GroupUpdate {
+/** What a request to create or to update asks for. */
+export interface Asked {
   readonly target: GroupTarget;
-  readonly settings: GroupSettings;
-  readonly annotation: string;
+  readonly first: FirstPlace;
+  readonly given: SubscriptionSettings;
 }
 
 /** Reads an UpdateReq message. Throws like {@link readCreate}. */
-export function readUpdate(message: Uint8Array): GroupUpdate {
+export function readUpdate(message: Uint8Array): Asked {
   return readOptions(decodeRequest(UpdateReq, message).options);
 }
 
-function readOptions(options: CreateOptions | UpdateOptions | undefined): GroupUpdate & { readonly first: FirstPlace } {
+/**
+ * Decides an update. Another start takes effect until the consumer group has begun. After that it
+ * is refused, except for the end, which clients also send when their user names no start.
+ */
+export function redefinition({ target, first, given }: Asked, userAgent: string | null): Redefinition {
+  // The SDK for Go sends the beginning instead of the end, so it may mean either.
+  const isAmbiguous = first === 'start' && userAgent?.includes('grpc-go/') === true;
+  return (definition, hasBegun) => {
+    const [before, asked] = [startInEffect(definition), printFirst(target.stream, first)];
+    const moves = asked !== before && !isAmbiguous && !(hasBegun && first === 'end');
+    if (moves && hasBegun) {
+      const problem = `cannot move the start from ${before} to ${asked}, because the subscription has begun`;
+      throw invalidArgument('options.stream_option', problem, 'the same start; or delete it, and create it again');
+    }
+    const settings = toGroupSettings(given, definition.settings);
+    validateGroupSettings(settings, 'options.settings');
+    const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };
+    if (moves) return { ...update, start: startAt(first, definition.source) };
+    const isSame = isDeepStrictEqual(settingsInEffect({ ...definition, ...update }), settingsInEffect(definition));
+    return isSame ? { settings } : update;
+  };
+}
+
+function readOptions(options: CreateOptions | UpdateOptions | undefined): Asked {
   if (options?.settings === undefined) throw invalidArgument('options.settings', 'must be set');
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- clients still send it
   const { streamOption, streamIdentifier, groupName } = options;
@@ -62,14 +90,10 @@ function readOptions(options: CreateOptions | UpdateOptions | undefined): GroupU
       : readStreamName(streamOption?.$case === 'stream' ? streamOption.stream.streamIdentifier : streamIdentifier);
   const target = checkTarget({ stream, group: groupName });
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- likewise
-  const given = streamOption === undefined ? earlierFirst(options.settings.revision) : firstOf(streamOption);
-  const isPosition = typeof given === 'number' && derivedFilter(stream) !== null;
-  const first = isPosition ? placeOfLink(given) : given;
-  const own = readSettings(options.settings);
-  const settings = toGroupSettings(own);
-  validateGroupSettings(settings, 'options.settings');
-  const annotation = writeAnnotation({ settings: own, startFrom: printFirst(stream, first) });
-  return { target, first, settings, annotation };
+  const named = streamOption === undefined ? earlierFirst(options.settings.revision) : firstOf(streamOption);
+  const isPosition = typeof named === 'number' && derivedFilter(stream) !== null;
+  const first = isPosition ? placeOfLink(named) : named;
+  return { target, first, given: readSettings(options.settings) };
 }
 
 function firstOf(option: NonNullable<StreamOption>): FirstPlace {

@@ -1,10 +1,11 @@
 /**
- * The settings of persistent subscriptions. Some of them mean the same as a setting of a consumer
- * group. All are kept in its annotation, because clients want to read back what they have set.
+ * The settings of persistent subscriptions. Most of them mean the same as a setting of a consumer
+ * group, from which they are read back. The others are kept in its annotation.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { DEFAULT_GROUP_SETTINGS, GROUP_RANGES, HELD_EVENTS_MAX } from '../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupStrategy } from '../../domain/consumer-group.ts';
+import { countText, invalidArgument } from '../../domain/validate-text.ts';
+import type { GroupDefinition } from '../../groups/state/records.ts';
 import { parseObject } from '../../lib/raw-members.ts';
 import { groupFailed } from './group-failures.ts';
 
@@ -23,6 +24,10 @@ const TICKS_PER_MILLI = 10_000n;
  * Minimum timeout: clients acknowledge slightly after theirs, and expect that to be accepted.
  */
 const SHORTEST_TIMEOUT_MILLIS = 1_000;
+
+/** What is in effect for 0, by which clients ask for no limit. */
+const UNLIMITED = DEFAULT_GROUP_SETTINGS.consumersMax;
+const NO_TIMEOUT = GROUP_RANGES.acknowledgeMillis.max;
 
 /** What clients have set, in their own words. */
 export interface SubscriptionSettings {
@@ -58,7 +63,7 @@ export interface SettingsMessage extends Omit<
     | undefined;
 }
 
-/** Throws the error that clients expect when the settings contradict each other. */
+/** Throws INVALID_ARGUMENT, or the error that clients expect when settings contradict each other. */
 export function readSettings(message: SettingsMessage): SubscriptionSettings {
   const { messageTimeout: timeout, checkpointAfter: after, namedConsumerStrategy, consumerStrategy = '' } = message;
   const strategy = consumerStrategy === '' ? (STRATEGY_NAMES[namedConsumerStrategy] ?? '') : consumerStrategy;
@@ -68,6 +73,9 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
     throw groupFailed(
       `the history buffer (${historyBufferSize}) must be larger than the read batch (${readBatchSize})`,
     );
+  }
+  if (message.extraStatistics) {
+    throw invalidArgument('options.settings.extra_statistics', 'is true, but no statistics are measured', 'false');
   }
   return {
     resolveLinks: message.resolveLinks,
@@ -91,80 +99,65 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
   };
 }
 
-/** The settings of the consumer group. Values out of range are clamped. */
-export function toGroupSettings(settings: SubscriptionSettings): GroupSettings {
-  const { messageTimeoutMillis, maxSubscriberCount, strategy } = settings;
-  const consumersMax = within('consumersMax', maxSubscriberCount || DEFAULT_GROUP_SETTINGS.consumersMax);
+/**
+ * The settings of the consumer group. It keeps those of `before` for which clients have no word.
+ * Throws INVALID_ARGUMENT for a value out of range.
+ */
+export function toGroupSettings(settings: SubscriptionSettings, before: GroupSettings | null): GroupSettings {
+  const consumersMax = within('consumersMax', 'max_subscriber_count', settings.maxSubscriberCount || UNLIMITED);
+  const timeout = within('acknowledgeMillis', 'message_timeout_ms', settings.messageTimeoutMillis || NO_TIMEOUT);
+  // Each client says how many events it takes at once.
+  const inFlightMax = Math.min(GROUP_RANGES.inFlightMax.max, Math.floor(HELD_EVENTS_MAX / consumersMax));
   return {
-    ...DEFAULT_GROUP_SETTINGS,
-    strategy: STRATEGIES[strategy] ?? DEFAULT_GROUP_SETTINGS.strategy,
+    ...(before ?? { ...DEFAULT_GROUP_SETTINGS, firstRetryMillis: 0, longestRetryMillis: 0 }),
+    strategy: STRATEGIES[settings.strategy] ?? DEFAULT_GROUP_SETTINGS.strategy,
     consumersMax,
-    // Each client says how many events it takes at once.
-    inFlightMax: within('inFlightMax', Math.floor(HELD_EVENTS_MAX / consumersMax)),
-    acknowledgeMillis: within(
-      'acknowledgeMillis',
-      Math.max(SHORTEST_TIMEOUT_MILLIS, messageTimeoutMillis || GROUP_RANGES.acknowledgeMillis.max),
-    ),
-    retriesMax: within('retriesMax', settings.maxRetryCount),
-    firstRetryMillis: 0,
-    longestRetryMillis: 0,
-    checkpointEvents: within('checkpointEvents', settings.maxCheckpointCount),
-    checkpointMillis: within('checkpointMillis', settings.checkpointAfterMillis),
-    bufferEvents: within('bufferEvents', settings.historyBufferSize),
+    inFlightMax: before?.consumersMax === consumersMax ? before.inFlightMax : inFlightMax,
+    acknowledgeMillis: timeout === before?.acknowledgeMillis ? timeout : Math.max(SHORTEST_TIMEOUT_MILLIS, timeout),
+    retriesMax: within('retriesMax', 'max_retry_count', settings.maxRetryCount),
+    checkpointEvents: within('checkpointEvents', 'max_checkpoint_count', settings.maxCheckpointCount),
+    checkpointMillis: within('checkpointMillis', 'checkpoint_after_ms', settings.checkpointAfterMillis),
+    bufferEvents: within('bufferEvents', 'history_buffer_size', settings.historyBufferSize),
   };
 }
 
-function within(name: keyof GroupNumbers, value: number): number {
+/** Values below the range mean "as little as possible". */
+function within(name: keyof GroupNumbers, field: string, value: number): number {
   const { min, max } = GROUP_RANGES[name];
-  return Math.min(max, Math.max(min, value));
+  if (value >= 0 && value <= max) return Math.max(min, value);
+  throw invalidArgument(`options.settings.${field}`, `is ${countText(value)}`, `0 to ${countText(max)}`);
 }
 
-/** The equivalent settings for a consumer group that another client created. */
-function fromGroupSettings(settings: GroupSettings): SubscriptionSettings {
-  const strategy = Object.keys(STRATEGIES).find((name) => STRATEGIES[name] === settings.strategy);
-  return {
-    resolveLinks: false,
-    extraStatistics: false,
-    messageTimeoutMillis: settings.acknowledgeMillis,
-    maxRetryCount: settings.retriesMax,
-    checkpointAfterMillis: settings.checkpointMillis,
-    minCheckpointCount: 1,
-    maxCheckpointCount: settings.checkpointEvents,
-    maxSubscriberCount: settings.consumersMax,
-    liveBufferSize: settings.bufferEvents,
-    readBatchSize: settings.inFlightMax,
-    historyBufferSize: settings.bufferEvents,
-    strategy: strategy ?? settings.strategy,
-  };
-}
-
-/** What is kept in the annotation. */
-export interface Annotated {
-  readonly settings: SubscriptionSettings;
-  /** Where the consumer group began, as clients read it. */
-  readonly startFrom: string;
-}
-
-/** The annotation of a consumer group. */
-export function writeAnnotation({ settings, startFrom }: Annotated): string {
+/** The annotation of a consumer group. `startFrom`: where it began, as clients read it. */
+export function writeAnnotation(settings: SubscriptionSettings, startFrom: string): string {
   return JSON.stringify({ ...settings, startFrom });
 }
 
-/**
- * Never throws: fields that are missing or of another type are derived from the group's own
- * settings. So are all settings that another client has changed since.
- */
-export function readAnnotation(annotation: string | undefined, own: GroupSettings): Annotated {
-  const found = parseObject(annotation ?? '') ?? {};
-  const derived = fromGroupSettings(own);
-  const members = Object.entries(derived).map(([name, value]) => {
-    const kept = found[name];
-    return [name, typeof kept === typeof value ? kept : value] as const;
-  });
-  const settings = Object.fromEntries(members) as unknown as SubscriptionSettings;
-  const { startFrom: start } = found;
-  const startFrom = typeof start === 'string' ? start : '0';
-  if (isDeepStrictEqual(toGroupSettings(settings), own)) return { settings, startFrom };
-  const { resolveLinks, extraStatistics } = settings;
-  return { settings: { ...derived, resolveLinks, extraStatistics }, startFrom };
+/** The `startFrom` of the annotation; null: another client has created the consumer group. */
+export function annotatedStart({ annotation = '' }: GroupDefinition): string | null {
+  const startFrom = parseObject(annotation)?.['startFrom'];
+  return typeof startFrom === 'string' ? startFrom : null;
+}
+
+/** The settings that are in effect, whichever client has set them. Never throws. */
+export function settingsInEffect({ annotation = '', settings: own }: GroupDefinition): SubscriptionSettings {
+  const kept = parseObject(annotation) ?? {};
+  const hint = (name: keyof SubscriptionSettings, otherwise: number): number =>
+    typeof kept[name] === 'number' ? kept[name] : otherwise;
+  const names = Object.keys(STRATEGIES).filter((name) => STRATEGIES[name] === own.strategy);
+  return {
+    resolveLinks: kept['resolveLinks'] === true,
+    extraStatistics: false,
+    messageTimeoutMillis: own.acknowledgeMillis,
+    maxRetryCount: own.retriesMax,
+    checkpointAfterMillis: own.checkpointMillis,
+    minCheckpointCount: hint('minCheckpointCount', 1),
+    maxCheckpointCount: own.checkpointEvents,
+    maxSubscriberCount: own.consumersMax,
+    liveBufferSize: hint('liveBufferSize', own.bufferEvents),
+    // Clients send it back with an update, which needs a larger history buffer.
+    readBatchSize: Math.min(own.bufferEvents - 1, hint('readBatchSize', own.inFlightMax)),
+    historyBufferSize: own.bufferEvents,
+    strategy: names.find((name) => name === kept['strategy']) ?? names[0] ?? own.strategy,
+  };
 }

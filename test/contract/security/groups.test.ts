@@ -84,6 +84,20 @@ describe('a consumer group', () => {
     await eventually('the event', () => streams.length === 1);
     await admin.access.setRole('consumer', [{ actions: ['group-consume'], streams: 's' }]);
     await expect(ended).rejects.toThrow('needs the action "read"');
+    await eventually('the stall', async () => (await admin.groups.get('g')).stall?.reason === 'rights');
+    expect((await admin.groups.get('g')).stall?.message).toContain('user "consumer"');
+    consume(admin, 'g');
+    await eventually('its end', async () => (await admin.groups.get('g')).stall === null);
+  });
+
+  it('says when no grant would help', async () => {
+    const { admin, user } = await scene();
+    await admin.groups.create('system', { includeSystem: true });
+    await admin.groups.create('acl', { stream: 's' });
+    await admin.setStreamMetadata('s', { acl: { read: ['admin'] } });
+    const consumer = await user('consumer', { actions: ['read', 'group-consume'], streams: '*' });
+    await expect(consume(consumer, 'system').ended).rejects.toThrow('only administrators');
+    await expect(consume(consumer, 'acl').ended).rejects.toThrow('ACL does not name this user');
   });
 
   it('delivers no event that an ACL hides from the consumer, but gives it to others', async () => {
@@ -97,8 +111,11 @@ describe('a consumer group', () => {
     await admin.append('hidden', [EVENT]);
     await expect(ended).rejects.toThrow('needs the action "read" on all events of consumer group "g"');
     expect(streams).toEqual(['open']);
+    const { stall } = await admin.groups.get('g');
+    expect([stall?.reason, stall?.message]).toEqual(['hidden-stream', expect.stringContaining('ACL hides')]);
     const others = consume(admin, 'g');
     await eventually('the hidden event', () => others.streams.includes('hidden'));
+    expect((await admin.groups.get('g')).stall).toBeNull();
   });
 });
 

@@ -11,6 +11,8 @@ import { ByteBudget } from '../../../src/lib/byte-budget.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
+import type { LogFields } from '../../../src/telemetry/logger.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import type { Store } from '../../../src/storage/store.ts';
 import { ANY, eventId, proposed } from '../events.ts';
@@ -24,6 +26,8 @@ export interface GroupsInMemory {
   /** What the consumer groups read and write with. */
   readonly pipeline: EventPipeline;
   readonly memory: ByteBudget;
+  /** The fields of the lines that were logged, with their `level`. */
+  readonly logged: readonly LogFields[];
   /** Awaited before each append of the consumer groups. The append fails if it throws. */
   beforeAppend: (append: Append) => unknown;
   /** Creates a consumer group, by default for the stream `orders`. */
@@ -44,7 +48,10 @@ export async function openGroups(clock = systemClock, storeClock = systemClock):
     return append(asked, aborted);
   };
   const memory = new ByteBudget('consumer groups', 64 * 1024 * 1024);
-  const groups = new ConsumerGroups({ pipeline, store, clock, memory });
+  const logged: LogFields[] = [];
+  const log = (level: string) => (_: string, fields?: LogFields) => void logged.push({ level, ...fields });
+  const logger = { ...silentLogger, warn: log('warn'), info: log('info') };
+  const groups = new ConsumerGroups({ pipeline, store, clock, memory, logger });
   let ids = 0;
   const write = async (stream: StreamAppend): Promise<void> => {
     await append({ streams: [stream], condition: null }, signal);
@@ -54,6 +61,7 @@ export async function openGroups(clock = systemClock, storeClock = systemClock):
     store,
     pipeline,
     memory,
+    logged,
     beforeAppend: () => undefined,
     create: async (name, settings = {}, source = { kind: 'stream', streamId: 'orders' }) => {
       const all = { ...DEFAULT_GROUP_SETTINGS, ...settings };

@@ -67,7 +67,7 @@ it('shows the age of an event that crashed its only consumer', async () => {
   await consumer.next();
   consumer.leave(false);
   // Waits until the consumer group no longer runs.
-  await subject.groups.update('g', (settings) => settings);
+  await subject.groups.update('g', (settings) => ({ ...settings, retriesMax: 1 }));
   const { lagEvents, lagMillis } = await subject.groups.status('g', new AbortController().signal);
   expect(lagEvents).toBe(1);
   expect(lagMillis).toBeGreaterThan(50_000);

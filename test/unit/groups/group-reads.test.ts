@@ -74,7 +74,7 @@ it('read parked events once for all pages', async () => {
   }
   expect(places).toEqual([0, 1, 2, 3, 4, 5]);
   const starts = spy.mock.calls
-    .filter(([read]) => read.streamId === '$group-g-parked')
+    .filter(([read]) => read.streamId === '$group-g-parked' && read.limit === null)
     .map(([read]) => read.fromRevision);
   expect(starts).toEqual([6, 6, 6]);
 });
@@ -144,6 +144,6 @@ it('report the last checkpoint after a run, although local reads do not show it 
   consumer.acknowledge((await consumer.next()).map(({ delivery }) => delivery));
   consumer.leave(true);
   // A change of the settings waits for the end of the run.
-  await subject.groups.update('g', (settings) => settings);
+  await subject.groups.update('g', (settings) => ({ ...settings, retriesMax: 1 }));
   expect(await subject.groups.status('g', signal)).toMatchObject({ settledUntil: 0, lagEvents: 0 });
 });

@@ -113,7 +113,7 @@ export interface GroupSource_AllSource {
 export interface GroupSettings {
   /** See GroupStrategy. */
   strategy: GroupStrategy;
-  /** For BY_TAG: an event is ordered by its first tag with this prefix, for example "customer:". */
+  /** Only for BY_TAG: an event is ordered by its first tag with this prefix, for example "customer:". */
   tagPrefix?:
     | string
     | undefined;
@@ -267,13 +267,25 @@ export interface ConsumerGroup {
   parked: number;
   /** Redeliveries since the consumer group last started to run. It runs while it has consumers. */
   redeliveries: number;
-  /**
-   * Events that are not settled. An upper bound: while the consumer group catches up, events that its
-   * filter does not match count too.
-   */
+  /** Events that the consumer group still has to handle. */
   lagEvents: number;
   /** Age of the oldest event that is not known to be settled. 0: there is none. */
   lagMillis: number;
+  /**
+   * Whether there was no time to count all events, so that lag_events may be too high. The next call
+   * counts on.
+   */
+  lagIsUpperBound: boolean;
+  /** Not set: the consumer group can go on. */
+  stall: GroupStall | undefined;
+}
+
+/** Why a consumer group cannot go on. */
+export interface GroupStall {
+  /** "parked-limit", "postponed-limit", "rights", "hidden-stream" or "source". More may be added. */
+  reason: string;
+  /** What happened and what to do, for people. */
+  message: string;
 }
 
 /** A consumer of a consumer group. */
@@ -1228,6 +1240,8 @@ function createBaseConsumerGroup(): ConsumerGroup {
     redeliveries: 0,
     lagEvents: 0,
     lagMillis: 0,
+    lagIsUpperBound: false,
+    stall: undefined,
   };
 }
 
@@ -1265,6 +1279,12 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
     }
     if (message.lagMillis !== 0) {
       writer.uint32(88).uint64(message.lagMillis);
+    }
+    if (message.lagIsUpperBound !== false) {
+      writer.uint32(96).bool(message.lagIsUpperBound);
+    }
+    if (message.stall !== undefined) {
+      GroupStall.encode(message.stall, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -1368,6 +1388,79 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
             }
 
             message.lagMillis = longToNumber(reader.uint64());
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.lagIsUpperBound = reader.bool();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.stall = GroupStall.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGroupStall(): GroupStall {
+  return { reason: "", message: "" };
+}
+
+export const GroupStall: MessageFns<GroupStall> = {
+  encode(message: GroupStall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.reason !== "") {
+      writer.uint32(10).string(message.reason);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupStall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupStall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
             continue;
           }
         }
@@ -2583,7 +2676,10 @@ export const ConsumerGroupsService = {
     responseSerialize: (value: CreateGroupResponse): Buffer => Buffer.from(CreateGroupResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateGroupResponse => CreateGroupResponse.decode(value),
   },
-  /** Changes settings. The consumers are disconnected with UNAVAILABLE, and connect again. */
+  /**
+   * Changes settings. If any of them changes, the consumers are disconnected with UNAVAILABLE, and
+   * connect again.
+   */
   updateGroup: {
     path: "/graveyar.v1.ConsumerGroups/UpdateGroup" as const,
     requestStream: false as const,
@@ -2677,7 +2773,10 @@ export const ConsumerGroupsService = {
 export interface ConsumerGroupsServer extends UntypedServiceImplementation {
   /** Creates a consumer group. GROUP_EXISTS when its name is taken. Safe to repeat with the same id. */
   createGroup: handleUnaryCall<CreateGroupRequest, CreateGroupResponse>;
-  /** Changes settings. The consumers are disconnected with UNAVAILABLE, and connect again. */
+  /**
+   * Changes settings. If any of them changes, the consumers are disconnected with UNAVAILABLE, and
+   * connect again.
+   */
   updateGroup: handleUnaryCall<UpdateGroupRequest, UpdateGroupResponse>;
   /** Deletes a consumer group, its checkpoint and its parked events. Succeeds if it does not exist. */
   deleteGroup: handleUnaryCall<DeleteGroupRequest, DeleteGroupResponse>;
@@ -2719,7 +2818,10 @@ export interface ConsumerGroupsClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateGroupResponse) => void,
   ): ClientUnaryCall;
-  /** Changes settings. The consumers are disconnected with UNAVAILABLE, and connect again. */
+  /**
+   * Changes settings. If any of them changes, the consumers are disconnected with UNAVAILABLE, and
+   * connect again.
+   */
   updateGroup(
     request: UpdateGroupRequest,
     callback: (error: ServiceError | null, response: UpdateGroupResponse) => void,

@@ -1,0 +1,37 @@
+/**
+ * Counts of the events that a consumer group still has to handle. Pure.
+ */
+import type { SourceEvent } from '../dispatch/entry.ts';
+
+/** Some events that wait. */
+export interface Tally {
+  readonly count: number;
+  /** Their lowest and highest place. Without events: Infinity and -1. */
+  readonly first: number;
+  readonly last: number;
+  /** When the oldest was created, in microseconds since the epoch; Infinity: unknown or none. */
+  readonly oldest: number;
+  /** False: there may be fewer events, between the same places. */
+  readonly isExact: boolean;
+}
+
+/** No events. */
+export const NO_EVENTS: Tally = { count: 0, first: Infinity, last: -1, oldest: Infinity, isExact: true };
+
+/** The tally of events that were read, in ascending order. */
+export function tallyOf(events: readonly Pick<SourceEvent, 'place' | 'createdAt'>[]): Tally {
+  const [first, last] = [events[0], events.at(-1)];
+  if (first === undefined || last === undefined) return NO_EVENTS;
+  return { count: events.length, first: first.place, last: last.place, oldest: first.createdAt, isExact: true };
+}
+
+/** The events of both, which have none in common. */
+export function sum(a: Tally, b: Tally): Tally {
+  return {
+    count: a.count + b.count,
+    first: Math.min(a.first, b.first),
+    last: Math.max(a.last, b.last),
+    oldest: Math.min(a.oldest, b.oldest),
+    isExact: a.isExact && b.isExact,
+  };
+}

@@ -1,0 +1,153 @@
+// Each setting of a persistent subscription takes effect or is refused, and its info is true.
+import { expect, it } from 'vitest';
+import { readUpdate, redefinition } from '../../../src/kurrent/groups/group-requests.ts';
+import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
+import { eventually } from '../../support/eventually.ts';
+import { compatibleService } from '../../support/kurrent/compatible-service.ts';
+import { streamSettings } from '../../support/kurrent/node-groups.ts';
+import type { SdkDelivery, SdkGroupInfo, SdkGroups } from '../../support/kurrent/node-groups.ts';
+import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { encodeFields } from '../../support/kurrent/sample-calls.ts';
+
+const sdk = await loadSdk('@kurrent/kurrentdb-client');
+type Settings = Readonly<Record<string, unknown>>;
+
+async function scene(stream = 's') {
+  const service = await compatibleService();
+  const client = sdkClient(sdk, service.address) as SdkGroups;
+  const own = service.client();
+  return {
+    client,
+    own,
+    append: (streamId: string, count: number) =>
+      own.append(
+        streamId,
+        Array.from({ length: count }, () => ({ type: 't' })),
+      ),
+    create: (settings: Settings = {}) =>
+      client.createPersistentSubscriptionToStream(stream, 'g', streamSettings(sdk, settings)),
+    update: (settings: Settings = {}) =>
+      client.updatePersistentSubscriptionToStream(stream, 'g', streamSettings(sdk, settings)),
+    info: (): Promise<SdkGroupInfo> => client.getPersistentSubscriptionToStreamInfo(stream, 'g'),
+    /** Acknowledges all that it gets. */
+    consume: () => {
+      const consumer = client.subscribeToPersistentSubscriptionToStream(stream, 'g');
+      const [revisions, failures]: [number[], unknown[]] = [[], []];
+      consumer.on('error', (error: unknown) => void failures.push(error));
+      consumer.on('data', (delivery: SdkDelivery) => {
+        revisions.push(Number(delivery.event?.revision));
+        void consumer.ack(delivery);
+      });
+      return { revisions, failures, stop: () => consumer.unsubscribe() };
+    },
+  };
+}
+
+it('the start moves until the subscription has begun', async () => {
+  const { own, append, create, update, info, consume } = await scene();
+  await append('s', 5);
+  await create({ startFrom: 'start' });
+  for (const [startFrom, lagEvents] of [['end', 0] as const, ['start', 5] as const, [3n, 2] as const]) {
+    await update({ startFrom });
+    expect((await info()).settings).toMatchObject({ startFrom });
+    expect(await own.groups.get('s::g')).toMatchObject({ lagEvents });
+  }
+  const { revisions, stop } = consume();
+  await eventually('two events', () => revisions.length === 2);
+  expect(revisions).toEqual([3, 4]);
+  for (const startFrom of ['start', 1n]) await expect(update({ startFrom })).rejects.toThrow('has begun');
+  await stop();
+  // The default of the SDK, which must not skip events.
+  await update({ maxRetryCount: 3 });
+  expect((await info()).settings).toMatchObject({ startFrom: 3n, maxRetryCount: 3 });
+});
+
+it('the same start "end" again skips no event', async () => {
+  const { own, append, create, update } = await scene();
+  await create();
+  await append('s', 2);
+  await update({ maxRetryCount: 3 });
+  expect(await own.groups.get('s::g')).toMatchObject({ lagEvents: 2 });
+});
+
+it('the start that the SDK for Go sends by default moves nothing', () => {
+  const request = encodeFields({ 1: { 4: { 1: { 3: 's' }, 3: {} }, 2: 'g', 3: { 11: 20, 12: 500 } } });
+  const source = { kind: 'stream', streamId: 's' } as const;
+  const definition = { name: 's::g', id: '', source, settings: DEFAULT_GROUP_SETTINGS, startsAfter: 7 };
+  const from = (userAgent: string) => redefinition(readUpdate(request), userAgent);
+  for (const hasBegun of [false, true]) expect(from('grpc-go/1.71.0')(definition, hasBegun).start).toBeUndefined();
+  expect(from('grpc-node-js/1.14.0')(definition, false).start).toEqual({ kind: 'beginning' });
+});
+
+it('an update that changes nothing, or is refused, drops no consumer', async () => {
+  const { own, append, create, update, consume } = await scene();
+  await create({ startFrom: 'start' });
+  const { revisions, failures, stop } = consume();
+  await append('s', 1);
+  await eventually('an event', () => revisions.length === 1);
+  await update({ startFrom: 'start' });
+  await update();
+  await own.groups.update('s::g', { retriesMax: 10 });
+  await expect(update({ startFrom: 9n })).rejects.toThrow('has begun');
+  await expect(own.groups.update('s::g', { tagPrefix: 'a' })).rejects.toMatchObject({ field: 'settings.tag_prefix' });
+  await append('s', 1);
+  await eventually('the next event', () => revisions.length === 2);
+  expect(failures).toEqual([]);
+  await stop();
+});
+
+it('values up to the limits take effect, and larger ones are refused', async () => {
+  const { create, update, info } = await scene();
+  const limits = [
+    ['messageTimeout', 'message_timeout_ms', 3_600_000],
+    ['maxRetryCount', 'max_retry_count', 1_000],
+    ['checkPointAfter', 'checkpoint_after_ms', 60_000],
+    ['checkPointUpperBound', 'max_checkpoint_count', 100_000],
+    ['maxSubscriberCount', 'max_subscriber_count', 1_000],
+    ['historyBufferSize', 'history_buffer_size', 10_000],
+  ] as const;
+  for (const [name, field, max] of limits) await expect(create({ [name]: max + 1 })).rejects.toThrow(field);
+  await expect(create({ extraStatistics: true })).rejects.toThrow('extra_statistics');
+  await create({ messageTimeout: 1, checkPointAfter: 0 });
+  expect((await info()).settings).toMatchObject({
+    messageTimeout: 1_000,
+    checkPointAfter: 100,
+    maxSubscriberCount: 100,
+  });
+  for (const [name, field, max] of limits) {
+    await expect(update({ [name]: max + 1 })).rejects.toThrow(field);
+    await update({ [name]: max });
+    expect((await info()).settings).toMatchObject({ [name]: max });
+  }
+});
+
+it('a consumer group of our own API shows its start, and keeps the settings that clients have no word for', async () => {
+  const { client, own, append, update, info } = await scene();
+  await append('s', 3);
+  await own.groups.create('g', { stream: 's', after: 1, settings: { firstRetryMillis: 7, parkedPolicy: 'hold' } });
+  await own.groups.create('all');
+  expect((await client.getPersistentSubscriptionToAllInfo('all')).settings).toMatchObject({ startFrom: 'start' });
+  const { settings: before } = await own.groups.get('g');
+  const { settings } = await info();
+  expect(settings).toMatchObject({ startFrom: 2n });
+  await update({ ...settings, maxRetryCount: 3 });
+  expect((await own.groups.get('g')).settings).toEqual({ ...before, retriesMax: 3 });
+});
+
+it('other categories are no backlog', async () => {
+  const { append, create, info, consume } = await scene('$ce-order');
+  const backlog = async (): Promise<number> => {
+    const { stats } = await info();
+    return Number(stats['lastKnownEventRevision']) - Number(stats['lastCheckpointedEventRevision']);
+  };
+  await append('order-1', 3);
+  await create({ startFrom: 'start' });
+  const { stop } = consume();
+  await eventually('no backlog', async () => (await backlog()) === 0);
+  await stop();
+  await append('sensor-1', 50);
+  expect(await backlog()).toBe(0);
+  await append('order-1', 2);
+  await append('sensor-1', 50);
+  expect(await backlog()).toBe(2);
+});

@@ -35,8 +35,8 @@ export function writeVarint(target: Uint8Array, at: number, value: number): numb
 const VARINT_BYTES_MAX = 10;
 
 /**
- * Reads the varint at the cursor, and moves the cursor behind it. Throws a RangeError unless it is a
- * safe integer that ends before `end`.
+ * Reads the varint at the cursor, and moves the cursor behind it. Throws a RangeError unless it is
+ * a safe integer that ends before `end`.
  */
 export function takeVarint(cursor: { pos: number }, bytes: Uint8Array, end: number): number {
   let value = 0;

@@ -67,18 +67,18 @@ export async function* batchesOf(
   from: number,
   isFull: (last: PageItem, bytes: number) => boolean,
 ): AsyncGenerator<readonly PageItem[]> {
-  let batch: PageItem[] = [];
+  let collected: PageItem[] = [];
   let bytes = 0;
   for await (const items of source.records(from)) {
     for (const item of items) {
-      batch.push(item);
+      collected.push(item);
       bytes += item.bytes.length;
       if (!isFull(item, bytes)) continue;
-      yield batch;
-      [batch, bytes] = [[], 0];
+      yield collected;
+      [collected, bytes] = [[], 0];
     }
   }
-  if (batch.length > 0) yield batch;
+  if (collected.length > 0) yield collected;
 }
 
 function partOf(item: PageItem, from: number, to: number): PageItem {

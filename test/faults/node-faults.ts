@@ -108,8 +108,8 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'snapshot-lacks-last-record',
     mistake: 'the last records of a snapshot are not sent',
-    find: 'if (batch.length > 0) yield batch;',
-    replace: 'if (batch.length > 1) yield batch.slice(0, -1);',
+    find: 'if (collected.length > 0) yield collected;',
+    replace: 'if (collected.length > 1) yield collected.slice(0, -1);',
     caughtBy: whole(200),
   },
   {

@@ -148,9 +148,9 @@ export interface EventPipeline {
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]>;
 
   /**
-   * Rejects with STREAM_NOT_FOUND when the stream has no events, and with BEYOND_END when a
-   * forwards read begins after the stream's next revision. A batch is read only when the caller
-   * asks for it.
+   * Rejects with STREAM_NOT_FOUND when the stream has no events. A forwards read that begins after
+   * the stream's next revision is empty, or rejects with BEYOND_END if it names a store. A batch is
+   * read only when the caller asks for it.
    */
   readStream(read: StreamRead, signal: AbortSignal): AsyncIterable<EventBatch>;
 

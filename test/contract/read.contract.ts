@@ -145,8 +145,7 @@ export function readContract(name: string, open: () => Promise<ReadSubject>): vo
           const error = await refused(all(from(requested)), 'BEYOND_END');
           expect(error.details).toEqual({ streamId: null, requested, end });
         }
-        const error = await refused(stream({ fromRevision: 6, consistency }), 'BEYOND_END');
-        expect(error.details).toEqual({ streamId: ORDERS, requested: 6, end: 5 });
+        expect(await stream({ fromRevision: 6, consistency })).toEqual([]);
       }
       const last = await all({ from: { kind: 'position', position: end + 5 }, direction: 'backwards', limit: 1 });
       expect(last.map((event) => event.position)).toEqual([end - 1]);

@@ -42,7 +42,7 @@ export async function* readAnswers(
   const subject = subjectOf(read.streamId);
   try {
     if (subject === null) {
-      for await (const batch of untilEnd(pipeline.readStream(read, signal))) yield* answers.encode(batch);
+      for await (const batch of pipeline.readStream(read, signal)) yield* answers.encode(batch);
     } else {
       // Checks the permission, and whether the stream is tombstoned.
       const document = await pipeline.metadata(subject, read.consistency, signal);
@@ -64,7 +64,7 @@ async function* metadataAnswers(
   signal: AbortSignal,
 ): Answers {
   const form = { ...request, resolveLinks: false };
-  for await (const { wire } of untilEnd(unguarded.readStream(request.read, signal))) {
+  for await (const { wire } of unguarded.readStream(request.read, signal)) {
     for (const { event } of wireEvents(wire)) {
       const shown = isLive ? withoutDeletion(event) : event;
       yield answer({ $case: 'event', event: await resolvedEvent(shown, form, unguarded, signal) });

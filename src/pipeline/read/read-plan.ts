@@ -4,7 +4,7 @@
  */
 import { compileFilter } from '../../domain/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/compiled-filter.ts';
-import { StoreError } from '../../domain/errors.ts';
+import { isStoreError, StoreError } from '../../domain/errors.ts';
 import type { Store } from '../../storage/store.ts';
 import type { AllRead, StreamRead } from '../event-pipeline.ts';
 import { awaitPositions, awaitRevisions } from './consistency.ts';
@@ -14,8 +14,8 @@ import type { ScanPlan } from './scan.ts';
 
 /**
  * Resolves to null when there is nothing to read. Rejects with STREAM_NOT_FOUND when the stream has
- * no events, with BEYOND_END when a forwards read begins after the stream's next revision, and like
- * {@link awaitRevisions} when this member cannot determine that.
+ * no events, with BEYOND_END when a forwards read that names a store begins after the stream's next
+ * revision, and like {@link awaitRevisions} when this member cannot determine that.
  */
 export async function planStreamRead(
   parts: ConsistencyParts,
@@ -27,7 +27,13 @@ export async function planStreamRead(
   const backwards = direction === 'backwards';
   let lastRevision = await lastRevisionOf(store, streamId);
   if (!backwards && fromRevision !== null && fromRevision > lastRevision + 1) {
-    await awaitRevisions(parts, streamId, fromRevision, fromRevision, signal);
+    try {
+      await awaitRevisions(parts, streamId, fromRevision, fromRevision, signal);
+    } catch (error) {
+      // Only a caller that names a store says that it has seen the revision. Others turn pages.
+      if (read.store === undefined && isStoreError(error) && error.is('BEYOND_END')) return null;
+      throw error;
+    }
     lastRevision = await lastRevisionOf(store, streamId);
   }
   // The store finds the end itself: by then, a maximum count may have removed `lastRevision`.

@@ -63,6 +63,18 @@ describe('a subscription', () => {
     expect(await client.readAll({ from: 1, store: identity }).toArray()).toHaveLength(1);
   });
 
+  it('makes a read beyond the end of a stream fail, which is otherwise empty', async () => {
+    const service = await store();
+    const client = service.client();
+    await client.append('s', [{ type: 'a' }]);
+    const { identity } = service.pipeline;
+    if (identity === null) throw new Error('a store in memory has an identity');
+    expect(await client.readStream('s', { from: 2 }).toArray()).toEqual([]);
+    expect(await client.readStream('s', { from: 1, store: identity }).toArray()).toEqual([]);
+    const read = client.readStream('s', { from: 2, store: identity }).toArray();
+    await expect(read).rejects.toMatchObject({ code: 'BEYOND_END', streamId: 's', requested: 2, end: 1 });
+  });
+
   it('is rejected after a position that the store has not reached', async () => {
     const client = (await store()).client();
     await client.append('s', [{ type: 'a' }]);

@@ -376,7 +376,8 @@ export interface ReadStreamRequest {
   direction: Direction;
   /**
    * The first revision to read. Not set: the stream's first event (forwards) or last one
-   * (backwards). BEYOND_END when a forwards read starts after the next revision.
+   * (backwards). A forwards read that starts after the next revision is empty, or fails with
+   * BEYOND_END if `store` is set.
    */
   fromRevision?:
     | number
@@ -421,7 +422,7 @@ export interface ReadAllRequest {
   store:
     | StoreIdentity
     | undefined;
-  /** Whether to return events of system streams, whose ids begin with "$". */
+  /** Whether to return events of system streams, such as "$users". */
   includeSystem: boolean;
 }
 
@@ -470,7 +471,7 @@ export interface SubscribeRequest_AllTarget {
   filter:
     | Filter
     | undefined;
-  /** Whether to send events of system streams, whose ids begin with "$". */
+  /** Whether to send events of system streams, such as "$users". */
   includeSystem: boolean;
   /** Where to start. Not set: at the store's first event. */
   start:
@@ -564,8 +565,8 @@ export interface SubscribeResponse_Checkpoint {
 /** Lists streams. */
 export interface ListStreamsRequest {
   /**
-   * Only streams whose id begins with this. Empty: all streams except system streams, whose ids
-   * begin with "$".
+   * Only streams whose id begins with this. Empty: all streams except system streams, such as
+   * "$users".
    */
   prefix: string;
   /** Maximum number of streams, up to 1,000. 0: 100. */

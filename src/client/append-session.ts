@@ -91,10 +91,10 @@ export class AppendSession {
     this.#caller = caller;
     this.#backoff = new Backoff(caller.settings.backoff);
     checkOptions(options, 'options');
-    const { window = 256, queue = 10_000 } = options;
-    const requests = checkWhole(window, 'window', 1);
+    const [window, queue] = [options.window ?? 256, options.queue ?? 10_000];
+    const requests = window === Infinity ? window : checkWhole(window, 'window', 1);
     this.#queue = new RequestWindow({ requests, bytes: WINDOW_BYTES }, ({ append }) => append.length);
-    this.#capacity = requests + checkWhole(queue, 'queue');
+    this.#capacity = requests + (queue === Infinity ? queue : checkWhole(queue, 'queue'));
   }
 
   /**

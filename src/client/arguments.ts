@@ -39,6 +39,34 @@ export function checkOptionalWhole(value: unknown, field: string, min = 0): numb
   return value === undefined ? undefined : checkWhole(value, field, min);
 }
 
+/**
+ * A bigint or decimal digits as a number, as SQL drivers and HTTP headers deliver revisions and
+ * positions. Any other value is returned unchanged, for the check that follows.
+ */
+export function asNumber<T>(value: T): T | number {
+  const isDigits = typeof value === 'bigint' || (typeof value === 'string' && /^\d+$/u.test(value));
+  return isDigits && Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}
+
+/** A Set or another iterable object as an array. Any other value is returned unchanged. */
+export function asArray(value: unknown): unknown {
+  const isIterable = typeof value === 'object' && value !== null && Symbol.iterator in value;
+  return isIterable ? [...(value as Iterable<unknown>)] : value;
+}
+
+/**
+ * Validates an object that may carry keys of the application. `lookalikes` has a pattern for each
+ * of our keys. A key that matches it is refused as misspelt, unless our key is there too.
+ */
+export function checkSpelling(value: unknown, lookalikes: Readonly<Record<string, RegExp>>, field: string): void {
+  const known = Object.keys(lookalikes);
+  checkObject(value, field);
+  const given = value as Readonly<Record<string, unknown>>;
+  const missing = Object.entries(lookalikes).filter(([key]) => given[key] === undefined);
+  const others = Object.keys(given).filter((key) => !missing.some(([, pattern]) => pattern.test(key)));
+  checkKeys(value, known, field, others);
+}
+
 /** Milliseconds. Infinity means no limit; undefined is allowed. */
 export function checkMillis(value: unknown, field: string): void {
   if (value === undefined || (typeof value === 'number' && value >= 0)) return;
@@ -84,12 +112,18 @@ export function checkObject(value: unknown, field: string): void {
  * An object with no other keys than these. For objects in which a missing key means "all" or "no
  * limit", so that a misspelt one must not be ignored.
  */
-export function checkKeys(value: unknown, keys: readonly string[], field: string): void {
+export function checkKeys(
+  value: unknown,
+  keys: readonly string[],
+  field: string,
+  ignored: readonly string[] = [],
+): void {
   checkObject(value, field);
   const kind = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (kind !== 'Object') throw invalid(field, `is of type ${kind}`, `an object with ${keys.join(', ')}`);
   for (const [key, given] of Object.entries(value as object)) {
-    if (given !== undefined && !keys.includes(key)) throw invalid(`${field}.${key}`, 'is unknown', keys.join(', '));
+    if (given !== undefined && !keys.includes(key) && !ignored.includes(key))
+      throw invalid(`${field}.${key}`, 'is unknown', keys.join(', '));
   }
 }
 

@@ -20,7 +20,7 @@ import {
   TransferLeadershipRequest,
   WatchResponse,
 } from '../wire/gen/graveyar/v1/cluster.ts';
-import { checkOptionalWhole, checkText, checkWhole } from './arguments.ts';
+import { asNumber, checkOptionalWhole, checkText, checkWhole } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterMember, ClusterState } from './cluster-state.ts';
@@ -155,7 +155,7 @@ export class ClusterClient {
     const request = (): Uint8Array =>
       AddLearnerRequest.encode({
         peerAddress: checkText(peerAddress, 'peerAddress'),
-        memberId: checkOptionalWhole(options.memberId, 'memberId', 1),
+        memberId: checkOptionalWhole(asNumber(options.memberId), 'memberId', 1),
       }).finish();
     const decode = (answer: Uint8Array): ClusterMember => {
       const { member } = AddLearnerResponse.decode(answer);
@@ -222,5 +222,5 @@ export class ClusterClient {
 }
 
 function checkId(id: unknown, field = 'memberId'): number {
-  return checkWhole(id, field, 1);
+  return checkWhole(asNumber(id), field, 1);
 }

@@ -20,7 +20,7 @@ import { AccessClient } from './access-client.ts';
 import { AppendSession } from './append-session.ts';
 import type { SessionOptions } from './append-session.ts';
 import { readAddresses } from './addresses.ts';
-import { checkBoolean, checkMillis, checkOptionalWhole, checkText } from './arguments.ts';
+import { asNumber, checkBoolean, checkMillis, checkText, checkWhole } from './arguments.ts';
 import { Authorization } from './authorization.ts';
 import { Caller } from './caller.ts';
 import { ClusterClient } from './cluster-client.ts';
@@ -109,12 +109,13 @@ export class GraveyarClient {
   constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
     const list = readAddresses(addresses);
     for (const key of ['deadlineMillis', 'connectMillis', 'firstBackoffMillis', 'longestBackoffMillis'] as const) {
-      checkMillis(options[key], `options.${key}`);
+      checkMillis(options[key] ?? undefined, `options.${key}`);
     }
     for (const key of ['insecure', 'discover', 'useProxy'] as const)
       checkBoolean(options[key] ?? false, `options.${key}`);
     const clock = options.clock ?? systemClock;
-    const { connectMillis = Infinity, discover = true, useProxy = true, onWarning: warn = emitWarning } = options;
+    const connectMillis = options.connectMillis ?? Infinity;
+    const { discover = true, useProxy = true, onWarning: warn = emitWarning } = options;
     const tls = options.tls === undefined ? null : openTls(options.tls, { clock, warn });
     this.#endpoints = new Endpoints(list, { tls, clock, connectMillis, discover, useProxy });
     this.#caller = new Caller(this.#endpoints, {
@@ -208,11 +209,11 @@ export class GraveyarClient {
    */
   listStreamsPage(options: ListStreamsOptions & { readonly pageToken?: string } = {}): Promise<StreamPage> {
     const request = (): Uint8Array => {
-      const { prefix = '', pageSize, pageToken = '', consistency } = options;
+      const { prefix, pageSize, pageToken, consistency } = options;
       return ListStreamsRequest.encode({
-        prefix: checkText(prefix, 'prefix'),
-        pageSize: checkOptionalWhole(pageSize, 'pageSize', 1) ?? 0,
-        pageToken: checkText(pageToken, 'pageToken'),
+        prefix: checkText(prefix ?? '', 'prefix'),
+        pageSize: checkWhole(asNumber(pageSize ?? 0), 'pageSize'),
+        pageToken: checkText(pageToken ?? '', 'pageToken'),
         consistency: consistencyMessage(consistency),
       }).finish();
     };

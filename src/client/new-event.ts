@@ -7,6 +7,8 @@
 import { randomUUID } from 'node:crypto';
 import type { Event, ExpectedVersion as ExpectedVersionMessage } from '../wire/gen/graveyar/v1/event_store.ts';
 import {
+  asArray,
+  asNumber,
   bytesOfBuffer,
   checkArray,
   checkList,
@@ -35,8 +37,8 @@ export interface NewEvent {
    * as JSON ("application/json"). Default: empty.
    */
   readonly data?: Bytes | JsonValue;
-  /** A UUID, unique within the stream: the idempotency key. Default: a random one. */
-  readonly id?: string;
+  /** A UUID, unique within the stream: the idempotency key. Default, and null: a random one. */
+  readonly id?: string | null;
   /** Default: depends on `data`, see there; empty for bytes. */
   readonly contentType?: string;
   /** Data about the event. Bytes are sent unchanged, any other value as JSON. */
@@ -70,15 +72,16 @@ const noBytes = Buffer.alloc(0);
 function eventMessage(event: NewEvent, prefix: string, at: number): Event {
   const path = (name: string): string => `${prefix}events[${at}]${name}`;
   if (typeof event !== 'object' || (event as unknown) === null) checkObject(event, path(''));
-  const { id, type, data, contentType, metadata, tags } = event;
+  const { id = null, type, data, metadata, tags } = event;
+  const contentType = event.contentType ?? null;
   const text = (value: string, name: string): string => (isText(value) ? value : checkText(value, path(name)));
   return {
-    id: id === undefined ? randomUUID() : text(id, '.id'),
+    id: id === null ? randomUUID() : text(id, '.id'),
     type: text(type, '.type'),
     data: typeof data === 'string' ? Buffer.from(text(data, '.data')) : bytesOf(data, () => path('.data')),
-    contentType: contentType === undefined ? contentTypeOf(data) : text(contentType, '.contentType'),
+    contentType: contentType === null ? contentTypeOf(data) : text(contentType, '.contentType'),
     metadata: bytesOf(metadata, () => path('.metadata')),
-    tags: tags === undefined ? [] : areTexts(tags) ? [...tags] : checkList(tags, path('.tags'), checkText),
+    tags: tags === undefined ? [] : areTexts(tags) ? [...tags] : checkList(asArray(tags), path('.tags'), checkText),
   };
 }
 
@@ -109,7 +112,9 @@ export function expectedMessage(expected: Expected, field = 'expectedVersion'): 
     case 'stream-exists':
       return { kind: { $case: 'streamExists', streamExists: {} } };
     default:
-      if (typeof expected === 'number') return { kind: { $case: 'revision', revision: checkWhole(expected, field) } };
+      if (typeof asNumber<unknown>(expected) === 'number') {
+        return { kind: { $case: 'revision', revision: checkWhole(asNumber(expected), field) } };
+      }
       throw invalid(field, `is ${String(expected)}`, "'any', 'no-stream', 'stream-exists' or a revision from 0");
   }
 }

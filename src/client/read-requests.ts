@@ -9,11 +9,13 @@ import type {
   ReadConsistency as ConsistencyMessage,
 } from '../wire/gen/graveyar/v1/event_store.ts';
 import {
+  asArray,
+  asNumber,
   checkBoolean,
-  checkKeys,
   checkList,
   checkObject,
   checkOptionalWhole,
+  checkSpelling,
   checkText,
   checkWhole,
   checkWord,
@@ -47,7 +49,8 @@ export interface ReadOptions extends ReadLimits {
 export interface ReadStreamOptions extends ReadOptions {
   /**
    * The first revision to read. Default: the stream's first event (forwards) or last one
-   * (backwards).
+   * (backwards). Beyond the end, a forwards read is empty; with `store`, it fails with
+   * BeyondEndError.
    */
   readonly from?: number;
 }
@@ -64,7 +67,7 @@ export interface ReadAllOptions extends ReadOptions {
   readonly from?: number | ReadTime;
   /** Default: every event. */
   readonly filter?: Filter;
-  /** Also returns events of system streams, whose ids begin with `$`. Default: false. */
+  /** Also returns events of system streams, such as `$users`. Default: false. */
   readonly includeSystem?: boolean;
 }
 
@@ -72,9 +75,10 @@ export interface ReadAllOptions extends ReadOptions {
 export function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
-    checkOptionalWhole(options.from, 'from');
+    const first = asNumber(options.from);
+    checkFrom(first, options);
     const limit = remaining(options, progress);
-    const fromRevision = continued(options, progress.last?.revision) ?? options.from;
+    const fromRevision = continued(options, progress.last?.revision) ?? first;
     if (limit === null || isDone(fromRevision)) return null;
     return ReadStreamRequest.encode({
       streamId: checkText(streamId, 'streamId'),
@@ -91,7 +95,8 @@ export function readStreamRequests(streamId: string, options: ReadStreamOptions)
 export function readAllRequests(options: ReadAllOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
-    checkFrom(options.from);
+    if (typeof options.from === 'object') checkTime(options.from, 'from');
+    else checkFrom(options.from, options);
     const limit = remaining(options, progress);
     const from = continued(options, progress.last?.position) ?? options.from;
     if (limit === null || isDone(from)) return null;
@@ -108,14 +113,14 @@ export function readAllRequests(options: ReadAllOptions): ReadRequest {
 }
 
 function checkReadOptions({ direction, limit, store }: ReadOptions): void {
-  if (direction !== undefined) checkWord(direction, ['forwards', 'backwards'], 'direction');
-  if (limit !== Infinity) checkOptionalWhole(limit, 'limit');
+  checkWord(direction ?? 'forwards', ['forwards', 'backwards'], 'direction');
+  if (limit !== Infinity) checkOptionalWhole(asNumber(limit), 'limit');
   checkStore(store);
 }
 
-function checkFrom(from: number | ReadTime | undefined): void {
-  if (typeof from === 'object') checkTime(from, 'from');
-  else checkOptionalWhole(from, 'from');
+/** Backwards, the page after the first event begins at -1. */
+function checkFrom(from: number | undefined, { direction }: ReadOptions): void {
+  if (direction !== 'backwards' || !isDone(from)) checkOptionalWhole(from, 'from');
 }
 
 function checkTime(time: ReadTime, field: string): void {
@@ -175,8 +180,8 @@ const FILTER_KINDS = ['stream-prefix', 'type-prefix', 'type-regex', 'stream-rege
  * Converts a filter to its message. Throws InvalidArgumentError: an unknown filter must not match
  * everything.
  */
-export function filterMessage(filter: Filter | undefined): FilterMessage | undefined {
-  if (filter === undefined) return undefined;
+export function filterMessage(filter: Filter | null | undefined): FilterMessage | undefined {
+  if (filter === undefined || filter === null) return undefined;
   checkObject(filter, 'filter');
   switch (checkWord(filter.kind, FILTER_KINDS, 'filter.kind')) {
     case 'stream-prefix':
@@ -202,11 +207,11 @@ export function queryMessage(query: unknown, field: string): { items: { types: s
   const { items } = query as { items?: unknown };
   return {
     items: checkList(items, `${field}.items`, (item, path) => {
-      checkKeys(item, ['types', 'tags'], path);
+      checkSpelling(item, { types: /type/iu, tags: /tag/iu }, path);
       const { types = [], tags = [] } = item as { types?: unknown; tags?: unknown };
       return {
-        types: checkList(types, `${path}.types`, checkText),
-        tags: checkList(tags, `${path}.tags`, checkText),
+        types: checkList(asArray(types), `${path}.types`, checkText),
+        tags: checkList(asArray(tags), `${path}.tags`, checkText),
       };
     }),
   };
@@ -224,7 +229,7 @@ export function consistencyMessage(consistency: Consistency | undefined): Consis
     default: {
       if (typeof consistency !== 'object') checkWord(consistency, ['linearizable', 'local'], 'consistency');
       checkObject(consistency, 'consistency');
-      const atLeastPosition = checkWhole(consistency.atLeastPosition, 'consistency.atLeastPosition');
+      const atLeastPosition = checkWhole(asNumber(consistency.atLeastPosition), 'consistency.atLeastPosition');
       return { kind: { $case: 'atLeastPosition', atLeastPosition } };
     }
   }

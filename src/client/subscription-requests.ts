@@ -5,7 +5,7 @@ import { RequestReader } from '../wire/request-reader.ts';
 import type { Filter } from '../domain/filter.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../wire/gen/graveyar/v1/event_store.ts';
-import { checkBoolean, checkKeys, checkOptionalWhole, checkText, invalid } from './arguments.ts';
+import { checkBoolean, checkKeys, checkOptionalWhole, checkSpelling, checkText, invalid } from './arguments.ts';
 import { filterMessage } from './read-requests.ts';
 import { readEvents } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
@@ -24,7 +24,7 @@ export type SubscriptionTarget =
     }
   | {
       readonly filter?: Filter;
-      /** Also returns events of system streams, whose ids begin with `$`. Default: false. */
+      /** Also returns events of system streams, such as `$users`. Default: false. */
       readonly includeSystem?: boolean;
       /**
        * Starts after this position; `end`: with new events only. Default: the store's first event.
@@ -61,24 +61,37 @@ export type SubscriptionMessage =
    */
   | { readonly kind: 'checkpoint'; readonly position: number; readonly store: StoreIdentity | null };
 
+const TARGET_KEYS = {
+  stream: /stream/iu,
+  filter: /filter|prefix|regex|pattern|query|type|tag/iu,
+  includeSystem: /system/iu,
+  after: /after|from|start|since|position|revision|checkpoint/iu,
+};
+
 /**
  * Encodes a SubscribeRequest. `store`: the store that the start position belongs to; null for any.
  * Throws InvalidArgumentError.
  */
 export function encodeSubscribe(target: SubscriptionTarget, store: StoreIdentity | null): Uint8Array {
-  checkSource(target, ['after'], 'target');
-  if (target.after !== 'end') checkOptionalWhole(target.after, 'after');
+  checkSpelling(target, TARGET_KEYS, 'target');
+  checkSelection(target);
+  // Null is the position that `caught-up` reports for an empty store.
+  if (target.after !== 'end') checkOptionalWhole(target.after ?? undefined, 'after');
   return SubscribeRequest.encode({ target: targetMessage(target), store: store ?? undefined }).finish();
 }
 
 /**
- * Validates which events a subscription or a consumer group selects. `others` are the extra keys
+ * Validates which events a consumer group selects. `others` are the extra keys
  * that the object may have. Throws InvalidArgumentError.
  */
 export function checkSource(source: object, others: readonly string[], field: string): void {
   checkKeys(source, ['stream', 'filter', 'includeSystem', ...others], field);
+  checkSelection(source);
+}
+
+function checkSelection(source: object): void {
   if ('includeSystem' in source) checkBoolean(source.includeSystem ?? false, 'includeSystem');
-  if ('stream' in source && 'filter' in source && source.filter !== undefined) {
+  if ('stream' in source && 'filter' in source && source.filter !== undefined && source.filter !== null) {
     throw invalid('filter', 'is set together with stream', 'one of them');
   }
 }

@@ -3,7 +3,7 @@
  */
 import type { Query } from '../domain/query.ts';
 import type { AppendTransactionRequest } from '../wire/gen/graveyar/v1/event_store.ts';
-import { checkList, checkOptions, checkOptionalWhole } from './arguments.ts';
+import { asNumber, checkList, checkOptions, checkOptionalWhole } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { appendMessage } from './new-event.ts';
 import type { Expected, NewEvent } from './new-event.ts';
@@ -42,7 +42,7 @@ export function transactionMessage(
     }),
     condition: condition && {
       query: queryMessage(condition.query, 'condition.query'),
-      afterPosition: checkOptionalWhole(condition.afterPosition, 'condition.afterPosition'),
+      afterPosition: checkOptionalWhole(asNumber(condition.afterPosition), 'condition.afterPosition'),
     },
     deletions: checkList(deletions, 'deletions', (deletion, field) => {
       checkOptions(deletion, field);

@@ -5,9 +5,11 @@
  */
 import { parseObject, rawMembers } from '../lib/raw-members.ts';
 
-/** The prefix of system streams. Only the operations that own them may append to them. */
+/** Every id of a system stream begins with this. Not every id that begins with it is one. */
 export const SYSTEM_PREFIX = '$';
 const METADATA_PREFIX = '$$';
+/** A new system stream must begin with `$graveyar-`: applications may use any other name. */
+const SYSTEM_NAME = /^\$(?:\$|group-|graveyar-|(?:audit|erasures|groups|roles|time|tokens|users)$)/u;
 
 /** The event type of metadata streams. */
 export const METADATA_EVENT_TYPE = '$metadata';
@@ -31,9 +33,9 @@ export interface MetadataRules {
   readonly maxAgeSeconds: number | null;
 }
 
-/** Whether the stream is a system stream. */
+/** Whether the stream is a system stream. Only the operation that owns it may append to it. */
 export function isSystemStream(streamId: string): boolean {
-  return streamId.startsWith(SYSTEM_PREFIX);
+  return streamId.startsWith(SYSTEM_PREFIX) && SYSTEM_NAME.test(streamId);
 }
 
 /** The stream that stores the metadata of `streamId`. */

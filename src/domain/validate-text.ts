@@ -56,12 +56,12 @@ export function validateStreamId(streamId: string, field: () => string): number 
 }
 
 /**
- * Validates the id of a user's stream: a stream id that does not begin with `$`. Returns its bytes.
+ * Validates the id of a user's stream: a stream id that names no system stream. Returns its bytes.
  * Throws INVALID_ARGUMENT.
  */
 export function validateUserStreamId(streamId: string, field: () => string): number {
   if (!isSystemStream(streamId)) return validateStreamId(streamId, field);
-  throw invalidArgument(field(), 'begins with "$", which is reserved for system streams', 'another first character');
+  throw invalidArgument(field(), 'is reserved for system streams', 'any name that does not begin with "$"');
 }
 
 /**

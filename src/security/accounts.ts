@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { isStoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
+import { isSystemStream } from '../domain/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../domain/validate-text.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { CallerPipeline } from '../pipeline/event-pipeline.ts';
@@ -235,7 +236,8 @@ function checkNotBuiltIn(name: string): void {
 /** A grant for system streams would have no effect, and its owner would rely on it. */
 function checkPattern(pattern: string, field: string): void {
   validateText(pattern, 1, limits.streamIdBytes, () => field);
-  if (pattern.startsWith('$')) throw invalidArgument(field, 'begins with "$"', 'streams that are no system streams');
+  if (isSystemStream(pattern))
+    throw invalidArgument(field, 'names system streams', 'streams that are no system streams');
   if (pattern.slice(0, -1).includes('*')) {
     throw invalidArgument(field, 'has a "*" before its end', 'a stream id, or the beginning of ids and "*"');
   }

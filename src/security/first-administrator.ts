@@ -3,6 +3,7 @@
  * belongs to a cluster, which keeps the users, the administrator exists only in memory:
  * bootstrapping the cluster needs one.
  */
+import type { ExpectedVersion } from '../domain/append.ts';
 import { isStoreError } from '../domain/errors.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -47,7 +48,7 @@ export class FirstAdministrator {
     const { signal } = this.#stopped;
     try {
       await users.settled();
-      if (users.nextRevision > 0) {
+      if (!users.isEmpty) {
         const hasAdministrator = directory.users.some(({ roles }) => roles.includes(ADMINISTRATOR));
         if (password !== null && !hasAdministrator) logger.warn(NO_ADMINISTRATOR);
         return;
@@ -57,12 +58,15 @@ export class FirstAdministrator {
         return;
       }
       const user: User = { name: NAME, roles: [ADMINISTRATOR], password: await hasher.hash(password) };
-      if (pipeline.identity === null && users.nextRevision === 0) {
+      if (pipeline.identity === null && users.isEmpty) {
         this.#isProvisional = true;
         directory.fold({ kind: 'user', value: user });
       }
-      while (users.nextRevision === 0) {
-        if (pipeline.identity !== null && (await this.#append(user))) {
+      for (;;) {
+        // Inherited events arrive without a notice, on a member that catches up.
+        await users.settled();
+        if (!users.isEmpty) return;
+        if (pipeline.identity !== null && (await this.#append(user, users.nextRevision))) {
           logger.info('created the first administrator', { user: NAME });
           return;
         }
@@ -90,9 +94,11 @@ export class FirstAdministrator {
   }
 
   /** Whether the user was appended. Only the leader can do it, and only once. */
-  async #append(user: User): Promise<boolean> {
+  async #append(user: User, nextRevision: number): Promise<boolean> {
     const events = [encodeChange({ kind: 'user', value: user }, null)];
-    const streams = [{ streamId: '$users', events, expectedVersion: { kind: 'no-stream' } as const }];
+    const expectedVersion: ExpectedVersion =
+      nextRevision === 0 ? { kind: 'no-stream' } : { kind: 'revision', revision: nextRevision - 1 };
+    const streams = [{ streamId: '$users', events, expectedVersion }];
     try {
       await this.#parts.pipeline.append({ streams, condition: null }, this.#stopped.signal);
       return true;

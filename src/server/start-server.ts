@@ -55,6 +55,7 @@ import { openMember, peerHostIn } from './open-member.ts';
 import { openServerTls } from './open-tls.ts';
 import type { ServerTls } from './open-tls.ts';
 import { Readiness } from './readiness.ts';
+import { reportInherited } from './report-inherited.ts';
 import { reportRisks } from './report-risks.ts';
 import { countWorkers, planWorkers } from './worker-plan.ts';
 
@@ -127,6 +128,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, metrics, node, memory), startMillis });
+    void reportInherited(node.store, logger);
     label?.follow(node.admin);
     const parts = { ...served, grpc, http, label, clock };
     return {

@@ -10,6 +10,7 @@ import { isUtf8 } from 'node:buffer';
 import type { DecidedAppend } from '../domain/append.ts';
 import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
+import { isSystemEvent } from '../domain/system-events.ts';
 import { assert } from '../lib/assert.ts';
 import { varintLength, writeVarint } from '../lib/varint.ts';
 import { readU16, readU32, readU64, writeU16, writeU32, writeU64 } from './big-endian.ts';
@@ -129,6 +130,7 @@ export class StoredRecord implements StoredAppend {
   readonly streamIdLength: number;
   readonly #idHashes: readonly number[] | null;
   #streamId: string | undefined;
+  #isSystem: boolean | undefined;
 
   /**
    * A view of `bytes`, which must be exactly one record. Throws STORAGE_CORRUPT if the header or a
@@ -168,7 +170,7 @@ export class StoredRecord implements StoredAppend {
   }
 
   get isSystem(): boolean {
-    return this.bytes[STREAM_ID] === DOLLAR;
+    return this.bytes[STREAM_ID] === DOLLAR && (this.#isSystem ??= isSystemEvent(this.event(0)));
   }
 
   /**

@@ -229,8 +229,8 @@ export interface Store {
 
   /**
    * Existing streams, in the byte order of their ids: up to `limit` streams whose ids begin with
-   * `prefix`, starting after the id `after`, or from the first if it is null. System streams, whose
-   * ids begin with `$`, are included only if `prefix` begins with `$`.
+   * `prefix`, starting after the id `after`, or from the first if it is null. System streams are
+   * included only if `prefix` begins with `$`, or if they have inherited events.
    */
   listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]>;
 

@@ -12,9 +12,7 @@ export interface StoredAppend {
   /** The whole record. */
   readonly bytes: Uint8Array;
   readonly streamId: string;
-  /**
-   * Whether the stream is a system stream: its id begins with `$`. Cheaper than {@link streamId}.
-   */
+  /** Whether the store itself wrote it, to a system stream. Cheaper than {@link streamId}. */
   readonly isSystem: boolean;
   readonly streamNumber: number;
   readonly firstRevision: number;

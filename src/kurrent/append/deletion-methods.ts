@@ -22,6 +22,7 @@ import type { StoreParts } from '../parts.ts';
 import { checkLeader } from '../parts.ts';
 import { wirePosition } from '../position.ts';
 import { readStreamName } from '../stream-name.ts';
+import { refuseSystemName } from './stream-part.ts';
 
 /** Creates the calls of Delete, or of Tombstone. */
 export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFactory {
@@ -38,8 +39,10 @@ export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFacto
 /** The requests of both methods have the same fields. */
 function readDeletion(message: Uint8Array, tombstone: boolean): Deletion {
   const { options } = decodeRequest(tombstone ? TombstoneReq : DeleteReq, message);
+  const streamId = readStreamName(options?.streamIdentifier);
+  refuseSystemName(streamId, 'stream_id');
   return {
-    streamId: readStreamName(options?.streamIdentifier),
+    streamId,
     expectedVersion: readExpectedVersion(options?.expectedStreamRevision),
     tombstone,
     id: '',

@@ -5,7 +5,17 @@
 import type { ExpectedVersion, StreamAppend } from '../../domain/append.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { validateMetadataAppend, validateStreamAppend } from '../../domain/validate-append.ts';
-import { subjectOf } from '../../domain/stream-metadata.ts';
+import { subjectOf, SYSTEM_PREFIX } from '../../domain/stream-metadata.ts';
+import { invalidArgument } from '../../domain/validate-text.ts';
+
+/**
+ * Throws INVALID_ARGUMENT for a name that begins with `$`. Clients of this API expect such streams
+ * to have an effect, as `$settings` and `$ce-` streams do, which ordinary ones would not have.
+ */
+export function refuseSystemName(streamId: string, field: string): void {
+  if (!streamId.startsWith(SYSTEM_PREFIX)) return;
+  throw invalidArgument(field, 'begins with "$", which is reserved for system streams', 'another first character');
+}
 
 /** Throws INVALID_ARGUMENT. */
 export function streamPart(
@@ -13,6 +23,7 @@ export function streamPart(
   expectedVersion: ExpectedVersion,
   events: readonly ProposedEvent[],
 ): StreamAppend {
+  refuseSystemName(subjectOf(streamId) ?? streamId, 'stream_id');
   const part = { streamId, expectedVersion, events };
   return subjectOf(streamId) === null ? validateStreamAppend(part) : validateMetadataAppend(part);
 }

@@ -9,6 +9,7 @@ import { ChecksFailed } from '../../domain/stream-checks.ts';
 import type { FailedCheck } from '../../domain/stream-checks.ts';
 import { validateExpectedVersion, validateTransaction } from '../../domain/validate-append.ts';
 import { invalidArgument, validateCount, validateUserStreamId } from '../../domain/validate-text.ts';
+import { refuseSystemName } from '../append/stream-part.ts';
 import { wholeStreams } from '../../domain/whole-streams.ts';
 import { unary } from '../../grpc/unary-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
@@ -47,6 +48,7 @@ function readAppend(message: Uint8Array): Append {
   validateCount(checks.length, 0, limits.streamsPerTransaction, 'checks', () => 'checks');
   const toEvent = recordConverter();
   const byStream = [...Map.groupBy(records, ({ stream }) => stream)];
+  for (const [at, [streamId]] of byStream.entries()) refuseSystemName(streamId, `appends[${at}].stream_id`);
   const parts = byStream.map(([streamId, own]) => ({ streamId, events: own.map(toEvent), expectedVersion: ANY }));
   const { streams } = validateTransaction({ streams: parts, condition: null });
   return { streams: inOrderOf(records, streams), condition: null, checks: checks.map(toCheck) };
@@ -69,6 +71,7 @@ function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
   if (type === undefined) throw invalidArgument(`checks[${index}]`, 'has no field set', 'stream_state');
   const { stream, expectedState } = type.streamState;
   const expectedVersion = toExpectedVersion(expectedState);
+  refuseSystemName(stream, `checks[${index}].stream`);
   validateUserStreamId(stream, () => `checks[${index}].stream`);
   validateExpectedVersion(expectedVersion, () => `checks[${index}].expected_state`);
   return { streamId: stream, expectedVersion };

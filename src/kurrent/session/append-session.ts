@@ -5,6 +5,7 @@ import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts'
 import { limits } from '../../domain/limits.ts';
 import { validateTransaction } from '../../domain/validate-append.ts';
 import { validateCount, validateUserStreamId } from '../../domain/validate-text.ts';
+import { refuseSystemName } from '../append/stream-part.ts';
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
 import type { CallFactory } from '../../grpc/unary-call.ts';
 import { AppendRequest, AppendSessionResponse } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
@@ -37,6 +38,7 @@ class SessionCollector implements Collector {
     this.#records += records.length;
     validateCount(this.#records, 0, limits.eventsPerAppend, 'events in total', () => 'records');
     validateCount(this.#streams.size + 1, 1, limits.streamsPerTransaction, 'streams', () => 'stream');
+    refuseSystemName(stream, 'stream');
     validateUserStreamId(stream, () => 'stream');
     if (this.#streams.has(stream)) throw streamRepeated(stream);
     const expectedVersion = toExpectedVersion(expectedRevision);

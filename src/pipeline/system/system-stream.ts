@@ -1,6 +1,7 @@
 /**
- * Folds a system stream into memory, on every member: passes each of its events to `fold`, in order
- * and once, soon after this member has applied it. Must not know what the events mean.
+ * Folds a system stream into memory, on every member: passes each event that the store wrote there
+ * to `fold`, in order and once, soon after this member has applied it. Must not know what the
+ * events mean.
  *
  * It reads the store whenever the stream has grown. So it does not matter whether events arrive as
  * entries of the log or with a snapshot.
@@ -25,6 +26,7 @@ export class SystemStream {
   readonly #next = new ThresholdWaiters(0);
   readonly #stopListening: () => void;
   #hasGrown = false;
+  #isEmpty = true;
   #running: Promise<void> | null = null;
 
   /** Begins to fold. The caller owns the store, and calls {@link stop} before it closes it. */
@@ -42,6 +44,11 @@ export class SystemStream {
   /** The revision of the next event. */
   get nextRevision(): number {
     return this.#next.value;
+  }
+
+  /** Whether no event was folded. The stream may still have inherited ones. */
+  get isEmpty(): boolean {
+    return this.#isEmpty;
   }
 
   /** Resolves when the event with this revision is folded. */
@@ -96,7 +103,8 @@ export class SystemStream {
     for await (const chunk of this.#store.readStream(this.#streamId, this.nextRevision, 'forwards')) {
       for (const append of chunk) {
         for (let i = Math.max(0, this.nextRevision - append.firstRevision); i < append.count; i++) {
-          this.#fold(append.event(i));
+          if (append.isSystem) this.#fold(append.event(i));
+          this.#isEmpty &&= !append.isSystem;
           this.#next.advance(append.firstRevision + i + 1);
         }
       }

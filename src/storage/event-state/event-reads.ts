@@ -10,13 +10,20 @@ import { streamTombstoned } from '../../domain/errors.ts';
 import type { Query } from '../../domain/query.ts';
 import { decodeRetention, streamExists, visibleFrom } from '../../domain/retention.ts';
 import type { VisibleFrom } from '../../domain/retention.ts';
-import { isSystemStream, metadataStreamOf, METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
+import {
+  isSystemStream,
+  metadataStreamOf,
+  METADATA_EVENT_TYPE,
+  subjectOf,
+  SYSTEM_PREFIX,
+} from '../../domain/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { recordsIn } from '../removed-records.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../store.ts';
 import type { StoredAppend } from '../stored-append.ts';
 import type { ErasedForRead, Erasures } from './erasures.ts';
+import { findInherited, inheritedBackwards, isInheritedAt } from './inherited.ts';
 import { listStreams } from './list-streams.ts';
 import { newestMetadata } from './newest-metadata.ts';
 import { positionAtTime } from './position-at-time.ts';
@@ -30,8 +37,9 @@ import type { StateView } from './state-view.ts';
 import { visibleAppends, visibleBounds } from './visible-appends.ts';
 import type { RemovalView } from './visible-appends.ts';
 
-/** Sorts after the ids of all system streams, which begin with `$`. */
-const LAST_SYSTEM_ID = '$\u{10ffff}\u{10ffff}';
+/** The prefixes under which there may be many system streams, and what sorts after their ids. */
+const SYSTEM_RANGE = /^\$(?:\$|group-)/u;
+const RANGE_END = '\u{10ffff}\u{10ffff}';
 
 /** Stream heads that a listing reads at once, at least as many as a page of it has. */
 const HEADS_AT_ONCE = 2048;
@@ -53,6 +61,8 @@ export class EventReads {
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
   readonly #clock: Clock;
+  /** See {@link findInherited}. Null: not known for good. */
+  #inheritedEnd: number | null = null;
 
   constructor(applied: AppliedReader, retentions: Retentions, erasures: Erasures, clock: Clock) {
     this.#applied = applied;
@@ -83,7 +93,7 @@ export class EventReads {
 
   async *readAll(from: number, direction: ReadDirection, streamPrefix = ''): AsyncGenerator<readonly StoredAppend[]> {
     const view = this.#applied.view();
-    if (streamPrefix !== '' && !isSystemStream(streamPrefix)) {
+    if (streamPrefix !== '' && !streamPrefix.startsWith(SYSTEM_PREFIX)) {
       yield* readPrefix(view, streamPrefix, from, direction);
       return;
     }
@@ -97,19 +107,24 @@ export class EventReads {
     const view = this.#applied.view();
     const stream = { streamId, head };
     const [retention] = await this.#retentions.of([streamId]);
-    const first = visibleFrom(defined(retention, 'a retention'), head.lastRevision, this.#nowMicros()).revision;
+    const kept = visibleFrom(defined(retention, 'a retention'), head.lastRevision, this.#nowMicros()).revision;
+    const inherits = isSystemStream(streamId) && (await isInheritedAt(view, head.streamNumber));
+    const first = inherits ? 0 : kept;
     if (direction === 'forwards') {
       for await (const chunk of readStreamForwards(view, stream, Math.max(from, first)))
         yield await view.visible(chunk, head);
       return;
     }
     if (from < first) return;
+    let next = from;
     for await (const chunk of readStreamBackwards(view, stream, from)) {
       const shown = await view.visible(chunk, head);
       yield shown;
-      // Removed events are the oldest ones, so none are left before the first of them.
-      if (shown.length < chunk.length) return;
+      next = (shown.at(-1)?.firstRevision ?? next + 1) - 1;
+      // Removed events are the oldest ones, so only inherited ones are left before them.
+      if (shown.length < chunk.length) break;
     }
+    if (inherits && next >= 0) yield* inheritedBackwards(view, stream, next);
   }
 
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
@@ -122,21 +137,24 @@ export class EventReads {
 
   async listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]> {
     const found: StreamSummary[] = [];
-    const wantsSystem = isSystemStream(prefix);
+    // System streams are listed if they begin below this position. Null: none has come up yet.
+    let systemEnd = prefix.startsWith(SYSTEM_PREFIX) ? Infinity : null;
     let last = after;
     // There may be millions of deleted streams between two others.
     for (let count = limit; found.length < limit; count = Math.min(2 * count, HEADS_AT_ONCE)) {
       const some = await listStreams(this.#applied.view().keyValue, prefix, last, count);
       await this.#applied.untilVisible(Math.max(-1, ...some.map(({ lastPosition }) => lastPosition)));
       const retentions = await this.#retentions.of(some.map(({ streamId }) => streamId));
+      if (some.some(({ streamId }) => isSystemStream(streamId))) systemEnd ??= await this.#findInherited();
       found.push(
-        ...some.filter(({ streamId, lastRevision }, i) => {
-          if (isSystemStream(streamId) && !wantsSystem) return false;
+        ...some.filter(({ streamId, lastRevision, firstPosition }, i) => {
+          if (isSystemStream(streamId) && firstPosition >= (systemEnd ?? 0)) return false;
           return streamExists(defined(retentions[i], 'a retention for each stream'), lastRevision);
         }),
       );
       last = some.at(-1)?.streamId ?? last;
-      if (last !== null && isSystemStream(last) && !wantsSystem) last = LAST_SYSTEM_ID;
+      const range = systemEnd === 0 ? SYSTEM_RANGE.exec(last ?? '') : null;
+      if (range !== null) last = range[0] + RANGE_END;
       if (some.length < count) break;
     }
     return found.slice(0, limit);
@@ -173,6 +191,13 @@ export class EventReads {
     const retentions = await this.#retentions.of(streamIds);
     const limited = streamIds.filter((_, i) => retentions[i]?.maxCount !== null || retentions[i].maxAge !== null);
     return limited.length === 0 ? new Map() : visibleBounds([...new Set(limited)], this.#removalView());
+  }
+
+  async #findInherited(): Promise<number> {
+    if (this.#inheritedEnd !== null) return this.#inheritedEnd;
+    const { end, isFinal } = await findInherited(this.#applied.view());
+    if (isFinal) this.#inheritedEnd = end;
+    return end;
   }
 
   #removalView(): RemovalView {

@@ -8,7 +8,7 @@
  */
 import { decodeRetention, KEEP_ALL } from '../../domain/retention.ts';
 import type { Retention } from '../../domain/retention.ts';
-import { isSystemStream, METADATA_EVENT_TYPE, SYSTEM_PREFIX, subjectOf } from '../../domain/stream-metadata.ts';
+import { METADATA_EVENT_TYPE, SYSTEM_PREFIX, subjectOf } from '../../domain/stream-metadata.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import { kindRange, prefixEnd, retentionKey } from '../keys.ts';
 import type { StoredAppend } from '../stored-append.ts';
@@ -23,7 +23,7 @@ export class Retentions {
   readonly #keyValue: KeyValueReader;
   readonly #held = new Map<string, Retention>();
   #any: boolean;
-  /** Whether a stream that is not a system stream ever had metadata. */
+  /** Whether a stream whose id does not begin with `$` ever had metadata. */
   #anyOrdinary: boolean;
   /** Number of writes that changed a retention. All writes before the opening count as one. */
   #changes: number;
@@ -50,7 +50,8 @@ export class Retentions {
   }
 
   /** False if the stream is known to keep all events, without a lookup. */
-  readonly mayLimit = (streamId: string): boolean => this.#anyOrdinary || (this.#any && isSystemStream(streamId));
+  readonly mayLimit = (streamId: string): boolean =>
+    this.#anyOrdinary || (this.#any && streamId.startsWith(SYSTEM_PREFIX));
 
   /**
    * Increases whenever a change of metadata may have removed something. 0 if nothing was ever
@@ -66,7 +67,7 @@ export class Retentions {
     this.#any = true;
     this.#changes += 1;
     for (const [streamId, value] of changed) {
-      this.#anyOrdinary ||= !isSystemStream(streamId);
+      this.#anyOrdinary ||= !streamId.startsWith(SYSTEM_PREFIX);
       this.#hold(streamId, decodeRetention(value));
     }
   }

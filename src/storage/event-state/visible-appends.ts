@@ -9,6 +9,7 @@ import { StoredRecord } from '../record.ts';
 import type { StoredAppend } from '../stored-append.ts';
 import { TrimmedAppend } from '../trimmed-append.ts';
 import type { ErasedForRead } from './erasures.ts';
+import { isInherited } from './inherited.ts';
 
 /** The current retentions of streams. */
 export interface RemovalView {
@@ -51,7 +52,7 @@ async function withoutRemoved(
   const streamIds = [...new Set(appends.map(({ streamId }) => streamId))];
   const bounds = await visibleBounds(streamIds, removals);
   return appends.flatMap((append) => {
-    const from = bounds.get(append.streamId);
+    const from = isInherited(append) ? undefined : bounds.get(append.streamId);
     if (from === undefined || (append.firstRevision >= from.revision && append.createdAt >= from.createdAt))
       return append;
     const removed = append.createdAt < from.createdAt ? append.count : from.revision - append.firstRevision;

@@ -5,6 +5,7 @@
 import type { StreamHead } from '../../domain/append.ts';
 import { visibleFrom } from '../../domain/retention.ts';
 import type { Retention } from '../../domain/retention.ts';
+import { isInherited } from '../event-state/inherited.ts';
 import { StoredRecord } from '../record.ts';
 import type { RecordStub } from '../removed-records.ts';
 
@@ -34,7 +35,7 @@ export function remainsOf(record: StoredRecord | RecordStub, stream: StreamState
   const lastRevision = record.firstRevision + record.count - 1;
   const from = visibleFrom(retention, head.lastRevision, now);
   const isVisible = lastRevision >= from.revision && record.createdAt >= from.createdAt;
-  if (record instanceof StoredRecord && isVisible) return 'everything';
+  if (record instanceof StoredRecord && (isVisible || isInherited(record))) return 'everything';
   if (lastRevision >= forgottenBelow) return 'ids';
   return lastRevision < head.lastRevision ? 'nothing' : 'place';
 }

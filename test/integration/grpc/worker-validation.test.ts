@@ -19,7 +19,9 @@ it.each([
   await Promise.all([session.append('s', [{ type: 'first' }]), session.append('s', [{ type: 'second' }])]);
   const events = [...new Set(sized.mock.contexts as CanonicalEvent[])];
   expect(events.map(({ source }) => isChecked(source))).toEqual(Array(4).fill(areChecked));
-  const outcomes = await Promise.allSettled(['s', '$s'].map((streamId) => session.append(streamId, [{ type: 't' }])));
+  const outcomes = await Promise.allSettled(
+    ['s', '$users'].map((streamId) => session.append(streamId, [{ type: 't' }])),
+  );
   expect(outcomes).toMatchObject([{ value: { firstRevision: 4 } }, { reason: { field: 'append.stream_id' } }]);
   await session.close();
 });

@@ -13,6 +13,8 @@ import type { EncodedGroup } from '../../../../src/storage/group.ts';
 import { encodeGroup } from '../../../../src/storage/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
+import type { ProposedEvent } from '../../../../src/domain/event.ts';
+import { encodeChange } from '../../../../src/security/access-events.ts';
 import { Decider } from '../../../support/store/decided.ts';
 
 const EVENT = { type: 't', data: NO_DATA, contentType: '', metadata: NO_DATA, tags: [] };
@@ -136,8 +138,8 @@ async function gathering(role: StateType = StateType.Follower, count = 2) {
   applier.onApplied((appends) => writes.push(appends.length));
   const decider = new Decider();
   let index = 0;
-  const commit = async (streamId = 's'): Promise<void> => {
-    const group = encodeGroup([decider.decide({ streamId, events: [EVENT], createdAt: 1 })]);
+  const commit = async (streamId = 's', event: Omit<ProposedEvent, 'id'> = EVENT): Promise<void> => {
+    const group = encodeGroup([decider.decide({ streamId, events: [event], createdAt: 1 })]);
     applier.expect(group);
     applier.apply([entry(++index, group.bytes)], never, () => undefined);
     await settle();
@@ -183,7 +185,7 @@ describe('the applier of a leader', () => {
 
   it('applies changes of users and permissions at once', async () => {
     const { writes, commit } = await gathering(StateType.Leader);
-    await commit('$users');
+    await commit('$users', encodeChange({ kind: 'user-removed', value: { name: 'ann' } }, null));
     expect(writes).toEqual([1, 2]);
   });
 });

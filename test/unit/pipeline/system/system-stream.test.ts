@@ -13,7 +13,7 @@ const { signal } = new AbortController();
 async function append(pipeline: CallerPipeline, streamId: string, ...ids: number[]): Promise<void> {
   const empty = new Uint8Array(0);
   const events = ids.map((id) => {
-    return { id: eventId(id), type: `t${id}`, data: empty, contentType: '', metadata: empty, tags: [] };
+    return { id: eventId(id), type: `$t${id}`, data: empty, contentType: '', metadata: empty, tags: [] };
   });
   await pipeline.append({ streams: [{ streamId, events, expectedVersion: { kind: 'any' } }], condition: null }, signal);
 }
@@ -22,7 +22,7 @@ it('passes on each event once and in order, existing and new ones, even after fa
   const store = await MemoryStore.open();
   const pipeline = createPipeline(store);
   const clock = new ManualClock();
-  await append(pipeline, '$s', 1, 2);
+  await append(pipeline, '$group-s', 1, 2);
   let failures = 0;
   const readStream = store.readStream.bind(store);
   store.readStream = (...query) => {
@@ -30,25 +30,25 @@ it('passes on each event once and in order, existing and new ones, even after fa
     return readStream(...query);
   };
   const folded: string[] = [];
-  const stream = new SystemStream(store, '$s', ({ type }) => folded.push(type), clock);
+  const stream = new SystemStream(store, '$group-s', ({ type }) => folded.push(type), clock);
   onTestFinished(async () => {
     stream.stop();
     await pipeline.stop();
   });
   await stream.settled();
-  expect(folded).toEqual(['t1', 't2']);
+  expect(folded).toEqual(['$t1', '$t2']);
 
   failures = 2;
   await append(pipeline, '$other', 3);
-  await append(pipeline, '$s', 4, 5);
+  await append(pipeline, '$group-s', 4, 5);
   const done = stream.folded(3, signal);
   while (failures >= 0) {
     await new Promise(setImmediate);
     clock.advance(100);
   }
   await done;
-  await append(pipeline, '$s', 6);
+  await append(pipeline, '$group-s', 6);
   await stream.current(signal);
-  expect(folded).toEqual(['t1', 't2', 't4', 't5', 't6']);
+  expect(folded).toEqual(['$t1', '$t2', '$t4', '$t5', '$t6']);
   expect(stream.nextRevision).toBe(5);
 });

@@ -1,0 +1,33 @@
+/**
+ * Warns at the start about streams that an application wrote before the store used their names.
+ */
+import { isSystemStream, SYSTEM_PREFIX } from '../domain/stream-metadata.ts';
+import type { Store } from '../storage/store.ts';
+import type { Logger } from '../telemetry/logger.ts';
+
+const PAGE_SIZE = 1000;
+const NAMES_MAX = 100;
+/** Precedes every id that begins with `$`. */
+const BEFORE_SYSTEM_IDS = '#\u{10ffff}\u{10ffff}';
+const WARNING =
+  'these streams of release 5c81a1b have names that the store now uses itself. Their events stay: they are read and ' +
+  'exported (with authentication, by administrators), and have no effect on the store. They take no appends: to ' +
+  'continue one, export it and import it under another name';
+
+/** Names the first hundred such streams that this member has applied. Never rejects. */
+export async function reportInherited(store: Pick<Store, 'listStreams'>, logger: Logger): Promise<void> {
+  const streams: string[] = [];
+  try {
+    let after: string | undefined = BEFORE_SYSTEM_IDS;
+    while (after !== undefined && streams.length < NAMES_MAX) {
+      // Without a prefix, a listing has only those system streams that have inherited events.
+      const ids: string[] = (await store.listStreams('', after, PAGE_SIZE)).map(({ streamId }) => streamId);
+      streams.push(...ids.filter(isSystemStream));
+      after = ids.at(-1)?.startsWith(SYSTEM_PREFIX) === true ? ids.at(-1) : undefined;
+    }
+  } catch (error) {
+    // The server stops, or a snapshot arrives. The store itself reports a failure that is final.
+    logger.debug('the streams could not be searched for reserved names', { error });
+  }
+  if (streams.length > 0) logger.warn(WARNING, { streams: streams.slice(0, NAMES_MAX) });
+}

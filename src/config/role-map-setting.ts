@@ -7,19 +7,57 @@ import type { Setting } from './setting.ts';
 /** A group or role at the issuer, and the store role that it maps to. */
 export type RoleMap = ReadonlyMap<string, string>;
 
-/** A comma-separated list of `value=role`. */
+/** One part of an LDAP name, with the attribute types of RFC 4514, section 3. */
+const PART = String.raw`\s*(?:CN|OU|DC|O|C|L|ST|STREET|UID)=(?:\\.|[^,=\\])+`;
+/** An LDAP name of several parts with its role, or else whatever precedes the next comma. */
+const ENTRY = new RegExp(`(?:(?:${PART},)+${PART}=[^,=]+|[^,]*),`, 'giy');
+/** Parts of an LDAP name that {@link ENTRY} did not join: they must not become mappings. */
+const LOOSE_PART = new RegExp(`^${PART}$`, 'i');
+const OBJECT = z.record(z.string(), z.string());
+
+/**
+ * A comma-separated list of `value=role`, where a value may be an LDAP name. A JSON object can hold
+ * any other value with commas.
+ */
 export function roleMapSetting(description: string): Setting<RoleMap | null> {
-  const rule = 'must be a list like "store-admins=admin,billing=writer", with each value once';
+  const rule =
+    'must be a list like "store-admins=admin,CN=Billing,DC=corp=writer", with each value once, ' +
+    'or JSON like {"any, value":"reader"}';
   const schema = z
-    .string({ error: rule })
-    .transform((text, context): RoleMap => {
-      const entries = text.split(',').map((entry) => /^(.+)=([^=]+)$/.exec(entry)?.slice(1, 3) ?? []);
-      const found = new Map(entries.map(([value = '', role = '']) => [value.trim(), role.trim()]));
-      if (found.size === entries.length && ![...found].flat().includes('')) return found;
+    .union([z.string(), OBJECT], { error: rule })
+    .transform((raw, context): RoleMap => {
+      const entries = typeof raw === 'string' ? entriesOf(raw) : Object.entries(raw);
+      const found = new Map(entries);
+      if (found.size > 0 && found.size === entries.length && !entries.flat().includes('')) return found;
       context.addIssue(rule);
       return z.NEVER;
     })
     .nullable();
-  const print = (value: RoleMap | null): string => [...(value ?? [])].map((entry) => entry.join('=')).join(',');
   return { description, placeholder: '<list>', fallback: null, schema, print };
+}
+
+/** None if the text is malformed. */
+function entriesOf(text: string): readonly (readonly [string, string])[] {
+  if (/^\s*\{\s*"/.test(text)) {
+    try {
+      return Object.entries(OBJECT.parse(JSON.parse(text)));
+    } catch {
+      return [];
+    }
+  }
+  const entries = [...`${text},`.matchAll(ENTRY)].map(([entry]) => entry.slice(0, -1));
+  const isLoose = (entry: string, i: number): boolean =>
+    LOOSE_PART.test(entry) && entries.some((other, j) => j > i && (LOOSE_PART.test(other) || /=.*=/.test(other)));
+  if (entries.some(isLoose)) return [];
+  return entries.map((entry) => {
+    const [, value = '', role = ''] = /^(.+)=([^=]+)$/.exec(entry) ?? [];
+    return [value.trim(), role.trim()];
+  });
+}
+
+function print(value: RoleMap | null): string {
+  if (value === null) return '';
+  const list = [...value].map((entry) => entry.join('=')).join(',');
+  const isFaithful = JSON.stringify(entriesOf(list)) === JSON.stringify([...value]);
+  return isFaithful ? list : JSON.stringify(Object.fromEntries(value));
 }

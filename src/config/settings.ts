@@ -217,14 +217,26 @@ export const settings = {
     'URL or file with the public keys of the issuer (JWKS); if not set, the issuer is asked for the URL',
     '<url|path>',
   ),
-  jwtUserClaim: textSetting('claim with the name of the user, which becomes jwt:<name> here', '<claim>', 'sub'),
+  jwtKeysTokenFile: optionalTextSetting(
+    'file with a bearer token for reading the keys, if the issuer requires one, as Kubernetes does',
+    '<path>',
+  ),
+  jwtKeysAuthority: optionalTextSetting(
+    "PEM file with the CA of the issuer's certificate; if not set, the system's CAs are trusted",
+    '<path>',
+  ),
+  jwtUserClaim: textSetting(
+    'claim with the name of the user, or the path to it; the name becomes jwt:<name> here',
+    '<claim>',
+    'sub',
+  ),
   jwtRolesClaim: textSetting(
     'claim with the groups or roles that --jwt-roles translates, or the path to it, like realm_access.roles',
     '<claim>',
     'roles',
   ),
   jwtRoles: roleMapSetting(
-    'maps values of the roles claim to roles: store-admins=admin,billing=writer,…; others are ignored',
+    'maps values of the roles claim to roles: store-admins=admin,CN=Billing,DC=corp=writer,…, or a JSON object; others are ignored',
   ),
   insecure: switchSetting(
     'start without TLS or authentication even if other machines can reach the server: they could then read and change everything',

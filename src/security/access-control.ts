@@ -28,7 +28,7 @@ import { GuardedPipeline } from './guarded-pipeline.ts';
 import type { GuardedCaller } from './guarded-pipeline.ts';
 import { IssuerKeys } from './jwt/issuer-keys.ts';
 import { JwtVerifier } from './jwt/jwt-verifier.ts';
-import type { JwtRules } from './jwt/jwt-verifier.ts';
+import type { JwtIdentity, JwtRules } from './jwt/jwt-verifier.ts';
 import type { KeySource } from './jwt/key-source.ts';
 import { OpenOperations } from './open-operations.ts';
 import type { CatchUp } from './open-operations.ts';
@@ -182,6 +182,11 @@ export class AccessControl {
     return this.#authenticator.authenticate(credentials);
   }
 
+  /** Aborted by {@link stop}. */
+  get stopped(): AbortSignal {
+    return this.#stopped.signal;
+  }
+
   /** What the audit names as the target of a failed login. */
   targetOfLogin(authorization: string | null): string {
     const user = this.#authenticator.claimedUser(authorization);
@@ -312,6 +317,14 @@ export class AccessControl {
     const { method, forwarded, client } = call;
     call.isLogged = true;
     this.audit.refused({ caller, address: caller.address, method, target, forwarded, client });
-    return permissionDenied(caller.user, action, target);
+    const denied = permissionDenied(caller.user, action, target);
+    const cause = caller.jwt === undefined ? null : this.#whyNoRole(caller.jwt);
+    if (cause === null) return denied;
+    return new StoreError(denied.code, `${denied.message}; the JWT maps to no role: ${cause}`, denied.details);
+  }
+
+  #whyNoRole({ roles, whyNoRole }: JwtIdentity): string | null {
+    if (whyNoRole !== null || this.#directory.roles.some(({ name }) => roles.includes(name))) return whyNoRole;
+    return `--jwt-roles names "${roles.join('", "')}", which the store does not have`;
   }
 }

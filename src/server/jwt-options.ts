@@ -10,5 +10,6 @@ export function jwtOptions(settings: Settings): NonNullable<AccessControlOptions
   const { jwtIssuer: issuer, jwtAudience: audience, jwtKeys, jwtUserClaim, jwtRolesClaim, jwtRoles } = settings;
   if (issuer === null || audience === null) return null;
   const claims = { userClaim: jwtUserClaim, rolesClaim: jwtRolesClaim, roles: jwtRoles ?? new Map<string, string>() };
-  return { rules: { issuer, audience, ...claims }, keys: keySource(issuer, jwtKeys) };
+  const files = { token: settings.jwtKeysTokenFile, authority: settings.jwtKeysAuthority };
+  return { rules: { issuer, audience, ...claims }, keys: keySource(issuer, jwtKeys, files) };
 }

@@ -7,18 +7,19 @@
  */
 import { hash } from 'node:crypto';
 import { errors, jwtVerify } from 'jose';
-import type { JWTPayload, LocalJWKSet } from 'jose';
+import type { JWTVerifyOptions, JWTVerifyResult, LocalJWKSet } from 'jose';
 import { unauthenticated } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { dropOldest } from '../../lib/drop-oldest.ts';
+import { claimAt, textsAt } from './claims.ts';
 import type { IssuerKeys } from './issuer-keys.ts';
 
 /** Which tokens are accepted, and what they grant. */
 export interface JwtRules {
   readonly issuer: string;
   readonly audience: string;
-  /** The claim with the name of the user. */
+  /** The claim with the name of the user, or the path to it. */
   readonly userClaim: string;
   /** The claim with a string or a list of strings, or the path to it: `realm_access.roles`. */
   readonly rolesClaim: string;
@@ -30,6 +31,8 @@ export interface JwtRules {
 export interface JwtIdentity {
   readonly name: string;
   readonly roles: readonly string[];
+  /** Why there are no roles; null: there are some. */
+  readonly whyNoRole: string | null;
   /** Microseconds since the epoch. */
   readonly expiresAt: number;
 }
@@ -107,7 +110,7 @@ export class JwtVerifier {
     const { issuer, audience, userClaim, rolesClaim, roles } = this.#rules;
     const keys = this.#keys.current;
     if (keys === null) throw new errors.JWKSNoMatchingKey();
-    const { payload, protectedHeader } = await jwtVerify(token, keys, {
+    const { payload, protectedHeader } = await verifyWithAny(token, keys, {
       issuer,
       audience,
       algorithms: ALGORITHMS,
@@ -117,27 +120,42 @@ export class JwtVerifier {
     });
     const { typ = 'JWT' } = protectedHeader;
     if (!TYPES.test(typ)) throw unauthenticated(`the JWT is not an access token: its type is ${JSON.stringify(typ)}`);
-    const name = payload[userClaim];
+    if (payload['cnf'] !== undefined) {
+      throw unauthenticated(
+        'the JWT is bound to a key (claim "cnf"), which the store cannot check; use a bearer token',
+      );
+    }
+    const name = claimAt(payload, userClaim);
     if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > NAME_BYTES_MAX) {
       throw unauthenticated(`the claim "${userClaim}" of the JWT is not a name of at most ${NAME_BYTES_MAX} bytes`);
     }
-    const granted = textsIn(payload, rolesClaim).flatMap((text) => roles.get(text) ?? []);
+    const texts = textsAt(payload, rolesClaim);
+    const granted = texts.flatMap((text) => roles.get(text) ?? []);
     const expiresAt = ((payload.exp ?? 0) + SKEW_SECONDS) * 1e6;
-    return { name: USER_PREFIX + name, roles: [...new Set(granted)], expiresAt };
+    const cause =
+      texts.length === 0
+        ? `it has no text in the claim "${rolesClaim}" (--jwt-roles-claim)`
+        : `--jwt-roles lists no value of its claim "${rolesClaim}"`;
+    const whyNoRole = granted.length === 0 ? cause : null;
+    return { name: USER_PREFIX + name, roles: [...new Set(granted)], whyNoRole, expiresAt };
   }
 }
 
-/** The strings in a claim. The names of claims may contain dots. */
-function textsIn(payload: JWTPayload, path: string): readonly string[] {
-  let found: unknown = payload[path];
-  if (found === undefined) {
-    found = path.split('.').reduce<unknown>((value, name) => membersOf(value)[name], payload);
+/** Verifies with each key that matches: a set may list a key twice, or several without ids. */
+async function verifyWithAny(token: string, keys: LocalJWKSet, options: JWTVerifyOptions): Promise<JWTVerifyResult> {
+  try {
+    return await jwtVerify(token, keys, options);
+  } catch (error) {
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+    for await (const key of error) {
+      try {
+        return await jwtVerify(token, key, options);
+      } catch (failure) {
+        if (!(failure instanceof errors.JWSSignatureVerificationFailed)) throw failure;
+      }
+    }
+    throw new errors.JWSSignatureVerificationFailed();
   }
-  return (Array.isArray(found) ? found : [found]).filter((text) => typeof text === 'string');
-}
-
-function membersOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }
 
 /** The error for a token that was not accepted. Says why, without its content. */

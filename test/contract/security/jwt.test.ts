@@ -24,7 +24,12 @@ interface Scene extends SecuredService {
 async function scene(): Promise<Scene> {
   const key = await SigningKey.create('1');
   const issuer = await publishIssuer(key);
-  const flags = { authentication: true, jwtIssuer: issuer.url, jwtAudience: AUDIENCE, jwtRoles: 'writers=writer' };
+  const flags = {
+    authentication: true,
+    jwtIssuer: issuer.url,
+    jwtAudience: AUDIENCE,
+    jwtRoles: 'writers=writer,typo=writter',
+  };
   const service = await startSecured({}, { jwt: jwtOptions(loadSettings({ flags, environment: {}, file: null })) });
   const token = (seconds: number, claims: JWTPayload = {}): Promise<string> => {
     const exp = Math.ceil(Date.now() / 1000) + seconds - SKEW_SECONDS;
@@ -42,6 +47,16 @@ async function follow(client: GraveyarClient, count: number, arrived: number[]):
 }
 
 describe('a JWT', () => {
+  it.each([
+    [undefined, 'it has no text in the claim "roles" (--jwt-roles-claim)'],
+    [['guests'], '--jwt-roles lists no value of its claim "roles"'],
+    [['typo'], '--jwt-roles names "writter", which the store does not have'],
+  ])('with the groups %j is told why it has no role', async (roles, cause) => {
+    const { as, token } = await scene();
+    const refused = as({ token: await token(300, { roles }) }).append('s', [EVENT]);
+    await expect(refused).rejects.toThrow(`the JWT maps to no role: ${cause}`);
+  });
+
   it('authenticates a user whom the store does not know, with the roles of its groups', async () => {
     const { as, token, audit, issuer } = await scene();
     const writer = as({ token: await token(300) });

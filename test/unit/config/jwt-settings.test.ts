@@ -28,7 +28,32 @@ it('groups stand for roles, and are printed as they were given', () => {
   expect(printSettings(settings)).toContain('"jwtRoles": "store-admins=admin,a=b=writer"');
 });
 
-it.each(['', 'admin', 'a=', '=admin', 'a=b,', 'a=b,a=c'])('%j translates no groups', (jwtRoles) => {
+it.each<[string, Record<string, string>]>([
+  ['CN=Admins,OU=Groups,DC=corp=admin', { 'CN=Admins,OU=Groups,DC=corp': 'admin' }],
+  [
+    'a=reader,cn=Doe\\, J, dc=corp=writer,CN=B,DC=corp=admin',
+    { a: 'reader', 'cn=Doe\\, J, dc=corp': 'writer', 'CN=B,DC=corp': 'admin' },
+  ],
+  ['dc=reader,billing=writer', { dc: 'reader', billing: 'writer' }],
+  ['{"Sales, Europe":"reader"}', { 'Sales, Europe': 'reader' }],
+])('%s keeps the commas of its values', (jwtRoles, expected) => {
+  const settings = load({ ...ISSUER, jwtRoles });
+  expect(Object.fromEntries(settings.jwtRoles ?? [])).toEqual(expected);
+  expect(JSON.parse(printSettings(settings))).toMatchObject({ jwtRoles });
+});
+
+it.each([
+  'CN=Admins,OU=Groups,DC=corp',
+  'CN=Admins,unit=7,DC=corp=admin',
+  '{"a":',
+  '{"a":1}',
+  '',
+  'admin',
+  'a=',
+  '=admin',
+  'a=b,',
+  'a=b,a=c',
+])('%j translates no groups', (jwtRoles) => {
   expect(problemsOf({ ...ISSUER, jwtRoles })).toEqual([expect.stringMatching(/^--jwt-roles: .* must be a list/)]);
 });
 
@@ -43,6 +68,7 @@ it.each<[string, Readonly<Record<string, string | boolean>>, readonly RegExp[]]>
   ],
   ['an issuer without a URL', { ...ISSUER, jwtIssuer: 'login.example' }, [/^--jwt-issuer: must be an https/]],
   ['keys without encryption', { ...ISSUER, jwtKeys: 'http://login.example' }, [/^--jwt-keys: must be an https/]],
+  ['a token for a file', { ...ISSUER, jwtKeys: 'a', jwtKeysTokenFile: 'b' }, [/^--jwt-keys-token-file: has no effect/]],
   ['no audience', { jwtIssuer: 'https://login.example' }, [/^--jwt-issuer: needs --jwt-audience/]],
   ['no authentication', { ...ISSUER, authentication: false }, [/^--jwt-issuer: needs --authentication/]],
   ['no issuer', { jwtAudience: 'a', jwtKeys: 'b' }, [/^--jwt-audience: needs/, /^--jwt-keys: needs/]],

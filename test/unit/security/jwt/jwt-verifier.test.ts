@@ -91,6 +91,13 @@ describe('a JWT', () => {
   it.each([
     ['realm_access.roles', { realm_access: { roles: ['billing'] } }],
     ['https://example.com/roles', { 'https://example.com/roles': ['billing'] }],
+    ['kubernetes.io.namespace', { 'kubernetes.io': { namespace: 'billing' } }],
+    [
+      'resource_access.store.example.com.roles',
+      { resource_access: { store: {}, 'store.example.com': { roles: ['billing'] } } },
+    ],
+    ['scope', { scope: 'openid billing' }],
+    ['scp', { scp: 'billing other' }],
   ])('may have the roles at %s', async (rolesClaim, more) => {
     const { verify, claims } = scene({ rolesClaim, userClaim: 'email' });
     expect(await verify(await known(key).sign({ ...claims, email: 'a@b.example', ...more }))).toBe(
@@ -98,7 +105,22 @@ describe('a JWT', () => {
     );
   });
 
+  it('gets no role from a word in the name of a group, and may have its user at a path', async () => {
+    const { verify, claims } = scene({ userClaim: 'kubernetes.io.pod.name' });
+    const more = { roles: 'former store-admins', 'kubernetes.io': { pod: { name: 'a' } } };
+    expect(await verify(await known(key).sign({ ...claims, ...more }))).toBe('jwt:a');
+  });
+
+  it('is verified with each key that matches', async () => {
+    const [twin, stranger] = [await SigningKey.create('1'), await SigningKey.create('1')];
+    const { verify, claims } = scene({}, keySetOf([twin, known(key), known(key)]));
+    expect(await verify(await known(key).sign(claims))).toBe('jwt:ann writer');
+    expect(await verify(await known(key).sign({ ...claims, aud: 'other' }))).toMatch('the claim "aud"');
+    expect(await verify(await stranger.sign(claims))).toBe('UNAUTHENTICATED the signature of the JWT is wrong');
+  });
+
   it.each<[string, Readonly<Record<string, unknown>>, string]>([
+    ['that is bound to a key', { cnf: { jkt: 'thumbprint' } }, 'the JWT is bound to a key'],
     ['of another issuer', { iss: 'https://other.example' }, 'the claim "iss"'],
     ['without an issuer', { iss: undefined }, 'the claim "iss"'],
     ['for another service', { aud: 'other' }, 'the claim "aud"'],

@@ -1,8 +1,10 @@
 /**
- * Users, roles and tokens. Any member can answer. All methods need the action `users`.
+ * Users, roles and tokens. Any member can answer. All methods but `changePassword` need the action
+ * `users`.
  */
 import {
   AccessService,
+  ChangePasswordRequest,
   CreateTokenRequest,
   CreateTokenResponse,
   ListRolesResponse,
@@ -85,7 +87,7 @@ export class AccessClient {
     this.#caller = caller;
   }
 
-  /** Creates a user, or changes its password and roles. */
+  /** Creates a user, or changes its password and roles. New roles must exist. */
   setUser(name: string, options: SetUserOptions = {}): Promise<void> {
     const request = (): Uint8Array => {
       const { password, roles } = options;
@@ -96,6 +98,21 @@ export class AccessClient {
       }).finish();
     };
     return this.#caller.unary(AccessService.setUser.path, request, ignored, options);
+  }
+
+  /**
+   * Changes the caller's own password, and needs no right. Clients that sign in with the old one,
+   * this one included, are refused from then on; tokens stay valid. After an error that leaves the
+   * outcome unknown, or an UnauthenticatedError for a right password, try the new one.
+   */
+  changePassword(current: string, next: string, options: CallOptions & { readonly user?: string } = {}): Promise<void> {
+    const request = (): Uint8Array =>
+      ChangePasswordRequest.encode({
+        name: checkText(options.user ?? '', 'user'),
+        currentPassword: checkSecret(current, 'current'),
+        newPassword: checkSecret(next, 'next'),
+      }).finish();
+    return this.#caller.unary(AccessService.changePassword.path, request, ignored, options);
   }
 
   /** Removes a user, and revokes its tokens. */

@@ -225,7 +225,7 @@ export function directMethods(parts: ServedParts, context: CallContext, more: Mo
       : bind(ConsumerGroupsService, groupMethods(groups, forwarder), METHOD_RULES.groups, context)),
     ...bind(HealthService, healthChecks(health), healthRules, context),
     ...(cluster === null ? [] : bind(ClusterService, clusterMethods(cluster), clusterRules, context)),
-    ...(access === null ? [] : bind(AccessService, accessMethods(access.accounts, forwarder), accessRules, context)),
+    ...(access === null ? [] : bind(AccessService, accessMethods(access, forwarder), accessRules, context)),
     ...more(parts, context),
   ];
   return [...methods, ...reflection(servicesOf(methods), context)];

@@ -31,7 +31,7 @@ export const RULES = {
     update: access.setUser,
     delete: access.removeUser,
     resetPassword: access.setUser,
-    changePassword: access.setUser,
+    changePassword: access.changePassword,
     details: access.listUsers,
   },
   operations: { resignNode: cluster.transferLeadership, restartPersistentSubscriptions: groups.updateGroup },

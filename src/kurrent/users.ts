@@ -1,5 +1,6 @@
 /**
- * The Users service, over our accounts. What clients call the groups of a user are its roles.
+ * The Users service, over our accounts. What clients call the groups of a user are its roles. This
+ * API cannot define a group, and ACLs may name any, so a group need not exist as a role.
  */
 import { status as Code } from '@grpc/grpc-js';
 import { invalidArgument } from '../domain/validate-text.ts';
@@ -10,6 +11,7 @@ import type { CallFactory } from '../grpc/unary-call.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import type { User } from '../security/access-events.ts';
 import type { Accounts, UserChange } from '../security/accounts.ts';
+import { changePassword } from '../security/change-password.ts';
 import { ADMINISTRATOR } from '../security/role.ts';
 import { clip } from '../wire/error-details.ts';
 import { AccountRequest, AccountResponse, PasswordChangeRequest } from '../wire/gen/bigint/kurrent/v1/users.ts';
@@ -50,13 +52,7 @@ export function userMethods(access: AccessControl): Record<keyof typeof UsersSer
         return change;
       },
       target,
-      run: async ({ name, current, next }, signal, call) => {
-        // As a login, so that guessing is slowed down in the same way.
-        const authorization = `Basic ${Buffer.from(`${name}:${current}`).toString('base64')}`;
-        const address = call.admitted?.caller?.address ?? '';
-        await access.authenticate({ authorization, address, certificateNames: () => [] });
-        await accounts.setUser({ ...unchanged(name), password: next }, userOf(call), signal);
-      },
+      run: (change, signal, call) => changePassword(access, change, call.admitted?.caller ?? null, signal),
       encode,
     }),
     delete: unary({

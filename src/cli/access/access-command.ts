@@ -53,5 +53,5 @@ export function tableOf<T>(items: readonly T[], columns: Readonly<Record<string,
 
 /** Parses a list of names separated by commas. */
 export function namesArgument(text: string): readonly string[] {
-  return text === 'none' ? [] : text.split(',');
+  return text === 'none' ? [] : text.split(',').map((name) => name.trim());
 }

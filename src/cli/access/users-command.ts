@@ -4,20 +4,21 @@
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { secretText } from '../../lib/secret-text.ts';
-import { readPayload } from '../payload-argument.ts';
 import type { Terminal } from '../terminal.ts';
 import { namesArgument, runsAccess, tableOf } from './access-command.ts';
+import { readPassword } from './read-password.ts';
 
 const HELP = `
 A user without a password can authenticate with a token (graveyar tokens) or with a client certificate that names it.
 What is not given stays as it is. Changes take effect on all members within a second.
+--roles replaces the user's roles, and they must exist. The last administrator cannot be removed, or lose the role admin.
 
 Examples:
   graveyar users set ann --roles writer --password-file ann.txt
   pass show graveyar/ann | graveyar users set ann --password-file -
   graveyar users set ann --roles none
-  graveyar users remove ann`;
+  graveyar users remove ann
+  GRAVEYAR_USERNAME=ann GRAVEYAR_PASSWORD="$(cat ann.txt)" graveyar users change-password --password-file -`;
 
 /** Adds the command and its subcommands. */
 export function addUsersCommand(program: Command, terminal: Terminal): void {
@@ -47,15 +48,20 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
     await client.access.removeUser(name);
     return { value: { removed: name }, text: `user ${name} was removed` };
   });
+  addChangePassword(users, terminal);
 }
 
-async function readPassword(path: string, terminal: Terminal): Promise<string> {
-  const { bytes } = await readPayload(path === '-' ? path : `@${path}`, '--password-file', terminal);
-  try {
-    const text = secretText(bytes);
-    if (text !== '') return text;
-  } catch (cause) {
-    throw new CommandFailure(`--password-file: ${(cause as Error).message}`, EXIT.usage, { cause });
-  }
-  throw new CommandFailure('--password-file: contains no password', EXIT.usage);
+function addChangePassword(users: Command, terminal: Terminal): void {
+  const command = users
+    .command('change-password')
+    .description('change your own password; the current one is in GRAVEYAR_PASSWORD')
+    .requiredOption('--password-file <path>', 'file with the new password; - for standard input');
+  runsAccess(command, terminal, async (client, _, { passwordFile = '', username }) => {
+    const { GRAVEYAR_PASSWORD: current = '', GRAVEYAR_USERNAME: named = '' } = terminal.environment;
+    if (current === '') throw new CommandFailure('GRAVEYAR_PASSWORD: must hold the current password', EXIT.usage);
+    await client.access.changePassword(current, await readPassword(passwordFile, terminal), {
+      user: username ?? named,
+    });
+    return { value: { changed: true }, text: 'the password was changed' };
+  });
 }

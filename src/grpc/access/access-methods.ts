@@ -3,12 +3,15 @@
  * of them.
  */
 import { invalidArgument } from '../../domain/validate-text.ts';
+import type { AccessControl } from '../../security/access-control.ts';
 import { checkTokenId } from '../../security/accounts.ts';
 import type { Accounts } from '../../security/accounts.ts';
 import type { Token } from '../../security/access-events.ts';
+import { changePassword } from '../../security/change-password.ts';
 import { isBuiltIn } from '../../security/directory.ts';
 import {
   AccessService,
+  ChangePasswordRequest,
   CreateTokenRequest,
   CreateTokenResponse,
   ListRolesResponse,
@@ -36,13 +39,26 @@ const nothing = (): Uint8Array => new Uint8Array(0);
 
 /** Creates the calls of each method. */
 export function accessMethods(
-  accounts: Accounts,
+  access: AccessControl,
   forwarder: Forwarder | null,
 ): Record<keyof typeof AccessService, CallFactory> {
+  const { accounts } = access;
   const method: Define = (key, definition, repeatable = true) =>
     leaderCalls(definition, AccessService[key].path, forwarder, repeatable);
   return {
     ...users(accounts, method),
+    // After it has succeeded, a repetition would be refused for its password.
+    changePassword: method(
+      'changePassword',
+      {
+        read: (message) => decodeRequest(ChangePasswordRequest, message),
+        target: ({ name }) => name,
+        run: ({ name, currentPassword: current, newPassword: next }, signal, call) =>
+          changePassword(access, { name, current, next }, call.admitted?.caller ?? null, signal),
+        encode: nothing,
+      },
+      false,
+    ),
     ...roles(accounts, method),
     ...tokens(accounts, method),
   };

@@ -72,6 +72,8 @@ const cluster: Rules<typeof ClusterService> = {
 
 const access: Rules<typeof AccessService> = {
   setUser: managesUsers,
+  // It needs the current password, and the action `users` for another user's.
+  changePassword: { needs: 'user', audited: true },
   removeUser: managesUsers,
   listUsers: managesUsers,
   setRole: managesUsers,

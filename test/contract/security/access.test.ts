@@ -30,6 +30,7 @@ describe('a server with authentication', () => {
   it('lets users do what their roles grant, from the moment on that they do', async () => {
     const { as } = await startSecured();
     const admin = as();
+    await admin.access.setRole('orders', []);
     await admin.access.setUser('ann', { password: 'password 1', roles: ['orders'] });
     const ann = as({ username: 'ann', password: 'password 1' });
     await expect(ann.append('orders-1', [EVENT])).rejects.toThrow(

@@ -25,7 +25,15 @@ async function store(pipeline: ComposedPipeline, changes: readonly [AccessChange
 
 describe('limits of users, roles and tokens', () => {
   const cases: [keyof typeof limits, string, (access: AccessClient, n: number) => Promise<unknown>][] = [
-    ['rolesPerUser', 'roles', (access, n) => access.setUser('ann', { roles: times(n, (index) => `role-${index}`) })],
+    [
+      'rolesPerUser',
+      'roles',
+      async (access, n) => {
+        const roles = times(n, (index) => `role-${index}`);
+        for (const role of roles) await access.setRole(role, []);
+        await access.setUser('ann', { roles });
+      },
+    ],
     [
       'grantsPerRole',
       'grants',

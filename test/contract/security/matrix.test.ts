@@ -86,6 +86,8 @@ const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
 
 const ACCESS: Record<keyof typeof AccessService, string> = {
   setUser: 'd d d d d d d a',
+  // Their own: see administrators.test.ts.
+  changePassword: 'a a a a a a a a',
   removeUser: 'd d d d d d d a',
   listUsers: 'd d d d d d d a',
   setRole: 'd d d d d d d a',

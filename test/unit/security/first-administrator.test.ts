@@ -40,11 +40,12 @@ it('is created only if there was never a user', async () => {
   await second.accounts.current(signal);
   expect(await signsIn(second, 'password 1')).toBe(true);
   expect(await signsIn(second, 'password 2')).toBe(false);
+  await second.accounts.setUser({ name: 'ann', password: 'password 4', roles: ['admin'] }, null, signal);
   await second.accounts.removeUser('admin', null, signal);
   second.stop();
 
   const third = open(pipeline, 'password 3');
-  expect((await third.accounts.current(signal)).users).toEqual([]);
+  expect((await third.accounts.current(signal)).users).toMatchObject([{ name: 'ann' }]);
   expect(await signsIn(third, 'password 3')).toBe(false);
 });
 

@@ -27,7 +27,8 @@ export const protobufFileName = "graveyar/v1/access.proto";
  * Who may use the store: users, roles and tokens.
  *
  * The leader makes all changes; other members forward them. A change is durable once it is answered,
- * and in effect on every member within a second. All methods need the action "users".
+ * and in effect on every member within a second. All methods but ChangePassword need the action "users".
+ * A change that would leave no administrator who can sign in fails with INVALID_ARGUMENT.
  */
 
 /** Names of roles. A message, so that "no roles" differs from "unchanged". */
@@ -40,7 +41,7 @@ export interface RoleNames {
 export interface User {
   /** 1 to 128 letters, digits and the characters . _ @ - */
   name: string;
-  /** The roles of the user, which may not exist (yet). */
+  /** The roles of the user, which may have been removed since. */
   roles: string[];
   /** Whether the user can sign in with a password. */
   hasPassword: boolean;
@@ -90,12 +91,26 @@ export interface SetUserRequest {
   password?:
     | string
     | undefined;
-  /** The new roles. Not set: unchanged; a new user has none. */
+  /** The new roles; those that the user does not have yet must exist. Not set: unchanged; a new user has none. */
   roles: RoleNames | undefined;
 }
 
 /** Response of SetUser. */
 export interface SetUserResponse {
+}
+
+/** Request of ChangePassword. */
+export interface ChangePasswordRequest {
+  /** The user. Empty: the caller. */
+  name: string;
+  /** The password that the user has now. */
+  currentPassword: string;
+  /** 8 to 1,024 bytes. */
+  newPassword: string;
+}
+
+/** Response of ChangePassword. */
+export interface ChangePasswordResponse {
 }
 
 /** Request of RemoveUser. */
@@ -593,6 +608,109 @@ export const SetUserResponse: MessageFns<SetUserResponse> = {
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSetUserResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangePasswordRequest(): ChangePasswordRequest {
+  return { name: "", currentPassword: "", newPassword: "" };
+}
+
+export const ChangePasswordRequest: MessageFns<ChangePasswordRequest> = {
+  encode(message: ChangePasswordRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.currentPassword !== "") {
+      writer.uint32(18).string(message.currentPassword);
+    }
+    if (message.newPassword !== "") {
+      writer.uint32(26).string(message.newPassword);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangePasswordRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangePasswordRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.currentPassword = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.newPassword = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangePasswordResponse(): ChangePasswordResponse {
+  return {};
+}
+
+export const ChangePasswordResponse: MessageFns<ChangePasswordResponse> = {
+  encode(_: ChangePasswordResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangePasswordResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangePasswordResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1325,6 +1443,21 @@ export const AccessService = {
     responseSerialize: (value: SetUserResponse): Buffer => Buffer.from(SetUserResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetUserResponse => SetUserResponse.decode(value),
   },
+  /**
+   * Changes a password for a caller who knows the current one. Every user may change their own;
+   * that of another user needs the action "users". A wrong one fails with UNAUTHENTICATED.
+   */
+  changePassword: {
+    path: "/graveyar.v1.Access/ChangePassword" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangePasswordRequest): Buffer =>
+      Buffer.from(ChangePasswordRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangePasswordRequest => ChangePasswordRequest.decode(value),
+    responseSerialize: (value: ChangePasswordResponse): Buffer =>
+      Buffer.from(ChangePasswordResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChangePasswordResponse => ChangePasswordResponse.decode(value),
+  },
   /** Removes a user, and revokes its tokens. Succeeds for an unknown name. */
   removeUser: {
     path: "/graveyar.v1.Access/RemoveUser" as const,
@@ -1410,6 +1543,11 @@ export const AccessService = {
 export interface AccessServer extends UntypedServiceImplementation {
   /** Creates a user or changes one. Safe to repeat. */
   setUser: handleUnaryCall<SetUserRequest, SetUserResponse>;
+  /**
+   * Changes a password for a caller who knows the current one. Every user may change their own;
+   * that of another user needs the action "users". A wrong one fails with UNAUTHENTICATED.
+   */
+  changePassword: handleUnaryCall<ChangePasswordRequest, ChangePasswordResponse>;
   /** Removes a user, and revokes its tokens. Succeeds for an unknown name. */
   removeUser: handleUnaryCall<RemoveUserRequest, RemoveUserResponse>;
   /** Lists all users, sorted by name. Never contains passwords. */
@@ -1444,6 +1582,25 @@ export interface AccessClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetUserResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Changes a password for a caller who knows the current one. Every user may change their own;
+   * that of another user needs the action "users". A wrong one fails with UNAUTHENTICATED.
+   */
+  changePassword(
+    request: ChangePasswordRequest,
+    callback: (error: ServiceError | null, response: ChangePasswordResponse) => void,
+  ): ClientUnaryCall;
+  changePassword(
+    request: ChangePasswordRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChangePasswordResponse) => void,
+  ): ClientUnaryCall;
+  changePassword(
+    request: ChangePasswordRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChangePasswordResponse) => void,
   ): ClientUnaryCall;
   /** Removes a user, and revokes its tokens. Succeeds for an unknown name. */
   removeUser(

@@ -15,11 +15,14 @@ import { addClusterCommand } from './cluster/cluster-command.ts';
 import { addCopyCommand } from './copy/copy-command.ts';
 import { addCqlCommand } from './cql/cql-command.ts';
 import { addDevClusterCommand } from './dev-cluster/dev-cluster-command.ts';
+import { ENVIRONMENT_PREFIX } from '../config/setting.ts';
+import { withoutEmpty } from '../config/variables.ts';
 import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../exit/exit-code.ts';
 import { describeFailure } from '../exit/failure.ts';
 import { BUILD } from '../lib/build-info.ts';
 import { addConsumeCommand } from './groups/consume-command.ts';
 import { addGroupsCommand } from './groups/groups-command.ts';
+import { withGuardedOutput } from './guarded-output.ts';
 import { addReadCommand } from './read-command.ts';
 import { addServeCommand } from './serve-command.ts';
 import { addStreamCommand } from './stream/stream-command.ts';
@@ -84,7 +87,8 @@ export function createProgram(terminal: Terminal): Command {
  * Runs `graveyar` with these arguments (without the program name) and resolves with the exit code.
  * Never rejects.
  */
-export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
+export async function runProgram(args: readonly string[], given: Terminal): Promise<number> {
+  const terminal = withGuardedOutput({ ...given, environment: withoutEmpty(given.environment, ENVIRONMENT_PREFIX) });
   const program = createProgram(terminal);
   try {
     await program.parseAsync([...args], { from: 'user' });

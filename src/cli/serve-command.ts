@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { loadSettings, printSettings } from '../config/load-settings.ts';
+import { loadSettings, printSettings, serverVariables } from '../config/load-settings.ts';
 import type { SettingsSources } from '../config/load-settings.ts';
 import { flagOf, variableOf } from '../config/setting.ts';
 import { SETTING_KEYS, settingOf } from '../config/settings.ts';
@@ -60,7 +60,9 @@ export function addServeCommand(program: Command, terminal: Terminal): void {
 async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
   const { environment, stdout } = terminal;
   const settings = loadSettings({ flags, environment, file: readFile(flags.config ?? environment['GRAVEYAR_CONFIG']) });
+  const { warnings } = serverVariables(environment);
   if (flags.printConfig === true) {
+    for (const warning of warnings) terminal.stderr.write(`graveyar: ${warning}\n`);
     await write(stdout, printSettings(settings));
     return;
   }
@@ -68,6 +70,7 @@ async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
   // Before anything is logged: a machine that cannot run the server says so in the first line.
   if (settings.storage !== 'cql') await (await import('../storage/directory/platform.ts')).requirePlatform();
   const logger = createLogger(settings, terminal);
+  for (const warning of warnings) logger.warn(warning);
   const auditLogger = createLogger({ ...settings, logLevel: 'info' }, terminal);
   endOnUnhandledErrors(logger);
   tuneV8(settings.memoryLimit ?? availableMemory());

@@ -14,6 +14,13 @@ export interface Variables {
   readonly warnings: readonly string[];
 }
 
+/** The environment without the empty variables that begin with `prefix`: they count as not set. */
+export function withoutEmpty(environment: Environment, prefix: string): Environment {
+  return Object.fromEntries(
+    Object.entries(environment).filter(([name, value]) => value !== '' || !name.startsWith(prefix)),
+  );
+}
+
 /** Reads the variables that begin with `prefix`. The `known` names include the prefix. */
 export function readVariables(environment: Environment, prefix: string, known: readonly string[]): Variables {
   const found = { values: new Map<string, string>(), problems: [] as string[], warnings: [] as string[] };

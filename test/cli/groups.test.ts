@@ -62,7 +62,7 @@ describe('graveyar groups', () => {
       '--exec-timeout',
       '50ms',
     );
-    expect(hung.stderr).toContain('the command did not finish within 50 ms');
+    expect(hung.stderr).toContain('the command did not finish within 50ms');
     expect(await graveyar('consume', 'slow', '--exec', '')).toMatchObject({ code: 2 });
     const refused = await graveyar('groups', 'update', 'slow', '--time-limit', '2h');
     expect([refused.code, refused.stderr]).toEqual([

@@ -119,8 +119,9 @@ describe('a server', () => {
 
   it('prints its settings, and reports every invalid one', async () => {
     const printed = await runGraveyar(['serve', '--print-config', '--port', '5000', '--insecure'], {
-      env: { GRAVEYAR_HOST: '0.0.0.0' },
+      env: { GRAVEYAR_HOST: '0.0.0.0', GRAVEYAR_CONFIG: '', GRAVEYAR_VERSION: '1' },
     });
+    expect(printed.stderr).toContain('GRAVEYAR_VERSION: no such setting; it is ignored');
     expect(JSON.parse(printed.stdout)).toMatchObject({ port: 5000, host: '0.0.0.0', metricsPort: 4001 });
     const file = join(scratch, 'bad.json');
     writeFileSync(file, '{"prot": 1}');

@@ -106,6 +106,20 @@ describe('a closed standard error', () => {
   });
 });
 
+describe('control characters', () => {
+  it('are escaped in results, JSON and errors', async () => {
+    const [name, shown] = ['a\u202eb', 'a\\u202eb'];
+    const run = (...args: string[]): ReturnType<typeof graveyar> => graveyar(...args, '--address', service.address);
+    expect((await run('read', name)).err).toContain(shown);
+    const custom = JSON.stringify({ note: '\u009b2K' });
+    expect((await run('stream', 'set', name, '--custom', custom)).out).toContain(shown);
+    expect((await run('stream', 'show', name)).out).toContain('\\u009b2K');
+    const { out } = await run('stream', 'show', name, '--json');
+    expect(out).toContain(shown);
+    expect(JSON.parse(out)).toMatchObject({ stream: name });
+  });
+});
+
 describe('a time', () => {
   it.each(['1', '01/02/2026', '2026-02-30', 'yesterday'])('%s is invalid', async (time) => {
     const refused = await graveyar('read', '--all', '--from-time', time, '--address', service.address);

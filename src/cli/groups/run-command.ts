@@ -7,6 +7,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Delivery } from '../../client/index.ts';
+import { formatDuration } from '../../config/duration.ts';
 import { formatEventLine } from '../event-line.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -59,7 +60,7 @@ export async function runCommand(
   try {
     const [code, signal] = (await once(child, 'close')) as [number | null, string | null];
     if (code === 0) return;
-    if (limit.isOver) throw new Error(`the command did not finish within ${millisMax} ms`);
+    if (limit.isOver) throw new Error(`the command did not finish within ${formatDuration(millisMax)}`);
     throw new Error(`the command ended with ${code ?? signal ?? 'an error'}`);
   } finally {
     cancel();

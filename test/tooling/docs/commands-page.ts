@@ -1,0 +1,66 @@
+/**
+ * The reference of the commands, from the program itself. A flag is described where it first
+ * occurs, and only named afterwards.
+ */
+import { Command } from 'commander';
+import type { Option } from 'commander';
+import { createProgram } from '../../../src/cli/program.ts';
+import { addServerFlags } from '../../../src/cli/server-address.ts';
+import { SETTING_KEYS } from '../../../src/config/settings.ts';
+import { flagOf } from '../../../src/config/setting.ts';
+import { EXIT_CODE_HELP } from '../../../src/exit/exit-code.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { code, page, plain } from './markdown.ts';
+
+const SETTING_FLAGS = new Set(SETTING_KEYS.map(flagOf));
+
+/** Defaults that the help prints apart are left out: some depend on the machine. */
+const flagLine = ({ flags, description, argChoices }: Option): string =>
+  `- ${code(flags)}: ${plain(description)}${argChoices === undefined ? '' : `; one of ${argChoices.join(', ')}`}`;
+
+/** The commands that do something and are not hidden, with their full names. */
+function leaves(command: Command, path: readonly string[]): [string, Command][] {
+  if (command.commands.length === 0) return [[path.join(' '), command]];
+  const visible = command.createHelp().visibleCommands(command);
+  return command.commands
+    .filter((each) => visible.includes(each))
+    .flatMap((each) => leaves(each, [...path, each.name()]));
+}
+
+function section(name: string, command: Command, connection: ReadonlySet<string>, described: Set<string>): string {
+  const usage = command.registeredArguments.map((argument) => {
+    const text = argument.name() + (argument.variadic ? '...' : '');
+    return argument.required ? `<${text}>` : `[${text}]`;
+  });
+  const isSetting = ({ long = '' }: Option): boolean =>
+    SETTING_FLAGS.has(long) && (name === 'serve' || long.startsWith('--cql-'));
+  const options = command.options.filter((option) => !option.hidden && !connection.has(flagLine(option)));
+  const own = options.filter((option) => !isSetting(option));
+  const known = own.filter((option) => described.has(flagLine(option)));
+  const fresh = own.filter((option) => !known.includes(option)).map(flagLine);
+  for (const line of fresh) described.add(line);
+  const also = known.map(({ long = '' }) => code(long));
+  if (options.some(isSetting)) also.push(`the ${name === 'serve' ? '' : '`--cql-` '}[settings](settings.md)`);
+  const summary = `**${code([name, ...usage].join(' '))}**: ${plain(command.description())}.`;
+  return [also.length === 0 ? summary : `${summary} Takes ${also.join(', ')}.`, fresh.join('\n')].join('\n\n').trim();
+}
+
+export function commandsPage(): string {
+  const { stdin, stdout, stderr } = process;
+  const interrupted = new AbortController().signal;
+  const program = createProgram({ stdin, stdout, stderr, environment: {}, clock: systemClock, interrupted });
+  const connection = addServerFlags(new Command()).options.map(flagLine);
+  const described = new Set<string>();
+  const [, ...exitCodes] = EXIT_CODE_HELP.split('\n');
+  return page(
+    'Commands',
+    '`graveyar COMMAND --help` shows more: defaults, file formats and examples. A flag is described where it first occurs.',
+    '## Connecting',
+    'Commands that talk to a server take these flags:',
+    connection.join('\n'),
+    '## All commands',
+    ...leaves(program, []).map(([name, command]) => section(name, command, new Set(connection), described)),
+    '## Exit codes',
+    ['```text', ...exitCodes, '```'].join('\n'),
+  );
+}

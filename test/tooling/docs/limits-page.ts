@@ -1,0 +1,41 @@
+/**
+ * The reference of the limits and of the settings of consumer groups, with their doc comments.
+ */
+import ts from 'typescript';
+import { formatSize } from '../../../src/config/size.ts';
+import { GROUP_NUMBERS, GROUP_RANGES } from '../../../src/domain/consumer-group.ts';
+import { limits } from '../../../src/domain/limits.ts';
+import { parseSource, visit } from '../source-tree.ts';
+import { code, page, plain, table } from './markdown.ts';
+
+const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, which names the field. Text is measured in bytes of UTF-8.
+The SDK exports these numbers as \`limits\`. Servers with less than 1 GiB of
+[memory](../operating/monitoring.md#memory) accept only smaller requests.`;
+
+/** The doc comments of the properties in a file, by name. */
+function commentsIn(path: string): Map<string, string> {
+  const comments = new Map<string, string>();
+  visit(parseSource(path).tree, (node) => {
+    if (!ts.isPropertyAssignment(node) && !ts.isPropertySignature(node)) return;
+    const text = ts.getTextOfJSDocComment(ts.getJSDocCommentsAndTags(node).find(ts.isJSDoc)?.comment);
+    if (text !== undefined) comments.set(node.name.getText(), plain(text));
+  });
+  return comments;
+}
+
+const count = (value: number): string => value.toLocaleString('en-US');
+
+export function limitsPage(): string {
+  const notes = commentsIn('src/domain/limits.ts');
+  const lines = Object.entries(limits).map(([name, value]) => {
+    const text = name.includes('Bytes') && value >= 1024 ? formatSize(value) : count(value);
+    return `- ${code(name)}: ${text}. ${notes.get(name) ?? ''}`.trim();
+  });
+  const meanings = commentsIn('src/domain/consumer-group.ts');
+  const rows = GROUP_NUMBERS.map((name) => {
+    const { min, max, standard } = GROUP_RANGES[name];
+    return [code(name), count(standard), `${count(min)} to ${count(max)}`, meanings.get(name) ?? 'See the row above.'];
+  });
+  const settings = table(['setting', 'default', 'range', 'meaning'], rows);
+  return page('Limits', INTRODUCTION, lines.join('\n'), '## Consumer groups', settings);
+}

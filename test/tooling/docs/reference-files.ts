@@ -1,0 +1,21 @@
+/**
+ * Generates `docs/reference`. Returns the content without writing it.
+ */
+import { commandsPage } from './commands-page.ts';
+import { errorsPage } from './errors-page.ts';
+import { limitsPage } from './limits-page.ts';
+import { metricsPage } from './metrics-page.ts';
+import { resourcePage } from './resource-page.ts';
+import { settingsPage } from './settings-page.ts';
+
+/** The content of each page, by its path in the repository. */
+export async function referenceFiles(): Promise<Map<string, string>> {
+  return new Map([
+    ['docs/reference/settings.md', settingsPage()],
+    ['docs/reference/commands.md', commandsPage()],
+    ['docs/reference/metrics.md', await metricsPage()],
+    ['docs/reference/errors.md', errorsPage()],
+    ['docs/reference/limits.md', limitsPage()],
+    ['docs/reference/graveyarcluster.md', resourcePage()],
+  ]);
+}

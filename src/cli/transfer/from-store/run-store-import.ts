@@ -2,6 +2,7 @@
  * `graveyar import --from`: connects to both stores, and shows the progress.
  */
 import { readFileSync } from 'node:fs';
+import { openTls } from '../../../client/open-tls.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
 import { parseConnectionString, PASSWORD_VARIABLE } from '../../../kurrent/source/connection-string.ts';
@@ -44,11 +45,13 @@ export async function runStoreImport(
 }
 
 function openSource(from: string, { clock, environment, interrupted }: Terminal): SourceStore {
-  const read = (path: string | null): Buffer | null => (path === null ? null : readFileSync(path));
   try {
     const address = parseConnectionString(from, '--from', environment[PASSWORD_VARIABLE]);
     const { tls } = address;
-    const files = tls === null ? null : { current: { ca: read(tls.ca), cert: read(tls.cert), key: read(tls.key) } };
+    const given = Object.entries({ ...tls }).flatMap(([part, path]) =>
+      path === null ? [] : [[part, readFileSync(path)] as const],
+    );
+    const files = tls === null ? null : openTls(Object.fromEntries(given), { clock, warn: () => undefined });
     return new SourceStore(address, files, clock, interrupted);
   } catch (error) {
     throw new CommandFailure((error as Error).message, EXIT.usage);

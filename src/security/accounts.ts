@@ -18,8 +18,9 @@ import type { AccessChange, AccessStream, Token, User } from './access-events.ts
 import { hashOfToken } from './authenticator.ts';
 import { isBuiltIn } from './directory.ts';
 import type { Directory } from './directory.ts';
+import { refuseLockout } from './lockout.ts';
 import type { PasswordHasher } from './password-hasher.ts';
-import { ACTIONS } from './role.ts';
+import { ACTIONS, ADMINISTRATOR } from './role.ts';
 import type { Action, Role } from './role.ts';
 
 export interface AccountParts {
@@ -35,6 +36,8 @@ export interface UserChange {
   readonly name: string;
   readonly password: string | undefined;
   readonly roles: readonly string[] | undefined;
+  /** Refuses a role that neither exists nor is held by the user already. */
+  readonly rolesMustExist?: boolean;
   /** Gets the user as the change finds it, or null. Throws to refuse the change. */
   readonly check?: (known: User | null) => void;
 }
@@ -53,6 +56,7 @@ export interface NewToken {
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
 const NAME_RULE = '1 to 128 letters, digits and . _ @ -, the first a letter or digit';
+const ROLES_LISTED_MAX = 10;
 const TOKEN_ID = /^[0-9a-f]{16}$/;
 /** Lets people and secret scanners recognise a token. */
 export const TOKEN_PREFIX = 'graveyar-token-';
@@ -73,25 +77,27 @@ export class Accounts {
   }
 
   /** Creates or changes a user. `by`: who does it, if known. */
-  async setUser({ name, password, roles, check }: UserChange, by: string | null, signal: AbortSignal): Promise<void> {
-    checkName(name, 'name');
-    validateCount(roles?.length ?? 0, 0, limits.rolesPerUser, 'roles', () => 'roles');
-    for (const [i, role] of (roles ?? []).entries()) checkName(role, `roles[${i}]`);
-    if (password !== undefined) {
-      validateText(password, limits.passwordBytesMin, limits.passwordBytes, () => 'password');
-    }
+  async setUser(change: UserChange, by: string | null, signal: AbortSignal): Promise<void> {
+    const { name, password, roles, check } = change;
+    checkUserChange(change);
     const hash = password === undefined ? undefined : await this.#parts.hasher.hash(password);
     await this.#change(by, signal, (directory) => {
       const known = directory.user(name);
       check?.(known);
-      if (known === null) checkRoom(directory.users.length, limits.users, 'users');
-      const value: User = {
+      if (change.rolesMustExist === true) checkRoles(roles ?? [], known, directory);
+      return userChanges(directory, {
         name,
         roles: [...new Set(roles ?? known?.roles)],
         password: hash ?? known?.password ?? null,
-      };
-      // A token that was created while an earlier user of this name was removed must not return.
-      return [{ kind: 'user', value }, ...(known === null ? revocations(directory, name) : [])];
+      });
+    });
+  }
+
+  /** Gives a user, who may be new, this hashed password and the role `admin`. */
+  resetAdmin({ name, password }: Pick<User, 'name' | 'password'>, signal: AbortSignal): Promise<void> {
+    return this.#change(null, signal, (directory) => {
+      const roles = [...new Set([ADMINISTRATOR, ...(directory.user(name)?.roles ?? [])])];
+      return userChanges(directory, { name, roles, password });
     });
   }
 
@@ -187,7 +193,9 @@ export class Accounts {
     for (;;) {
       const directory = await this.current(signal);
       const revisions = new Map(ACCESS_STREAMS.map((name) => [name, streams[name].nextRevision]));
-      const changes = Map.groupBy(decide(directory), streamOf);
+      const decided = decide(directory);
+      for (const change of decided) refuseLockout(directory, change, by);
+      const changes = Map.groupBy(decided, streamOf);
       if (changes.size === 0) return;
       const parts = [...changes].map(([streamId, some]) => {
         const next = revisions.get(streamId) ?? 0;
@@ -210,6 +218,30 @@ export class Accounts {
 }
 
 const NO_STREAM = { kind: 'no-stream' } as const;
+
+/** Throws INVALID_ARGUMENT for a name, a password or roles that no user can have. */
+export function checkUserChange({ name, password, roles = [] }: UserChange): void {
+  checkName(name, 'name');
+  validateCount(roles.length, 0, limits.rolesPerUser, 'roles', () => 'roles');
+  for (const [i, role] of roles.entries()) checkName(role, `roles[${i}]`);
+  if (password !== undefined) validateText(password, limits.passwordBytesMin, limits.passwordBytes, () => 'password');
+}
+
+function checkRoles(roles: readonly string[], known: User | null, directory: Directory): void {
+  const names = directory.roles.map(({ name }) => name);
+  const at = roles.findIndex((role) => !names.includes(role) && known?.roles.includes(role) !== true);
+  if (at < 0) return;
+  const listed = names.length > ROLES_LISTED_MAX ? [...names.slice(0, ROLES_LISTED_MAX), '…'] : names;
+  const allowed = `${listed.join(', ')}; create other roles first (graveyar roles set)`;
+  throw invalidArgument(`roles[${at}]`, `there is no role "${roles[at] ?? ''}"`, allowed);
+}
+
+function userChanges(directory: Directory, value: User): readonly AccessChange[] {
+  if (directory.user(value.name) !== null) return [{ kind: 'user', value }];
+  checkRoom(directory.users.length, limits.users, 'users');
+  // A token that was created while an earlier user of this name was removed must not return.
+  return [{ kind: 'user', value }, ...revocations(directory, value.name)];
+}
 
 /** Revokes all tokens of the user. */
 function revocations({ tokens }: Directory, user: string): readonly AccessChange[] {

@@ -78,7 +78,7 @@ function users(accounts: Accounts, method: Define): Some<'setUser' | 'removeUser
       read: (message) => decodeRequest(SetUserRequest, message),
       target: ({ name }) => name,
       run: ({ name, password, roles: names }, signal, call) =>
-        accounts.setUser({ name, password, roles: names?.names }, userOf(call), signal),
+        accounts.setUser({ name, password, roles: names?.names, rolesMustExist: true }, userOf(call), signal),
       encode: nothing,
     }),
     removeUser: method('removeUser', {

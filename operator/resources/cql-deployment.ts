@@ -7,7 +7,7 @@ import type { CqlStorage } from '../api/cql-storage.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
-import { EVERYWHERE, securityFlags, serverContainer, tlsFlags } from './member-container.ts';
+import { EVERYWHERE, MOUNT, securityFlags, serverContainer, tlsFlags } from './member-container.ts';
 import type { Flag } from './member-container.ts';
 import { clusterLabels, clusterSelector, peersDomain, PORTS, TEMPLATE_HASH_ANNOTATION } from './names.ts';
 import { SECRET_MODE, serverPodSpec } from './pod-template.ts';
@@ -92,6 +92,8 @@ function flags(cluster: GraveyarCluster, cql: CqlStorage): Flag[] {
   return [
     ['--name', '$(POD_NAME)'],
     ['--storage', 'cql'],
+    // Holds no data, but `graveyar users reset-admin` needs a directory that can be written.
+    ['--data-directory', MOUNT.scratch],
     ['--cql-contact-points', cql.contactPoints.join(',')],
     ['--cql-datacenter', cql.datacenter],
     ['--cql-keyspace', cql.keyspace],

@@ -30,7 +30,7 @@ const NAME = 'admin';
 const RETRY_MILLIS = 250;
 const NO_ADMINISTRATOR =
   'no user has the role admin, and the password of the first administrator is ignored, because it is not the first ' +
-  'user: set one with this role (graveyar users set) on a member that runs without --authentication';
+  'user: create one with graveyar users reset-admin';
 
 export class FirstAdministrator {
   readonly #parts: FirstAdministratorParts;

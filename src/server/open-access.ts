@@ -7,6 +7,7 @@ import { notLeader } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import { AccessControl } from '../security/access-control.ts';
+import { followResets } from '../security/admin-reset.ts';
 import type { AuditStreamOptions } from '../security/audit-trail.ts';
 import type { OperatorToken } from '../security/operator-token.ts';
 import { UserLimits } from '../security/user-limits.ts';
@@ -35,6 +36,13 @@ export function openAccess(settings: Settings, { node, registry, audit, ...parts
   const limits = openLimits(settings, registry, parts.clock);
   const access = new AccessControl({ ...parts, required, auditScope, auditStream, limits, jwt: jwtOptions(settings) });
   audit.access = access;
+  const leader = (): 'self' | 'other' | 'none' => {
+    const { self, leaderId } = node.admin.leader();
+    if (self) return 'self';
+    // A new leader is known a moment before it may append.
+    return leaderId === null || leaderId === node.admin.status().memberId ? 'none' : 'other';
+  };
+  void followResets(settings.dataDirectory, { access, leader, clock: parts.clock, logger: parts.logger });
   return access;
 }
 

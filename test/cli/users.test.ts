@@ -89,6 +89,20 @@ describe('a server that requires authentication', () => {
     expect((await as({ GRAVEYAR_TOKEN: token }, append)).code).toBe(12);
   });
 
+  it('lets a user change the own password, and the owner of the directory reset an administrator', async () => {
+    const reset = ['users', 'reset-admin', '--user', 'eve', '--password-file', '-'];
+    expect((await as({}, [...reset, scratch.path], 'password 1')).stderr).toContain('is not a data directory');
+    const data = join(scratch.path, 'data');
+    expect(await as({}, [...reset, data], 'short')).toMatchObject({ code: 2 });
+    expect(await as({}, [...reset, data], '\ufeffpassword 1\r\n\r\n')).toMatchObject({ code: 0, stderr: '' });
+    await eventually('the reset', () => JSON.stringify(server.log).includes('users reset-admin'), 60_000);
+    const eve = { GRAVEYAR_USERNAME: 'eve', GRAVEYAR_PASSWORD: 'password 1' };
+    const changed = await as(eve, ['users', 'change-password', '--password-file', '-'], 'password 2\n');
+    expect(changed).toMatchObject({ code: 0, stdout: 'the password was changed\n' });
+    const listed = await as({ ...eve, GRAVEYAR_PASSWORD: 'password 2' }, ['users', 'list']);
+    expect(listed.stdout).toMatch(/^eve +admin +yes$/m);
+  });
+
   it('says which credentials are missing, and logs none', async () => {
     const append = ['append', 's', '--type', 't'];
     expect(await as({}, append)).toMatchObject({
@@ -111,9 +125,9 @@ it('exports everything with the action backup, and without it only on request', 
   onTestFinished(() => admin.close());
   await admin.append('hidden', [{ type: 'secret' }]);
   await admin.setStreamMetadata('hidden', { acl: { read: ['bob'] } });
+  await admin.access.setRole('backup', [{ actions: ['backup'], streams: 'other-*' }]);
   await admin.access.setUser('nightly', { roles: ['reader', 'backup'] });
   const env = { GRAVEYAR_TOKEN: (await admin.access.createToken('nightly')).secret };
-  await admin.access.setRole('backup', [{ actions: ['backup'], streams: 'other-*' }]);
   const refused = await as(env, ['export', '-']);
   expect([refused.code, refused.stderr]).toEqual([12, expect.stringContaining('"backup"')]);
   const partial = await as(env, ['export', '-', '--partial']);

@@ -1,5 +1,5 @@
 // Three real processes that require authentication: users are replicated, and calls are forwarded.
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { Client, credentials, Metadata, status as Code } from '@grpc/grpc-js';
@@ -8,10 +8,12 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { PermissionDeniedError, UnauthenticatedError } from '../../src/client/index.ts';
 import type { GraveyarClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';
+import { RESET_FILE } from '../../src/security/admin-reset.ts';
 import { AppendSessionRequest, AppendSessionResponse } from '../../src/wire/gen/graveyar/v1/event_store.ts';
 import { EVENT_MESSAGE, APPEND_REQUEST } from '../support/grpc/append-message.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import type { ClusterNode, ClusterProcesses } from '../support/processes/cluster-processes.ts';
+import { runGraveyar } from '../support/processes/server-process.ts';
 import { AUDIENCE, keySetOf, SigningKey } from '../support/security/signing-key.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../support/temporary-directory.ts';
@@ -102,6 +104,23 @@ function appendInSession(client: Client, authorization: string): Promise<string 
 }
 
 describe('a cluster with authentication', { timeout: 240_000 }, () => {
+  it('resets its administrator once from the data directories, and forwards a change of the password', async () => {
+    const leader = await cluster.leader();
+    const followers = cluster.nodes.filter((node) => node !== leader);
+    const as = (password: string): GraveyarClient['access'] =>
+      cluster.client({ credentials: { username: 'admin', password }, discover: false }, followers).access;
+    const reset = async ({ dataDirectory }: ClusterNode, input: string): Promise<void> => {
+      const { code } = await runGraveyar(['users', 'reset-admin', dataDirectory, '--password-file', '-'], { input });
+      expect(code).toBe(0);
+      await expect.poll(() => existsSync(join(dataDirectory, RESET_FILE)), { timeout: 60_000 }).toBe(false);
+    };
+    await reset(leader, 'password 1');
+    await reset(defined(followers[0], 'a follower'), 'discarded');
+    await as('password 1').changePassword('password 1', 'password 2');
+    expect(await as('password 2').users()).toMatchObject([{ name: 'admin', roles: ['admin'] }]);
+    await expect(as(ADMIN.password).users()).rejects.toThrow(UnauthenticatedError);
+  });
+
   it('forwards credentials to the leader, and knows all users on every member', async () => {
     const leader = await cluster.leader();
     const followers = cluster.nodes.filter((node) => node !== leader);

@@ -7,6 +7,7 @@ import { CommandFailure } from '../../exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
 import { namesArgument, runsAccess, tableOf } from './access-command.ts';
 import { readPassword } from './read-password.ts';
+import { addResetAdminCommand } from './reset-admin.ts';
 
 const HELP = `
 A user without a password can authenticate with a token (graveyar tokens) or with a client certificate that names it.
@@ -49,6 +50,7 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
     return { value: { removed: name }, text: `user ${name} was removed` };
   });
   addChangePassword(users, terminal);
+  addResetAdminCommand(users, terminal);
 }
 
 function addChangePassword(users: Command, terminal: Terminal): void {

@@ -1,0 +1,77 @@
+/**
+ * `graveyar users reset-admin`: leaves a new password for an administrator in a data directory.
+ * Connects to nothing. `src/security/admin-reset.ts` carries the request out.
+ */
+import { lchown, rename, rm, stat, writeFile } from 'node:fs/promises';
+import type { Command } from 'commander';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { write } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { readPassword } from './read-password.ts';
+
+const HELP = `
+Needs no credentials and no port, only the right to write to the data directory: run it as the user of the server, or as root.
+The user gets the password and the role admin, and is created if it is missing. Its other roles and its tokens stay.
+
+The leader carries the reset out within seconds, or after its next start, and writes it to the audit log. Followers discard it.
+So on a cluster, run the command on the leader, or with the same password on every member. The cluster needs a quorum.
+A server with --storage cql keeps no data in its --data-directory, but looks there too: create that directory, and add --cql.
+
+Example:
+  graveyar users reset-admin ./data --password-file admin.txt`;
+
+interface ResetFlags {
+  readonly user: string;
+  readonly passwordFile: string;
+  readonly cql?: boolean;
+}
+
+/** Adds the command to `graveyar users`. */
+export function addResetAdminCommand(users: Command, terminal: Terminal): void {
+  users
+    .command('reset-admin <data-directory>')
+    .description('give an administrator a new password, without credentials')
+    .requiredOption('--password-file <path>', 'file with the new password; - for standard input')
+    .option('--user <name>', 'who becomes administrator', 'admin')
+    .option('--cql', 'the server runs with --storage cql, so the directory has no data')
+    .addHelpText('after', HELP)
+    .action((directory: string, flags: ResetFlags) => reset(directory, flags, terminal));
+}
+
+async function reset(directory: string, flags: ResetFlags, terminal: Terminal): Promise<void> {
+  const { user: name, passwordFile, cql = false } = flags;
+  const owner = await stat(cql ? directory : `${directory}/identity.json`).catch((cause: unknown) => {
+    const message = `${directory} is not a data directory: ${(cause as Error).message}`;
+    throw new CommandFailure(message, EXIT.usage, { cause });
+  });
+  const isRoot = process.geteuid?.() === 0;
+  if (!isRoot && process.geteuid?.() !== owner.uid) {
+    throw new CommandFailure(
+      `${directory} belongs to user ${owner.uid}: run this as that user, or as root`,
+      EXIT.usage,
+    );
+  }
+  const password = await readPassword(passwordFile, terminal);
+  // Code of the server, which the other commands for users need not load.
+  const { checkUserChange } = await import('../../security/accounts.ts');
+  const { RESET_FILE } = await import('../../security/admin-reset.ts');
+  const { PasswordHasher } = await import('../../security/password-hasher.ts');
+  try {
+    checkUserChange({ name, password, roles: undefined });
+  } catch (cause) {
+    throw new CommandFailure((cause as Error).message, EXIT.usage, { cause });
+  }
+  const request = JSON.stringify({ name, roles: [], password: await new PasswordHasher().hash(password) });
+  const [file, next] = [`${directory}/${RESET_FILE}`, `${directory}/${RESET_FILE}.new`];
+  try {
+    await rm(next, { force: true });
+    await writeFile(next, request, { mode: 0o600, flag: 'wx', flush: true });
+    if (isRoot) await lchown(next, owner.uid, owner.gid);
+    await rename(next, file);
+  } catch (cause) {
+    throw new CommandFailure(`cannot write ${file}: ${(cause as Error).message}`, EXIT.disk, { cause });
+  }
+  const when = 'within seconds, or after its next start; in a cluster, only the leader does';
+  await write(terminal.stdout, `the server of ${directory} will reset user ${name} ${when}\n`);
+}

@@ -2,7 +2,6 @@
  * `graveyar export`: writes events as lines of JSON to a file or to standard output, in the order
  * of positions.
  */
-import { randomUUID } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
 import { open, truncate } from 'node:fs/promises';
 import { finished } from 'node:stream/promises';
@@ -12,7 +11,9 @@ import type { Filter, GraveyarClient, ReadLimits } from '../../client/index.ts';
 import { ERASURES_STREAM } from '../../domain/erasure.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemStream } from '../../domain/stream-metadata.ts';
-import { formatEventLine, parseEventLine } from '../event-line.ts';
+import { isSystemEvent } from '../../domain/system-events.ts';
+import { parseObject } from '../../lib/raw-members.ts';
+import { formatEventLine } from '../event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addFilterFlags, filterOf } from '../filter-flags.ts';
@@ -28,7 +29,7 @@ import { ExportNotes } from './export-notes.ts';
 import { lastCompleteLine } from './last-line.ts';
 import type { LastLine } from './last-line.ts';
 import { changesSince, correctFile } from './later-changes.ts';
-import { formatMetadataLine, parseMetadataLine } from './metadata-line.ts';
+import { formatMetadataLine } from './metadata-line.ts';
 
 interface ExportFlags extends ServerFlags, FilterFlags {
   readonly from?: number;
@@ -159,7 +160,7 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     await write(output, events.map(lineOf).join(''));
     for (const event of events) {
       if (isSystemStream(event.streamId)) notes.take(event);
-      else count += 1;
+      if (!isSystemEvent(event)) count += 1;
     }
     const at = events.at(-1)?.position ?? 0;
     progress.update(count, last === null ? null : (at - (from ?? 0) + 1) / Math.max(1, last - (from ?? 0) + 1));
@@ -171,7 +172,7 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
 
 /** The line of an event or of a stream's metadata; empty for other events of system streams. */
 function lineOf(event: RecordedEvent): string {
-  const line = isSystemStream(event.streamId) ? formatMetadataLine(event) : formatEventLine(event);
+  const line = isSystemEvent(event) ? formatMetadataLine(event) : formatEventLine(event);
   return line === null ? '' : `${line}\n`;
 }
 
@@ -253,13 +254,10 @@ function lastExported({ line, torn }: LastLine): ExportedLine {
 
 /** Returns null for a line that export did not write. */
 function exportedLine(line: string): ExportedLine | null {
-  try {
-    const { id } = parseMetadataLine(line, () => randomUUID()) ?? parseEventLine(line, () => randomUUID()).event;
-    const { position, revision } = JSON.parse(line) as { position?: unknown; revision?: unknown };
-    return Number.isSafeInteger(position) && Number.isSafeInteger(revision)
-      ? { position: position as number, id }
-      : null;
-  } catch {
-    return null;
-  }
+  // Not parsed as by import, which refuses the lines of inherited events.
+  const { id, position, revision } = parseObject(line) ?? {};
+  const isPlaced = Number.isSafeInteger(position) && Number.isSafeInteger(revision);
+  return line.startsWith(LINE_START) && isPlaced && typeof id === 'string'
+    ? { position: position as number, id }
+    : null;
 }

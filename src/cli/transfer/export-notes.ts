@@ -4,6 +4,7 @@
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeRetention } from '../../domain/retention.ts';
 import { isSystemStream, subjectOf } from '../../domain/stream-metadata.ts';
+import { isSystemEvent } from '../../domain/system-events.ts';
 
 /** Streams that a note names; it only counts the others. */
 const NAMED_MAX = 5;
@@ -12,6 +13,7 @@ const NOTES = {
   renumbered: 'streams with removed events begin at revision 0 after an import, and do not exist while they are empty',
   aging: 'the maximum age of events counts from the import, unless it uses --keep-times',
   changed: 'streams changed during the export, and the file may lack the change; export again, or use --resume',
+  reserved: 'streams of release 5c81a1b have names that are now reserved; rename them in the file before an import',
 } as const;
 
 /** The notes of one export. */
@@ -21,7 +23,8 @@ export class ExportNotes {
 
   /** Takes an event of a system stream. */
   take(event: RecordedEvent): void {
-    const stream = subjectOf(event.streamId);
+    if (!isSystemEvent(event) && event.revision === 0) this.add('reserved', event.streamId);
+    const stream = isSystemEvent(event) ? subjectOf(event.streamId) : null;
     if (stream === null || isSystemStream(stream)) return;
     const { state, removedBelow, removedBefore, maxCount, maxAge } = decodeRetention(event.metadata);
     if (state === 'tombstoned') return;

@@ -11,6 +11,7 @@ import type { RevisionRange } from '../../domain/erasure.ts';
 import { decodeRetention } from '../../domain/retention.ts';
 import type { Retention } from '../../domain/retention.ts';
 import { isSystemStream, subjectOf, SYSTEM_PREFIX } from '../../domain/stream-metadata.ts';
+import { isSystemEvent } from '../../domain/system-events.ts';
 import { parseEventTime } from '../event-time.ts';
 import { readLines } from './line-source.ts';
 
@@ -28,6 +29,7 @@ export async function changesSince(client: GraveyarClient, from: number, limits:
   const changes = new Map<string, Change>();
   const filter = { kind: 'stream-prefix', prefix: SYSTEM_PREFIX } as const;
   for await (const event of client.readAll({ from, filter, includeSystem: true, ...limits })) {
+    if (!isSystemEvent(event)) continue;
     const erasure = event.streamId === ERASURES_STREAM ? decodeErasure(event.data) : null;
     const stream = erasure?.streamId ?? subjectOf(event.streamId);
     if (stream === null || isSystemStream(stream)) continue;

@@ -53,7 +53,7 @@ function unpack(name: ReleaseName, root: string): void {
   }
 }
 
-/** The first release imports a package that this checkout lacks. Its server runs without reflection. */
+/** The first release imports a package that this checkout lacks, so it runs without reflection. */
 function replaceReflection(root: string): void {
   const folder = join(root, 'node_modules', '@grpc', 'reflection');
   mkdirSync(folder, { recursive: true });

@@ -54,7 +54,7 @@ describe('a line with the metadata of a stream', () => {
   it('is refused when it is invalid', () => {
     for (const text of [
       '{"stream":"s","streamMetadata":1}',
-      '{"stream":"$s","streamMetadata":{}}',
+      '{"stream":"$users","streamMetadata":{}}',
       '{"streamMetadata":{}}',
       '{"stream":"s","streamMetadata":{},"tombstone":"no"}',
       '{"stream":"s","streamMetadata":{"maxCount":0}}',

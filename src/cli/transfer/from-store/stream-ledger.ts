@@ -6,7 +6,7 @@
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { TOMBSTONE_TYPE } from '../../../domain/filter.ts';
-import { isSystemStream, readMetadataRules, subjectOf } from '../../../domain/stream-metadata.ts';
+import { readMetadataRules, subjectOf, SYSTEM_PREFIX } from '../../../domain/stream-metadata.ts';
 import type { SourceStore } from '../../../kurrent/source/source-store.ts';
 import { portableMetadata } from '../metadata-line.ts';
 
@@ -39,7 +39,8 @@ export class StreamLedger {
   /** Takes the next event. Returns its revision here, or null if it is not to be appended. */
   add({ streamId: stored, id, type, data, revision }: RecordedEvent): number | null {
     const streamId = subjectOf(stored) ?? stored;
-    if (isSystemStream(streamId) || this.#excluded.has(streamId)) return null;
+    // In that store, every such stream belongs to the system.
+    if (streamId.startsWith(SYSTEM_PREFIX) || this.#excluded.has(streamId)) return null;
     const entry = this.#streams.get(streamId) ?? {
       streamId,
       count: 0,

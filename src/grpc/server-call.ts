@@ -24,7 +24,7 @@ import type { IntakeCall } from './request-intake.ts';
 import { UNCOUNTED_RESPONSE_BYTES } from './response-memory.ts';
 import type { ReadingCall } from './response-memory.ts';
 import { asBuffer } from '../wire/request-reader.ts';
-import { OK } from '../wire/status.ts';
+import { OK, sendable } from '../wire/status.ts';
 
 /**
  * Smaller requests are not counted; the limits of the queues that they enter bound their memory.
@@ -339,7 +339,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     }
     const status = this.errorStatus(error, this.context.failures.report(error, this.method, this.peer));
     this.#end(status.code);
-    this.#base.sendStatus(status);
+    this.#base.sendStatus(sendable(status));
     this.#stopIntake();
     this.#controller?.abort(error);
   }

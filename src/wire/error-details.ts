@@ -26,15 +26,23 @@ interface Mapping<C extends ErrorCode> {
 }
 
 /**
- * Many peers accept at most 8 KiB of headers, and the message appears in them twice, once in
- * base64.
+ * Many peers accept at most 8 KiB of headers, and the message appears in them twice: in base64, and
+ * percent-encoded, where a byte may take three.
  */
-const TEXT_MAX = 1024;
+const TEXT_BYTES_MAX = 1024;
+/** What stays of each end of a longer text. The ellipsis has three bytes. */
+const END_BYTES = (TEXT_BYTES_MAX - 4) / 2;
 
-/** Makes text well-formed and shortens it to {@link TEXT_MAX}. */
+/**
+ * Makes text well-formed and shortens it to {@link TEXT_BYTES_MAX} bytes. It cuts the middle,
+ * because the reason follows a long name, and SDKs search for it.
+ */
 export function clip(text: string): string {
-  const wellFormed = text.toWellFormed();
-  return wellFormed.length <= TEXT_MAX ? wellFormed : `${wellFormed.slice(0, TEXT_MAX - 1).toWellFormed()}…`;
+  if (Buffer.byteLength(text) <= TEXT_BYTES_MAX) return text.toWellFormed();
+  const head = Buffer.from(text.slice(0, END_BYTES)).subarray(0, END_BYTES).toString();
+  const tail = Buffer.from(text.slice(-END_BYTES)).subarray(-END_BYTES).toString();
+  // A cut through a character leaves replacement characters.
+  return `${head.replace(/\ufffd$/u, '')}…${tail.replace(/^\ufffd+/u, '')}`;
 }
 
 /** An error with a details message of its own. */

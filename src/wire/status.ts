@@ -92,6 +92,19 @@ export function callStatus(failure: EncodedFailure): CallStatus {
   return { code: failure.code, details: failure.message, metadata };
 }
 
+/**
+ * The status as it may be sent: its message fits the headers, and the google.rpc.Status in its
+ * trailers has the same code and message. Python's grpcio-status raises ValueError otherwise.
+ */
+export function sendable({ code, details, metadata }: CallStatus): CallStatus {
+  const message = clip(details);
+  const bytes = metadata === null ? null : statusOf(metadata);
+  if (metadata === null || bytes === null) return { code, details: message, metadata };
+  const trailers = metadata.clone();
+  trailers.set(STATUS_DETAILS, Buffer.from(Status.encode({ code, message, details: detailsOf(bytes) }).finish()));
+  return { code, details: message, metadata: trailers };
+}
+
 /** The serialized google.rpc.Status of a failed call; null when the server sent none. */
 export function statusOf(metadata: Metadata): Uint8Array | null {
   const [bytes] = metadata.get(STATUS_DETAILS);
@@ -100,12 +113,19 @@ export function statusOf(metadata: Metadata): Uint8Array | null {
 
 /** The typed details of a serialized google.rpc.Status; null when missing or invalid. */
 export function readErrorInfo(status: Uint8Array | null): ErrorInfo | null {
-  if (status === null) return null;
+  const any = status === null ? undefined : detailsOf(status).find(({ typeUrl }) => typeUrl === ERROR_INFO_TYPE);
   try {
-    const any = Status.decode(status).details.find(({ typeUrl }) => typeUrl === ERROR_INFO_TYPE);
     return any === undefined ? null : ErrorInfo.decode(any.value);
   } catch {
-    // The canonical code is still available.
     return null;
+  }
+}
+
+/** None when the status is invalid: the canonical code is still available. */
+function detailsOf(status: Uint8Array): Status['details'] {
+  try {
+    return Status.decode(status).details;
+  } catch {
+    return [];
   }
 }

@@ -60,7 +60,8 @@ function leastBytes(value: unknown): number {
 function toEvent({ recordId, properties, schema, data }: AppendRecord): ProposedEvent {
   const format = FORMATS[schema?.format ?? 0];
   if (schema === undefined || format === undefined) {
-    throw invalidArgument('records.schema.format', 'must be set', Object.values(FORMATS).join(', '));
+    const problem = (schema?.format ?? 0) === 0 ? 'must be set' : 'is not a known format';
+    throw invalidArgument('records.schema.format', problem, Object.values(FORMATS).join(', '));
   }
   const metadata = { ...properties, '$schema.name': schema.name, '$schema.format': format };
   if (leastBytes(metadata) > limits.metadataBytes) {

@@ -8,6 +8,7 @@ import type { StoreError } from '../../domain/errors.ts';
 import { ChecksFailed } from '../../domain/stream-checks.ts';
 import type { ErrorStatus } from '../../grpc/access/identified-call.ts';
 import { parseHostPort } from '../../net/host-port.ts';
+import { clip } from '../../wire/error-details.ts';
 import { Status } from '../../wire/gen/google/rpc/status.ts';
 import {
   AppendConsistencyViolationErrorDetails,
@@ -46,11 +47,12 @@ export function streamRepeated(stream: string): Error {
 export const sessionErrorStatus: ErrorStatus = (error, failure) => {
   const detailed = error instanceof DetailedError ? error : isStoreError(error) ? detailedError(error) : null;
   if (detailed === null) return { code: failure.code, details: failure.message, metadata: null };
-  const { code, message, typeUrl, value } = detailed;
+  const { code, typeUrl, value } = detailed;
+  const { message } = failure;
   const metadata = new Metadata();
   const details = [{ typeUrl, value: Buffer.from(value) }];
   metadata.set(STATUS_DETAILS, Buffer.from(Status.encode({ code, message, details }).finish()));
-  return { code, details: failure.message, metadata };
+  return { code, details: message, metadata };
 };
 
 function detailedError(error: StoreError): DetailedError | null {
@@ -78,11 +80,15 @@ function detailedError(error: StoreError): DetailedError | null {
 
 const ANY = -2;
 const STATES = { missing: -1n, deleted: -5n, tombstoned: -6n };
-/** Clients refuse trailers of more than 8 KiB. The details are base64, and the text needs room. */
+/** Clients refuse trailers of more than 8 KiB. This much is left for the message and the details. */
+const TRAILER_BYTES_MAX = 7400;
 const VIOLATION_BYTES_MAX = 4096;
 const VIOLATION_OVERHEAD = 16;
 
-function consistencyViolation({ failed }: ChecksFailed): DetailedError {
+function consistencyViolation({ failed, message }: ChecksFailed): DetailedError {
+  // The message is sent percent-encoded, and again with the details, in base64.
+  const sent = clip(message);
+  const left = ((TRAILER_BYTES_MAX - encodeURI(sent).length) * 3) / 4 - Buffer.byteLength(sent);
   let bytes = 0;
   const violations = failed.flatMap(({ index, actual, error: { details } }) => {
     bytes += Buffer.byteLength(details.streamId) + VIOLATION_OVERHEAD;
@@ -91,13 +97,13 @@ function consistencyViolation({ failed }: ChecksFailed): DetailedError {
       expectedState: BigInt(versionNumber(details.expected)),
       actualState: typeof actual === 'number' ? BigInt(actual) : STATES[actual],
     };
-    return bytes > VIOLATION_BYTES_MAX
+    return bytes > Math.min(left, VIOLATION_BYTES_MAX)
       ? []
       : [{ checkIndex: index, type: { $case: 'streamState', streamState } as const }];
   });
   const value = AppendConsistencyViolationErrorDetails.encode({ violations }).finish();
   const type = `${STREAM_ERRORS}AppendConsistencyViolationErrorDetails`;
-  return new DetailedError(Code.FAILED_PRECONDITION, `${failed.length} of the checks failed`, type, value);
+  return new DetailedError(Code.FAILED_PRECONDITION, message, type, value);
 }
 
 function revisionConflict(message: string, stream: string, expected: number, actual: number): DetailedError {

@@ -256,8 +256,8 @@ describe('an internal error', () => {
     const details = { field: 'f'.repeat(5_000), limit: '\udc00' };
     const { answer } = await failing(new StoreError('INVALID_ARGUMENT', message, details));
     expect(answer.code).toBe(INVALID_ARGUMENT);
-    expect(answer.details).toMatch(/^lone \ufffd, ü+…$/);
-    expect(answer.details.length).toBe(1024);
+    expect(answer.details).toMatch(/^lone \ufffd, ü+…ü+$/);
+    expect(Buffer.byteLength(answer.details)).toBe(1023);
     expect(answer.info?.details).toMatchObject({ invalidArgument: { limit: '\ufffd' } });
   });
 });

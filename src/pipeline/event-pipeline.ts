@@ -94,6 +94,11 @@ export type SubscriptionTarget = (
       /** As in {@link AllRead}. */
       readonly includeSystem?: boolean;
       readonly visibility?: Visibility;
+      /**
+       * Each time this many more positions were examined, counted from the start, a message reports
+       * at least the last of them at once. Default: only the checkpoints of the settings.
+       */
+      readonly checkpointEvery?: number | undefined;
     }
 ) & {
   /**

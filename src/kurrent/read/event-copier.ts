@@ -42,11 +42,6 @@ export class EventCopier {
     this.#structured = structured;
   }
 
-  /** The position of the event that was last passed to {@link copy}. */
-  get position(): number {
-    return this.#value(stored.POSITION);
-  }
-
   /**
    * Adds the event `wire[start, end)` to `out`. Returns false, and adds nothing, if its stream or
    * its type begins with `$`.

@@ -17,6 +17,9 @@ export function readFilter(option: FilterOptions['filter']): Filter {
     option.$case === 'eventType'
       ? (['type', option.eventType] as const)
       : (['stream', option.streamIdentifier] as const);
+  if (regex !== '' && prefixes.some((one) => one !== '')) {
+    throw invalidArgument(PATH, 'has both a regex and prefixes', 'one of them');
+  }
   const [prefix = '', ...others] = prefixes;
   const pattern = regex === '' && others.length > 0 ? anyPrefix(prefixes) : regex;
   const filter: Filter = pattern === '' ? { kind: `${scope}-prefix`, prefix } : { kind: `${scope}-regex`, pattern };

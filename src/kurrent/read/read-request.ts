@@ -19,24 +19,21 @@ interface ReadForm extends EventForm {
   readonly wantsLastRevision: boolean;
 }
 
-/** A subscription with a filter gets a checkpoint after this many positions. */
-interface Checkpoints {
-  readonly checkpointEvery: number | null;
-}
-
 export type ReadRequest = ReadForm &
   (
     | { readonly kind: 'stream'; readonly read: StreamRead }
     | { readonly kind: 'derived'; readonly read: StreamRead; readonly filter: Filter }
     /** Null: there is nothing to read. */
     | { readonly kind: 'all'; readonly read: AllRead | null }
-    | ({ readonly kind: 'subscription'; readonly target: SubscriptionTarget } & Checkpoints)
+    | { readonly kind: 'subscription'; readonly target: SubscriptionTarget }
   );
 
 /** Acknowledged events are visible everywhere. */
 const consistency = { kind: 'linearizable' } as const;
 /** The events for each interval when the client leaves it to the server. */
 const DEFAULT_WINDOW = 32;
+/** As a revision or a position, the largest number stands for the end. The decoder reads it as this. */
+const END = BigInt(Number.MAX_SAFE_INTEGER);
 
 /** Reads a ReadReq message. Throws INVALID_ARGUMENT. */
 export function readReadRequest(message: Uint8Array): ReadRequest {
@@ -53,11 +50,16 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
     wantsLastRevision: (options.controlOption?.compatibility ?? 0) >= 1,
   };
   if (countOption === undefined) throw invalidArgument('options.count_option', 'has no field set');
+  if (streamOption.$case === 'stream' && options.filterOption?.$case === 'filter') {
+    throw invalidArgument('options.filter', 'applies only to $all, not to one stream');
+  }
+  const direction = directionOf(options);
   if (countOption.$case === 'subscription') {
-    return { ...form, kind: 'subscription', target: toTarget(options, derived), checkpointEvery: intervalOf(options) };
+    if (direction === 'backwards')
+      throw invalidArgument('options.read_direction', 'a subscription cannot go backwards');
+    return { ...form, kind: 'subscription', target: toTarget(options, derived) };
   }
   const limit = Number(countOption.count);
-  const direction = options.readDirection === ReadReq_Options_ReadDirection.Backwards ? 'backwards' : 'forwards';
   if (streamOption.$case === 'stream') {
     const { streamId, revision } = streamOf(streamOption.stream);
     const read = { streamId, direction, fromRevision: fromRevision(revision, direction), limit, consistency } as const;
@@ -67,6 +69,12 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
   const read = { direction, limit, filter, includeSystem: true, consistency } as const;
   const from = fromPosition(positionOf(streamOption.all), direction);
   return { ...form, kind: 'all', read: from === 'nothing' ? null : { ...read, from } };
+}
+
+function directionOf({ readDirection }: Options): StreamRead['direction'] {
+  if (readDirection === ReadReq_Options_ReadDirection.Forwards) return 'forwards';
+  if (readDirection === ReadReq_Options_ReadDirection.Backwards) return 'backwards';
+  throw invalidArgument('options.read_direction', 'is not a known direction', 'Forwards, Backwards');
 }
 
 /** Forwards from the end, there is nothing. The stream must exist all the same. */
@@ -85,15 +93,21 @@ function streamOf({ streamIdentifier, revisionOption }: StreamOption): {
   const streamId = readStreamName(streamIdentifier);
   validateStreamId(streamId, () => 'options.stream.stream_identifier');
   if (revisionOption === undefined) throw invalidArgument('options.stream.revision_option', 'has no field set');
-  return {
-    streamId,
-    revision: revisionOption.$case === 'revision' ? Number(revisionOption.revision) : revisionOption.$case,
-  };
+  if (revisionOption.$case !== 'revision') return { streamId, revision: revisionOption.$case };
+  const { revision } = revisionOption;
+  return { streamId, revision: revision === END ? 'end' : Number(revision) };
 }
 
 function positionOf({ allOption }: AllOption): number | 'start' | 'end' {
   if (allOption === undefined) throw invalidArgument('options.all.all_option', 'has no field set');
-  return allOption.$case === 'position' ? readPosition(allOption.position) : allOption.$case;
+  if (allOption.$case !== 'position') return allOption.$case;
+  const { commitPosition, preparePosition } = allOption.position;
+  // Applications that store only the commit position send 0 for the other.
+  if (preparePosition !== commitPosition && preparePosition !== 0n) {
+    const problem = 'is not a position of this store, whose commit and prepare positions are equal';
+    throw invalidArgument('options.all.position', problem);
+  }
+  return commitPosition === END ? 'end' : readPosition(allOption.position);
 }
 
 /** Forwards reads include the event at the position, backwards reads begin before it. */
@@ -117,7 +131,8 @@ function toTarget(options: Options, derived: Filter | null): SubscriptionTarget 
     return { kind: 'all', filter: derived, start: startAfter(typeof revision === 'number' ? revision - 1 : revision) };
   }
   const all = streamOption?.$case === 'all' ? positionOf(streamOption.all) : 'start';
-  return { kind: 'all', filter: filterOf(options), includeSystem: true, start: startAfter(all) };
+  const checkpointEvery = intervalOf(options);
+  return { kind: 'all', filter: filterOf(options), includeSystem: true, start: startAfter(all), checkpointEvery };
 }
 
 function startAfter(place: number | 'start' | 'end'): SubscriptionStart {
@@ -129,10 +144,10 @@ function filterOf({ filterOption }: Options): Filter | null {
   return filterOption?.$case === 'filter' ? { ...readFilter(filterOption.filter.filter), showsTombstones: true } : null;
 }
 
-/** Null without a filter: each event has its position. */
-function intervalOf({ filterOption }: Options): number | null {
-  if (filterOption?.$case !== 'filter') return null;
+/** Undefined without a filter: each event has its position. A number that is 0 was not set. */
+function intervalOf({ filterOption }: Options): number | undefined {
+  if (filterOption?.$case !== 'filter') return undefined;
   const { window, checkpointIntervalMultiplier } = filterOption.filter;
-  const events = window?.$case === 'max' ? window.max : DEFAULT_WINDOW;
-  return Math.max(1, events) * Math.max(1, checkpointIntervalMultiplier);
+  const events = window?.$case === 'max' && window.max > 0 ? window.max : DEFAULT_WINDOW;
+  return events * Math.max(1, checkpointIntervalMultiplier);
 }

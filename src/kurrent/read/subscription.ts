@@ -14,6 +14,9 @@ import type { ReadRequest } from './read-request.ts';
 
 type SubscriptionRequest = Extract<ReadRequest, { kind: 'subscription' }>;
 
+/** More intervals than this at once were skipped rather than searched, and get one checkpoint. */
+const CHECKPOINTS_MAX = 1024;
+
 /** The messages of a subscription, those of a batch together. Ends only with an error. */
 export async function* subscriptionAnswers(
   parts: StoreParts,
@@ -34,7 +37,7 @@ class SubscriptionAnswers {
   readonly #request: SubscriptionRequest;
   readonly #events: EventAnswers;
   readonly #signal: AbortSignal;
-  /** The last position that the client can resume from. -1: none. */
+  /** The position of the last checkpoint, or the one before the start. */
   #reported = -1;
   /** The last revision that was sent. */
   #revision: number | null = null;
@@ -57,7 +60,9 @@ class SubscriptionAnswers {
         const { batch } = message;
         this.#revision =
           this.#request.derived === null ? batch.lastRevision : Number(writePosition(batch.lastPosition));
-        yield* this.#events.encode(batch, (position) => this.#checkpointAt(position));
+        const preceding = (position: number): ReadResp['content'][] => this.#checkpointsUpTo(position - 1);
+        yield* this.#events.encode(batch, this.#interval === undefined ? undefined : preceding);
+        yield* this.#checkpoint(batch.lastPosition);
         return;
       }
       case 'checkpoint':
@@ -73,17 +78,29 @@ class SubscriptionAnswers {
     }
   }
 
-  #checkpoint(position: number | null): Uint8Array[] {
-    const content = position === null ? undefined : this.#checkpointAt(position);
-    return content === undefined ? [] : [answer(content)];
+  get #interval(): number | undefined {
+    const { target } = this.#request;
+    return target.kind === 'all' ? target.checkpointEvery : undefined;
   }
 
-  /** Undefined when too few positions were examined since the last checkpoint. */
-  #checkpointAt(position: number): ReadResp['content'] {
-    const { checkpointEvery } = this.#request;
-    if (checkpointEvery === null || position - this.#reported < checkpointEvery) return undefined;
-    this.#reported = position;
-    return { $case: 'checkpoint', checkpoint: { ...wirePosition(position), timestamp: this.#now } };
+  #checkpoint(position: number | null): Uint8Array[] {
+    const contents = position === null ? [] : this.#checkpointsUpTo(position);
+    return contents.length === 0 ? [] : [Buffer.concat(contents.map(answer))];
+  }
+
+  /** A checkpoint for each interval that ends at or before `position`, which was examined. */
+  #checkpointsUpTo(position: number): ReadResp['content'][] {
+    const every = this.#interval;
+    if (every === undefined || position - this.#reported < every) return [];
+    const due = Math.floor((position - this.#reported) / every);
+    if (due > CHECKPOINTS_MAX) this.#reported += (due - 1) * every;
+    const timestamp = this.#now;
+    const contents: ReadResp['content'][] = [];
+    while (position - this.#reported >= every) {
+      this.#reported += every;
+      contents.push({ $case: 'checkpoint', checkpoint: { ...wirePosition(this.#reported), timestamp } });
+    }
+    return contents;
   }
 
   async #caughtUp(position: number | null): Promise<Uint8Array[]> {

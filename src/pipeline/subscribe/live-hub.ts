@@ -30,6 +30,9 @@ export class LiveHub {
   readonly #observer: SubscriptionObserver;
   readonly #routes = new RouteTable();
   readonly #parts: readonly Set<LiveConsumer>[] = Array.from({ length: ROUND_PARTS }, () => new Set<LiveConsumer>());
+  /** Consumers that wait for an `end`, and at most the lowest of those. */
+  readonly #turnsAt = new Map<LiveConsumer, number>();
+  #nextTurnAt = Infinity;
   readonly #stopListening: () => void;
   #end: number;
   #consumers = 0;
@@ -85,6 +88,7 @@ export class LiveHub {
     const release = this.#store.keepCurrent?.();
     return () => {
       if (!part.delete(consumer)) return;
+      this.#turnsAt.delete(consumer);
       release?.();
       this.#consumers -= 1;
       if (this.#consumers === 0) this.#stopTimer();
@@ -97,6 +101,17 @@ export class LiveHub {
    */
   attach(wanted: LiveRoute, consumer: LiveConsumer): () => void {
     return this.#routes.attach(wanted, consumer);
+  }
+
+  /** Gives the consumer one more turn as soon as the hub has reached `end`, instead of an earlier one. */
+  turnAt(end: number, consumer: LiveConsumer): void {
+    if (end === Infinity) return;
+    if (end <= this.#end) {
+      consumer.turn();
+      return;
+    }
+    this.#turnsAt.set(consumer, end);
+    this.#nextTurnAt = Math.min(this.#nextTurnAt, end);
   }
 
   /** Stops listening to the store. */
@@ -125,11 +140,20 @@ export class LiveHub {
     }
     if (this.#consumers === 0) return;
     this.#checkWindow();
+    if (this.#end >= this.#nextTurnAt) this.#giveTurns();
     for (let part = 0; part < ROUND_PARTS && this.#end >= this.#partDueAtPosition; part++) {
       this.#partDueAtPosition += this.#positionsPerPart;
       this.#visitPart();
     }
     this.#partDueAtPosition = Math.max(this.#partDueAtPosition, this.#end);
+  }
+
+  #giveTurns(): void {
+    this.#nextTurnAt = Infinity;
+    for (const [consumer, end] of this.#turnsAt) {
+      if (end <= this.#end) this.#turnsAt.delete(consumer);
+      this.turnAt(end, consumer);
+    }
   }
 
   /** Consumers may hold events of the stream that were removed or erased. */

@@ -15,6 +15,8 @@ export class Progress {
   /** The newest position that a message has reported to the consumer; -1: none. */
   reported: number;
   readonly #stream: boolean;
+  readonly #first: number;
+  readonly #checkpointEvery: number | undefined;
 
   /**
    * `end` is the position of the next event to be applied, where a subscription from the end
@@ -28,6 +30,15 @@ export class Progress {
     if (target.kind === 'stream' && start.kind === 'beginning') this.revision = 0;
     if (target.kind === 'stream' && start.kind === 'after') this.revision = start.value + 1;
     this.reported = this.position - 1;
+    this.#first = this.position;
+    this.#checkpointEvery = target.kind === 'all' ? target.checkpointEvery : undefined;
+  }
+
+  /** The `position` that ends the next interval of the target's checkpoints; Infinity: it has none. */
+  get intervalEnd(): number {
+    const every = this.#checkpointEvery;
+    if (every === undefined) return Infinity;
+    return this.#first + (Math.floor((this.reported + 1 - this.#first) / every) + 1) * every;
   }
 
   /** The last position examined; null when there is none. */

@@ -288,10 +288,10 @@ export class Subscription implements LiveConsumer {
     return { kind: 'events', batch };
   }
 
-  /** A checkpoint; null when fewer than `positions` examined positions are unreported. */
+  /** A checkpoint, if an interval has ended or `positions` examined positions are unreported. */
   #checkpoint(positions: number): SubscriptionMessage | null {
     this.#checkpointDue = false;
-    if (this.#progress.unreported < positions) return null;
+    if (this.#progress.unreported < positions && this.#progress.position < this.#progress.intervalEnd) return null;
     this.#progress.allReported();
     return { kind: 'checkpoint', position: this.#progress.reported };
   }
@@ -315,6 +315,7 @@ export class Subscription implements LiveConsumer {
   #untilWoken(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
+      this.#context.hub.turnAt(this.#progress.intervalEnd, this);
     });
   }
 

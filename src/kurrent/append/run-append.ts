@@ -2,10 +2,9 @@
  * Runs appends, and turns their results into what clients of this protocol expect: a conflict is an
  * answer, not an error, and a repeated append succeeds only with the expected version that it had.
  */
-import type { AppendResult, ExpectedVersion, StreamAppend, StreamCheck } from '../../domain/append.ts';
+import type { AppendResult, StreamAppend, StreamCheck } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
-import { checkVersion } from '../../domain/expected-version.ts';
-import { KEEP_ALL } from '../../domain/retention.ts';
+import { holdsForReadable, isStrictRetry } from '../../domain/expected-version.ts';
 import { subjectOf } from '../../domain/stream-metadata.ts';
 import { validateStreamId } from '../../domain/validate-text.ts';
 import type { ServedCall } from '../../grpc/access/identified-call.ts';
@@ -39,7 +38,9 @@ export async function runAppend(
   const last = (): Promise<number | null> => lastRevision(parts.pipeline, streamId, signal);
   if (events.length === 0) {
     validateStreamId(streamId, () => 'stream_identifier');
-    return appendNothing(streamId, expectedVersion, await lastRevision(pipeline, streamId, signal));
+    const revision = await lastRevision(pipeline, streamId, signal);
+    if (!holdsForReadable(expectedVersion, revision)) return { kind: 'conflict', revision };
+    return { kind: 'appended', revision, position: null };
   }
   try {
     const part = streamPart(streamId, expectedVersion, events);
@@ -58,12 +59,6 @@ export async function runAppend(
   }
 }
 
-/** An append without events only checks the expected version. */
-function appendNothing(streamId: string, expected: ExpectedVersion, revision: number | null): AppendOutcome {
-  const error = checkVersion(expected, streamId, revision, KEEP_ALL);
-  return error === null ? { kind: 'appended', revision, position: null } : { kind: 'conflict', revision };
-}
-
 /**
  * Whether events that exist already are not right after the expected version. Then this is not a
  * retry of an append that succeeded.
@@ -74,9 +69,8 @@ export async function isRepeatedElsewhere(
   { firstRevision }: AppendResult,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (expectedVersion.kind === 'revision') return firstRevision !== expectedVersion.revision + 1;
-  if (expectedVersion.kind !== 'no-stream' || firstRevision === 0) return false;
-  // A deleted stream continues its revisions, but has no earlier events.
+  const isRetry = isStrictRetry(expectedVersion, firstRevision);
+  if (isRetry !== 'if-first') return !isRetry;
   return (await lastBatch(pipeline, streamId, firstRevision - 1, signal)) !== null;
 }
 

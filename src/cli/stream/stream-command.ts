@@ -6,6 +6,8 @@ import type { Command } from 'commander';
 import type { Expected, StreamMetadata, StreamMetadataState } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
 import { expectArgument } from '../append-command.ts';
+import { describeDuration } from '../../config/duration.ts';
+import { parseWord } from '../../config/word.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { parseExactJson } from '../../lib/exact-json.ts';
 import { parseObject } from '../../lib/raw-members.ts';
@@ -95,9 +97,14 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
   addEraseCommands(stream, terminal);
 }
 
+/** What follows "the oldest" or "its newest". */
+function eventCount(count: number): string {
+  return count === 1 ? 'event' : `${grouped(count)} events`;
+}
+
 /** Parses an argument that may be `none`. Commander would turn null into empty text. */
 function orNone<T>(parse: (text: string) => T): (text: string) => T | 'none' {
-  return (text) => (text === 'none' ? text : parse(text));
+  return (text) => parseWord(text, ['none']) ?? parse(text);
 }
 
 async function show(name: string, flags: ServerFlags & { json?: boolean }, terminal: Terminal): Promise<void> {
@@ -114,7 +121,10 @@ async function show(name: string, flags: ServerFlags & { json?: boolean }, termi
       ['stream', name],
       ['events', describeEvents(state, events)],
       ['max count', state.metadata.maxCount === undefined ? 'none' : grouped(state.metadata.maxCount)],
-      ['max age', state.metadata.maxAgeSeconds === undefined ? 'none' : `${state.metadata.maxAgeSeconds} s`],
+      [
+        'max age',
+        state.metadata.maxAgeSeconds === undefined ? 'none' : describeDuration(state.metadata.maxAgeSeconds * 1000),
+      ],
       ...aclLines(state.metadata.acl),
       ...(state.metadata.custom === undefined ? [] : [['custom', JSON.stringify(state.metadata.custom)]]),
     ];
@@ -135,8 +145,10 @@ async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<v
     const changed = withChanges(metadata, flags);
     if (typeof maxCount === 'number' || typeof maxAge === 'number') {
       const what = [
-        ...(changed.maxCount === undefined ? [] : [`all but its newest ${grouped(changed.maxCount)} events`]),
-        ...(changed.maxAgeSeconds === undefined ? [] : [`events older than ${changed.maxAgeSeconds} s`]),
+        ...(changed.maxCount === undefined ? [] : [`all but its newest ${eventCount(changed.maxCount)}`]),
+        ...(changed.maxAgeSeconds === undefined
+          ? []
+          : [`events older than ${describeDuration(changed.maxAgeSeconds * 1000)}`]),
       ];
       await confirm(`Remove from stream "${name}", now and from now on: ${what.join(', and ')}?`, flags, terminal);
     }
@@ -178,7 +190,7 @@ async function truncate(
     const events = await keptEvents(client, name, terminal);
     if (events === null) throw notFound(name);
     const removed = Math.max(0, Math.min(before, events.lastRevision + 1) - events.firstRevision);
-    await confirm(`Remove the oldest ${grouped(removed)} events of stream "${name}"?`, flags, terminal);
+    await confirm(`Remove the oldest ${eventCount(removed)} of stream "${name}"?`, flags, terminal);
     const expectedVersion = revision ?? 'no-stream';
     const changed = { ...metadata, truncateBefore: before };
     await client.setStreamMetadata(name, changed, { expectedVersion, signal: terminal.interrupted });

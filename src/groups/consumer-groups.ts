@@ -4,9 +4,11 @@
  */
 import type { Store } from '../storage/store.ts';
 import type { GroupSettings, GroupSource } from '../domain/consumer-group.ts';
-import { isStoreError, notLeader, notServing } from '../domain/errors.ts';
+import { isStoreError, notServing } from '../domain/errors.ts';
 import type { ErrorCode } from '../domain/errors.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
+import { LeaderJob } from '../jobs/leader-job.ts';
+import type { Leadership } from '../jobs/leader-job.ts';
 import { defined } from '../lib/assert.ts';
 import { ByteBudget } from '../lib/byte-budget.ts';
 import { delay, systemClock, yieldToEventLoop } from '../lib/clock.ts';
@@ -32,14 +34,6 @@ import { startPlace } from './start-place.ts';
 import type { GroupStart } from './start-place.ts';
 
 export type { GroupStart };
-
-/** Who leads the cluster. `ClusterAdmin` implements it. */
-export interface Leadership {
-  /** The leader that is known now. `self`: this process leads, and may decide appends. */
-  leader(): { readonly leaderId: number | null; readonly endpoint: string | null; readonly self: boolean };
-  /** Yields at least after each change of the leader. Rejects with the signal's reason. */
-  watch(signal: AbortSignal): AsyncIterable<unknown>;
-}
 
 /** A consumer group to create. */
 export interface NewGroup {
@@ -86,8 +80,6 @@ const alwaysLeading: Leadership = {
 
 const MEASURED_MAX = 1_000;
 const MEASURE_MILLIS = 500;
-/** Without a quorum, the last checkpoints cannot be written. */
-const STOP_MILLIS = 2_000;
 const MEMORY_BYTES = 64 * 1024 * 1024;
 
 /** A part of the list of consumer groups. */
@@ -106,18 +98,11 @@ const OUTDATED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'NOT_LEADER',
 ]);
 
-/** What this process knows while it leads. */
-interface Term {
-  readonly directory: Promise<GroupDirectory>;
-  readonly over: AbortController;
-}
-
 export class ConsumerGroups {
   readonly #options: ConsumerGroupsOptions;
   readonly #leadership: Leadership;
   readonly #parts: GroupParts;
-  readonly #stopped = new AbortController();
-  #term: Term | null = null;
+  readonly #job: LeaderJob<GroupDirectory>;
   #measured: readonly GroupStatus[] = [];
   #measuring: Promise<void> | null = null;
 
@@ -129,14 +114,16 @@ export class ConsumerGroups {
     this.#leadership = leadership;
     const parkedList = new ParkedList(pipeline, memory);
     this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals: new Removals(store) };
-    void this.#watch();
+    const start = (signal: AbortSignal): Promise<GroupDirectory> =>
+      GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal);
+    this.#job = new LeaderJob({ start, starts: 'on-demand', leadership, clock });
   }
 
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
   async create({ start, store, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
-    const directory = await this.#directory();
+    const directory = await this.#job.current();
     const after = await startPlace(this.#parts.pipeline, definition, start, store, signal);
-    await this.#changing(directory.create(definition, after));
+    await this.#changing(directory, directory.create(definition, after));
   }
 
   /** Replaces the settings. Rejects with GROUP_NOT_FOUND. */
@@ -146,19 +133,19 @@ export class ConsumerGroups {
 
   /** Likewise for the annotation and the start. Rejects with what `redefine` throws. */
   async redefine(name: string, redefine: Redefinition): Promise<void> {
-    const directory = await this.#directory();
-    await this.#changing(directory.update(name, redefine));
+    const directory = await this.#job.current();
+    await this.#changing(directory, directory.update(name, redefine));
   }
 
   /** Succeeds when there is no such consumer group, so that a request can be repeated. */
   async delete(name: string): Promise<void> {
-    const directory = await this.#directory();
-    await this.#changing(directory.delete(name));
+    const directory = await this.#job.current();
+    await this.#changing(directory, directory.delete(name));
   }
 
   /** Rejects with GROUP_NOT_FOUND. */
   async status(name: string, signal: AbortSignal): Promise<GroupStatus> {
-    const directory = await this.#directory();
+    const directory = await this.#job.current();
     const [status] = await groupStatuses(this.#statusParts, [directory.get(name)], signal);
     return defined(status, 'a status for the consumer group');
   }
@@ -170,13 +157,13 @@ export class ConsumerGroups {
 
   /** Rejects with GROUP_NOT_FOUND. */
   async definition(name: string): Promise<GroupDefinition> {
-    return (await this.#directory()).get(name).definition;
+    return (await this.#job.current()).get(name).definition;
   }
 
   /** Records that a consumer was refused, or has left, with this error. Never rejects. */
   async refused(name: string, error: unknown): Promise<void> {
     try {
-      (await this.#directory()).get(name).refused(error);
+      (await this.#job.current()).get(name).refused(error);
     } catch {
       // This member serves no such consumer group.
     }
@@ -192,7 +179,7 @@ export class ConsumerGroups {
     signal: AbortSignal,
     isVisible: (source: GroupSource, name: string) => Promise<boolean> = () => Promise.resolve(true),
   ): Promise<GroupPage> {
-    const directory = await this.#directory();
+    const directory = await this.#job.current();
     const found: ServedGroup[] = [];
     for (const group of directory.all) {
       const { name, source } = group.definition;
@@ -209,7 +196,7 @@ export class ConsumerGroups {
    */
   async measure(): Promise<readonly GroupStatus[]> {
     if (!this.#leadership.leader().self) return [];
-    this.#measuring ??= this.list(null, MEASURED_MAX, this.#stopped.signal)
+    this.#measuring ??= this.list(null, MEASURED_MAX, this.#job.stopped)
       .then(({ groups }) => {
         this.#measured = groups;
       })
@@ -223,7 +210,7 @@ export class ConsumerGroups {
 
   /** Rejects with GROUP_NOT_FOUND, and with OVERLOADED when it has too many consumers. */
   async join(name: string, consumer: string): Promise<GroupConsumer> {
-    const directory = await this.#directory();
+    const directory = await this.#job.current();
     return directory.get(name).join(consumer);
   }
 
@@ -231,7 +218,7 @@ export class ConsumerGroups {
    * Parked events after an id, with the events that they refer to. Rejects with GROUP_NOT_FOUND.
    */
   async parked(name: string, after: number | null, limit: number, signal: AbortSignal): Promise<ParkedPage> {
-    const directory = await this.#directory();
+    const directory = await this.#job.current();
     return parkedPage(this.#parts, directory.get(name).definition, after, limit, signal);
   }
 
@@ -244,7 +231,7 @@ export class ConsumerGroups {
     isSelected: (event: ParkedEvent) => boolean,
     reason: Unparking['reason'],
   ): Promise<number> {
-    const directory = await this.#directory();
+    const directory = await this.#job.current();
     return directory.get(name).unpark(isSelected, reason);
   }
 
@@ -254,16 +241,7 @@ export class ConsumerGroups {
    * transferred. Idempotent.
    */
   async stop(): Promise<void> {
-    const reason = notServing('the server is stopping');
-    this.#stopped.abort(reason);
-    const late = new AbortController();
-    const drained = this.#term?.directory.then((directory) => directory.drain(reason)).catch(() => undefined);
-    await Promise.race([
-      drained ?? Promise.resolve(),
-      delay(this.#parts.clock, STOP_MILLIS, late.signal).catch(() => undefined),
-    ]);
-    late.abort(reason);
-    this.#endTerm(reason);
+    await this.#job.stop();
     this.#parts.removals.close();
     this.#parts.parkedList.forget();
   }
@@ -273,65 +251,15 @@ export class ConsumerGroups {
     return { pipeline, clock, removals, end: () => this.#options.store.appliedEnd };
   }
 
-  /** Rejects with NOT_LEADER on other members. */
-  async #directory(): Promise<GroupDirectory> {
-    this.#stopped.signal.throwIfAborted();
-    const leader = this.#leadership.leader();
-    if (!leader.self) {
-      this.#endTerm(notLeader(leader));
-      throw notLeader(leader);
-    }
-    const term = (this.#term ??= this.#begin());
-    try {
-      return await term.directory;
-    } catch (error) {
-      if (this.#term === term) this.#term = null;
-      throw error;
-    }
-  }
-
-  #begin(): Term {
-    const over = new AbortController();
-    const { groupsMax = GROUPS_MAX } = this.#options;
-    return { over, directory: GroupDirectory.open(this.#parts, groupsMax, over.signal) };
-  }
-
-  /** Ends the term if the change fails, and what this process knows may be outdated. */
-  async #changing(change: Promise<void>): Promise<void> {
-    const term = this.#term;
+  /** Discards the directory if the change fails, and what it knows may be outdated. */
+  async #changing(directory: GroupDirectory, change: Promise<void>): Promise<void> {
     try {
       await change;
     } catch (error) {
       if (isStoreError(error) && !OUTDATED.has(error.code)) throw error;
       const reason = notServing('the consumer groups were changed by another leader: try again');
-      if (term === this.#term) this.#endTerm(reason);
+      this.#job.discard(directory.signal, reason);
       throw isStoreError(error) && error.is('WRONG_EXPECTED_VERSION') ? reason : error;
     }
-  }
-
-  async #watch(): Promise<void> {
-    const { signal } = this.#stopped;
-    try {
-      const changes = this.#leadership.watch(signal)[Symbol.asyncIterator]();
-      while ((await changes.next()).done !== true) {
-        const leader = this.#leadership.leader();
-        if (!leader.self) this.#endTerm(notLeader(leader));
-      }
-    } catch (error) {
-      if (!signal.aborted) throw error;
-    }
-  }
-
-  #endTerm(reason: Error): void {
-    const term = this.#term;
-    if (term === null) return;
-    this.#term = null;
-    term.over.abort(reason);
-    term.directory.then(
-      (directory) => {
-        directory.end(reason);
-      },
-      () => undefined,
-    );
   }
 }

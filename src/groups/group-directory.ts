@@ -11,6 +11,7 @@ import type { StreamAppend } from '../domain/append.ts';
 import { groupStreams } from '../domain/consumer-group.ts';
 import type { GroupSettings } from '../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../domain/errors.ts';
+import type { JobRun } from '../jobs/leader-job.ts';
 import { assert } from '../lib/assert.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { GroupParts } from './group-runner.ts';
@@ -43,9 +44,10 @@ export interface GroupUpdate {
  */
 export type Redefinition = (definition: GroupDefinition, hasBegun: boolean) => GroupUpdate;
 
-export class GroupDirectory {
+export class GroupDirectory implements JobRun {
+  /** Aborted when this directory is no longer current. */
+  readonly signal: AbortSignal;
   readonly #parts: GroupParts;
-  readonly #signal: AbortSignal;
   readonly #groupsMax: number;
   readonly #groups = new Map<string, ServedGroup>();
   /** Null: they have changed. */
@@ -59,7 +61,7 @@ export class GroupDirectory {
   private constructor(parts: GroupParts, groupsMax: number, signal: AbortSignal) {
     this.#parts = parts;
     this.#groupsMax = groupsMax;
-    this.#signal = signal;
+    this.signal = signal;
   }
 
   /** Reads the definitions. `signal` is aborted when this member no longer leads. */
@@ -144,7 +146,7 @@ export class GroupDirectory {
       const reason = notServing(`consumer group "${name}" is being deleted: connect again`);
       await group?.pause(reason, async () => {
         const { checkpoint, parked } = groupStreams(name);
-        const hasParked = (await lastEvent(this.#pipeline, parked, this.#signal)) !== null;
+        const hasParked = (await lastEvent(this.#pipeline, parked, this.signal)) !== null;
         const deletions = hasParked ? [deletion(checkpoint), deletion(parked)] : [deletion(checkpoint)];
         await this.#append({ kind: 'deleted', name }, deletions);
       });
@@ -172,7 +174,7 @@ export class GroupDirectory {
     redefine: Redefinition,
   ): Promise<{ readonly update: UpdatedGroup; readonly others: readonly StreamAppend[] } | null> {
     const { definition } = group;
-    const journal = await GroupJournal.open(this.#parts, definition, this.#signal);
+    const journal = await GroupJournal.open(this.#parts, definition, this.signal);
     const running = group.runner?.isEnding === false ? group.runner.dispatcher : null;
     const hasBegun = !journal.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
     const { start, ...changed } = redefine(definition, hasBegun);
@@ -181,7 +183,7 @@ export class GroupDirectory {
     const update = { name: definition.name, ...changed };
     if (start === undefined) return { update, others: [] };
     assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
-    const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.#signal);
+    const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.signal);
     return { update: { ...update, startsAfter }, others: [journal.restartAfter(startsAfter)] };
   }
 
@@ -206,7 +208,7 @@ export class GroupDirectory {
         ? ({ kind: 'no-stream' } as const)
         : ({ kind: 'revision', revision: this.#revision } as const);
     const part: StreamAppend = { streamId: GROUPS_STREAM, events: [changeEvent(change)], expectedVersion };
-    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null }, this.#signal);
+    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null }, this.signal);
     this.#revision = result?.lastRevision ?? this.#revision;
     this.#apply(change);
   }
@@ -232,7 +234,7 @@ export class GroupDirectory {
   }
 
   #add(definition: GroupDefinition): void {
-    this.#groups.set(definition.name, new ServedGroup(this.#parts, definition, this.#signal));
+    this.#groups.set(definition.name, new ServedGroup(this.#parts, definition, this.signal));
     this.#sorted = null;
     this.#charge(bytesOf(definition));
   }

@@ -4,7 +4,7 @@
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { ClusterAdmin, LeaderHint } from '../../../src/cluster/cluster-admin.ts';
 import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
-import type { Leadership } from '../../../src/groups/consumer-groups.ts';
+import type { Leadership } from '../../../src/jobs/leader-job.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { Store } from '../../../src/storage/store.ts';
 import { MemoryCluster } from '../cluster/memory-cluster.ts';

@@ -1,0 +1,140 @@
+/**
+ * Work that only the leader does. It runs while this member leads, and ends when it no longer does.
+ *
+ * Invariant: at most one run is current, and its signal is aborted before the next one starts. A
+ * deposed leader may not know it yet, so a run must write through a `FencedCheckpoint`.
+ */
+import { notLeader, notServing } from '../domain/errors.ts';
+import { delay } from '../lib/clock.ts';
+import type { CancelTimer, Clock } from '../lib/clock.ts';
+
+/** Who leads the cluster. `ClusterAdmin` implements it. */
+export interface Leadership {
+  /** The leader that is known now. `self`: this process leads, and may decide appends. */
+  leader(): { readonly leaderId: number | null; readonly endpoint: string | null; readonly self: boolean };
+  /** Yields at least after each change of the leader. Rejects with the signal's reason. */
+  watch(signal: AbortSignal): AsyncIterable<unknown>;
+}
+
+/** What a job knows and does while this member leads. */
+export interface JobRun {
+  /** Finishes its work and makes its progress durable, because the server stops. */
+  drain(reason: Error): Promise<void>;
+  /** Frees what it holds, at once. Called once, after its signal was aborted. */
+  end(reason: Error): void;
+}
+
+/** A job, and what it runs on. */
+export interface LeaderJobOptions<Run extends JobRun> {
+  /** Reads the job's state from the store. `signal` is aborted when the run must end. */
+  readonly start: (signal: AbortSignal) => Promise<Run>;
+  /** `on-demand`: with the first {@link LeaderJob.current}. `at-once`: whenever this member leads. */
+  readonly starts: 'on-demand' | 'at-once';
+  readonly leadership: Leadership;
+  readonly clock: Clock;
+}
+
+interface Started<Run> {
+  readonly run: Promise<Run>;
+  readonly over: AbortController;
+}
+
+/** Without a quorum, a run cannot write its last checkpoint. */
+const DRAIN_MILLIS = 2_000;
+/** The pause before a job that starts at once replaces a run that has failed. */
+const RESTART_MILLIS = 1_000;
+
+export class LeaderJob<Run extends JobRun> {
+  readonly #options: LeaderJobOptions<Run>;
+  readonly #stopped = new AbortController();
+  #current: Started<Run> | null = null;
+  #cancelRestart: CancelTimer | null = null;
+
+  constructor(options: LeaderJobOptions<Run>) {
+    this.#options = options;
+    void this.#watch();
+  }
+
+  /** Aborted by {@link stop}. */
+  get stopped(): AbortSignal {
+    return this.#stopped.signal;
+  }
+
+  /**
+   * The run; starts one if there is none. Rejects with NOT_LEADER on other members, with
+   * NOT_SERVING after {@link stop}, and as `start` does.
+   */
+  async current(): Promise<Run> {
+    this.stopped.throwIfAborted();
+    const leader = this.#options.leadership.leader();
+    if (!leader.self) {
+      this.#end(notLeader(leader));
+      throw notLeader(leader);
+    }
+    const current = (this.#current ??= this.#start());
+    try {
+      return await current.run;
+    } catch (error) {
+      if (this.#current === current) this.#end(notServing('the job could not start'));
+      throw error;
+    }
+  }
+
+  /** Ends the run with this signal, if it is still current. The next one reads its state anew. */
+  discard(signal: AbortSignal, reason: Error): void {
+    if (this.#current?.over.signal === signal) this.#end(reason);
+  }
+
+  /** Drains and ends the run for good. To be called before leadership is transferred. Idempotent. */
+  async stop(): Promise<void> {
+    const reason = notServing('the server is stopping');
+    this.#stopped.abort(reason);
+    this.#cancelRestart?.();
+    const done = new AbortController();
+    const drained = this.#current?.run.then((run) => run.drain(reason)) ?? Promise.resolve();
+    await Promise.race([drained, delay(this.#options.clock, DRAIN_MILLIS, done.signal)]).catch(() => undefined);
+    done.abort(reason);
+    this.#end(reason);
+  }
+
+  #start(): Started<Run> {
+    const over = new AbortController();
+    return { over, run: this.#options.start(over.signal) };
+  }
+
+  async #watch(): Promise<void> {
+    const { leadership } = this.#options;
+    try {
+      this.#startIfDue();
+      const changes = leadership.watch(this.stopped)[Symbol.asyncIterator]();
+      while ((await changes.next()).done !== true) {
+        const leader = leadership.leader();
+        if (leader.self) this.#startIfDue();
+        else this.#end(notLeader(leader));
+      }
+    } catch (error) {
+      if (!this.stopped.aborted) throw error;
+    }
+  }
+
+  readonly #startIfDue = (): void => {
+    // `start` reports its own failures.
+    if (this.#options.starts === 'at-once') this.current().catch(() => undefined);
+  };
+
+  #end(reason: Error): void {
+    const current = this.#current;
+    if (current === null) return;
+    this.#current = null;
+    current.over.abort(reason);
+    current.run.then(
+      (run) => {
+        run.end(reason);
+      },
+      () => undefined,
+    );
+    if (this.#options.starts === 'on-demand' || this.stopped.aborted) return;
+    this.#cancelRestart?.();
+    this.#cancelRestart = this.#options.clock.setTimer(RESTART_MILLIS, this.#startIfDue);
+  }
+}

@@ -204,11 +204,11 @@ function openPipeline(settings: Settings, { clock, logger }: ServerContext, part
 
 /** Creates the consumer groups, with their metrics. */
 function openGroups(
-  { clock }: ServerContext,
+  { clock, logger }: ServerContext,
   { pipeline, node, registry, accounts }: Pick<GrpcParts, 'pipeline' | 'node' | 'registry' | 'accounts'>,
 ): ConsumerGroups {
   const memory = accounts.consumerGroups;
-  const groups = new ConsumerGroups({ pipeline, store: node.store, leadership: node.admin, clock, memory });
+  const groups = new ConsumerGroups({ pipeline, store: node.store, leadership: node.admin, clock, logger, memory });
   createGroupMetrics(registry, async () =>
     (await groups.measure()).map(({ definition, consumers, ...numbers }) => ({
       ...numbers,

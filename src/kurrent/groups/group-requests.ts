@@ -66,7 +66,9 @@ export function redefinition({ target, first, given }: Asked, userAgent: string 
   const isAmbiguous = first === 'start' && userAgent?.includes('grpc-go/') === true;
   return (definition, hasBegun) => {
     const [before, asked] = [startInEffect(definition), printFirst(target.stream, first)];
-    const moves = asked !== before && !isAmbiguous && !(hasBegun && first === 'end');
+    const beginning = [printFirst(target.stream, 'start'), printFirst(target.stream, 0)];
+    const isKept = asked === before || (beginning.includes(asked) && beginning.includes(before));
+    const moves = !isKept && !isAmbiguous && !(hasBegun && first === 'end');
     if (moves && hasBegun) {
       const problem = `cannot move the start from ${before} to ${asked}, because the subscription has begun`;
       throw invalidArgument('options.stream_option', problem, 'the same start; or delete it, and create it again');

@@ -79,6 +79,25 @@ it('the start that the SDK for Go sends by default moves nothing', () => {
   expect(from('grpc-node-js/1.14.0')(definition, false).start).toEqual({ kind: 'beginning' });
 });
 
+it('position 0 is the same start as the beginning', () => {
+  const request = encodeFields({ 1: { 5: { 1: {} }, 2: 'g', 3: { 11: 20, 12: 500 } } });
+  const source = { kind: 'all', filter: null, includeSystem: true } as const;
+  const definition = { name: '$all::g', id: '', source, settings: DEFAULT_GROUP_SETTINGS };
+  expect(readUpdate(request).first).toBe(0);
+  expect(redefinition(readUpdate(request), null)(definition, true).start).toBeUndefined();
+});
+
+it('the status says why a subscription cannot go on', async () => {
+  const { client, append, create, info, consume } = await scene();
+  await append('s', 1);
+  await create({ startFrom: 'start' });
+  expect(await info()).toMatchObject({ status: 'Live' });
+  await client.tombstoneStream('s');
+  const { failures } = consume();
+  await eventually('a refusal', () => failures.length === 1);
+  expect(JSON.stringify(await info(), ['status'])).toContain('Stalled (source): its events cannot be read');
+});
+
 it('an update that changes nothing, or is refused, drops no consumer', async () => {
   const { own, append, create, update, consume } = await scene();
   await create({ startFrom: 'start' });

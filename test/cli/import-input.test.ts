@@ -31,6 +31,7 @@ describe('the input of an import', () => {
     ['an array on one line', `[${all.join()}]`],
     ['an indented array with a byte order mark', `\ufeff[\r\n  ${all.join(',\r\n  ')}\r\n]\r\n`],
     ['indented objects', all.map((line) => line.replace('{', '{\n  ')).join('\n')],
+    ['lines that end with CR', all.join('\r')],
     ['an array in gzip', gzipSync(`[${all.join()}]`)],
     ['UTF-16', utf16(all.join('\r\n'))],
     ['an array in big-endian UTF-16', utf16(`[${all.join()}]`).swap16()],
@@ -44,6 +45,7 @@ describe('the input of an import', () => {
   it.each([
     ['looks like CSV', 'stream,type\ns,t\n', 0],
     ['looks like CSV', gzipSync('"stream";"type"\r\n'), 0],
+    ['line 1: not valid JSON', `// orders, payments\n${LINE}`, 0],
     ['a ZIP archive', 'PK\x03\x04', 0],
     ['gzip data is incomplete', gzipSync(LINE).subarray(0, 30), 0],
     ['not valid UTF-16', utf16(LINE).subarray(0, 9), 0],

@@ -8,7 +8,7 @@
 import type { AppendSession } from '../../client/index.ts';
 import { derivedId } from './line-ids.ts';
 
-/** Whether the stream has the ids, adjacent and in order. Rejects with EVENT_ID_CONFLICT for some. */
+/** Whether the stream has the ids, in this order. Rejects with EVENT_ID_CONFLICT if only some. */
 export type HasIds = (stream: string, ids: readonly string[]) => Promise<boolean>;
 
 /** That release sent the first lines first. If none of them is in the store, no later one is. */

@@ -3,6 +3,7 @@
  */
 import { createReadStream, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import type { Readable } from 'node:stream';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { StreamNotFoundError, StreamTombstonedError } from '../../client/index.ts';
@@ -143,6 +144,8 @@ async function runImport(file: string, flags: ImportFlags, terminal: Terminal): 
     if (flags.json === true) await writeJson(terminal.stdout, { events, duplicates, seconds });
     else await write(terminal.stdout, summary(events, duplicates, seconds));
   } finally {
+    // After a failure, an open pipe would keep the process alive.
+    source.destroy();
     progress.finish();
   }
 }
@@ -186,8 +189,8 @@ function summary(events: number, duplicates: number, seconds: number): string {
 }
 
 /** Opens the input. `bytes` is its size, or null when that is unknown. */
-function open(file: string, terminal: Terminal): { source: AsyncIterable<Uint8Array>; bytes: number | null } {
-  if (file === '-') return { source: terminal.stdin as AsyncIterable<Uint8Array>, bytes: null };
+function open(file: string, terminal: Terminal): { source: Readable; bytes: number | null } {
+  if (file === '-') return { source: terminal.stdin, bytes: null };
   try {
     const stats = statSync(file);
     if (stats.isDirectory()) throw new Error(`${file} is a directory`);

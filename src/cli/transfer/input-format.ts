@@ -37,9 +37,9 @@ export async function openInput(source: Bytes): Promise<Input> {
   const isUtf16 = begins('fffe') || begins('feff');
   if (isUtf16) ({ head, bytes } = await peek(fromUtf16(bytes, begins('fffe') ? 'utf-16le' : 'utf-16be')));
   const text = head.toString('utf8', 0, HEAD_BYTES).trimStart();
-  if (/^(?![[{])[^\n{]*[,;\t]/.test(text)) throw new CommandFailure(`the input looks like CSV; ${FORMS}`);
-  // An array, or objects that are indented over several lines.
-  const hasElements = /^(\[|\{\s*\n)/.test(text);
+  if (/^(?![[{/])[^\n{]*[,;\t]/.test(text)) throw new CommandFailure(`the input looks like CSV; ${FORMS}`);
+  // An array, objects that are indented over several lines, or lines that end with a bare CR.
+  const hasElements = /^(\[|\{\s*\n|[^\n]*\}\r+\{)/.test(text);
   return { batches: hasElements ? readElements(bytes) : readLines(bytes), isGzip, isPlain: !isGzip && !isUtf16 };
 }
 

@@ -54,7 +54,7 @@ export class FencedCheckpoint {
   }
 
   /**
-   * Writes a checkpoint and `others` atomically. Tries again while the cause may be temporary; event
+   * Writes a checkpoint with `others`, atomically. Retries while the cause may be temporary; event
    * ids make that safe. One call at a time. Rejects with the signal's reason, and when this member
    * cannot write the next checkpoint: with a retryable error, because the next run may.
    */

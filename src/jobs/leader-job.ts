@@ -28,7 +28,7 @@ export interface JobRun {
 export interface LeaderJobOptions<Run extends JobRun> {
   /** Reads the job's state from the store. `signal` is aborted when the run must end. */
   readonly start: (signal: AbortSignal) => Promise<Run>;
-  /** `on-demand`: with the first {@link LeaderJob.current}. `at-once`: whenever this member leads. */
+  /** `on-demand`: with the first {@link LeaderJob.current}. `at-once`: when this member leads. */
   readonly starts: 'on-demand' | 'at-once';
   readonly leadership: Leadership;
   readonly clock: Clock;
@@ -85,7 +85,7 @@ export class LeaderJob<Run extends JobRun> {
     if (this.#current?.over.signal === signal) this.#end(reason);
   }
 
-  /** Drains and ends the run for good. To be called before leadership is transferred. Idempotent. */
+  /** Drains and ends the run for good. Call it before leadership is transferred. Idempotent. */
   async stop(): Promise<void> {
     const reason = notServing('the server is stopping');
     this.#stopped.abort(reason);

@@ -63,7 +63,7 @@ export interface SettingsMessage extends Omit<
     | undefined;
 }
 
-/** Throws INVALID_ARGUMENT, or the error that clients expect when settings contradict each other. */
+/** Throws INVALID_ARGUMENT, or the error that clients expect for contradictory settings. */
 export function readSettings(message: SettingsMessage): SubscriptionSettings {
   const { messageTimeout: timeout, checkpointAfter: after, namedConsumerStrategy, consumerStrategy = '' } = message;
   const strategy = consumerStrategy === '' ? (STRATEGY_NAMES[namedConsumerStrategy] ?? '') : consumerStrategy;

@@ -1,6 +1,6 @@
 /**
- * The text of event times. They are printed as ISO 8601 in UTC, and read as people type them, to the
- * microsecond: further digits are dropped.
+ * The text of event times. They are printed as ISO 8601 in UTC, and read as people type them,
+ * to the microsecond: further digits are dropped.
  */
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
@@ -21,8 +21,8 @@ export function formatEventTime(micros: number): string {
 }
 
 /**
- * Microseconds since the epoch, for a time in a file. Null: the text is not a time with its zone, or
- * before 1970.
+ * Microseconds since the epoch, for a time in a file. Null: the text is not a time with its zone,
+ * or before 1970.
  */
 export function parseEventTime(text: string): number | null {
   const parts = TIME.exec(text.trim())?.groups;

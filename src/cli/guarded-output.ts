@@ -2,8 +2,8 @@
  * The one place that the output of all commands passes. It escapes control characters, so that no
  * stored text controls the terminal, whichever command or error prints it.
  *
- * Data for programs stays exact: bytes, and JSON lines that go to a pipe or a file, because `import`
- * must get the data of an event as it was stored.
+ * Data for programs stays exact: bytes, and JSON lines that go to a pipe or a file, because
+ * `import` must get the data of an event as it was stored.
  */
 import { printableLines } from '../lib/printable.ts';
 import type { Terminal } from './terminal.ts';

@@ -1,6 +1,6 @@
 /**
- * Sorts the environment variables with one prefix into settings, misspelt settings and others. Pure;
- * the server and the operator share it.
+ * Sorts the environment variables with one prefix into settings, misspelt settings and others.
+ * Pure; the server and the operator share it.
  */
 
 export type Environment = Readonly<Record<string, string | undefined>>;

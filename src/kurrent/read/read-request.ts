@@ -32,7 +32,7 @@ export type ReadRequest = ReadForm &
 const consistency = { kind: 'linearizable' } as const;
 /** The events for each interval when the client leaves it to the server. */
 const DEFAULT_WINDOW = 32;
-/** As a revision or a position, the largest number stands for the end. The decoder reads it as this. */
+/** The largest uint64, as the decoder reads it. As a revision or a position, it means the end. */
 const END = BigInt(Number.MAX_SAFE_INTEGER);
 
 /** Reads a ReadReq message. Throws INVALID_ARGUMENT. */

@@ -80,7 +80,7 @@ function detailedError(error: StoreError): DetailedError | null {
 
 const ANY = -2;
 const STATES = { missing: -1n, deleted: -5n, tombstoned: -6n };
-/** Clients refuse trailers of more than 8 KiB. This much is left for the message and the details. */
+/** Clients refuse trailers of more than 8 KiB. Message and details may take this much. */
 const TRAILER_BYTES_MAX = 7400;
 const VIOLATION_BYTES_MAX = 4096;
 const VIOLATION_OVERHEAD = 16;

@@ -103,7 +103,7 @@ export class LiveHub {
     return this.#routes.attach(wanted, consumer);
   }
 
-  /** Gives the consumer one more turn as soon as the hub has reached `end`, instead of an earlier one. */
+  /** Gives the consumer an extra turn once the hub has reached `end`. The last request counts. */
   turnAt(end: number, consumer: LiveConsumer): void {
     if (end === Infinity) return;
     if (end <= this.#end) {

@@ -34,7 +34,7 @@ export class Progress {
     this.#checkpointEvery = target.kind === 'all' ? target.checkpointEvery : undefined;
   }
 
-  /** The `position` that ends the next interval of the target's checkpoints; Infinity: it has none. */
+  /** The `position` that ends the target's next checkpoint interval; Infinity: it has none. */
   get intervalEnd(): number {
     const every = this.#checkpointEvery;
     if (every === undefined) return Infinity;

@@ -34,8 +34,9 @@ it('has valid settings, mounts their files, and advertises a name in its certifi
     });
     expect(settings.authentication).toBe(spec.security.mode === 'Required');
     expect(volumeMounts.map(({ name }) => name)).toEqual(volumes.map(({ name }) => name));
-    for (const [, file] of variables.filter(([, value]) => value.startsWith('/'))) {
-      expect(volumeMounts.map(({ mountPath }) => mountPath)).toContain(file.replace(/\/[^/]+$/, ''));
+    for (const [name, file] of variables.filter(([, value]) => value.startsWith('/'))) {
+      const directory = name === 'GRAVEYAR_DATA_DIRECTORY' ? file : file.replace(/\/[^/]+$/, '');
+      expect(volumeMounts.map(({ mountPath }) => mountPath)).toContain(directory);
     }
     expect(clientAddressOf(settings)).toBe('10-1-2-3.orders-peers.shop.svc:4000');
     expect(certificateHosts(cluster)).toContain('*.orders-peers.shop.svc');

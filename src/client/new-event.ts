@@ -25,6 +25,26 @@ import type { StreamAppendMessage } from './encode-append.ts';
 export type JsonValue =
   string | number | boolean | null | readonly JsonValue[] | { readonly [key: string]: JsonValue | undefined };
 
+/** A value to send as JSON: a {@link JsonValue}, whose objects may be declared with `interface`. */
+export type JsonInput =
+  | string
+  | number
+  | boolean
+  | null
+  | readonly JsonInput[]
+  | { readonly [key: string]: JsonInput | undefined }
+  | Interface;
+
+/**
+ * An interface has no index signature, so its members cannot be checked. The symbols keep out
+ * maps, sets, promises, dates and functions.
+ */
+type Interface = object & {
+  readonly [Symbol.toStringTag]?: never;
+  readonly [Symbol.toPrimitive]?: never;
+  readonly [Symbol.hasInstance]?: never;
+};
+
 /** Any buffer or view. Its bytes are sent unchanged. */
 export type Bytes = ArrayBufferView | ArrayBufferLike;
 
@@ -36,13 +56,13 @@ export interface NewEvent {
    * Bytes are sent unchanged, a string as UTF-8 text (content type "text/plain"), any other value
    * as JSON ("application/json"). Default: empty.
    */
-  readonly data?: Bytes | JsonValue;
+  readonly data?: Bytes | JsonInput;
   /** A UUID, unique within the stream: the idempotency key. Default, and null: a random one. */
   readonly id?: string | null;
   /** Default: depends on `data`, see there; empty for bytes. */
   readonly contentType?: string;
   /** Data about the event. Bytes are sent unchanged, any other value as JSON. */
-  readonly metadata?: Bytes | JsonValue;
+  readonly metadata?: Bytes | JsonInput;
   readonly tags?: readonly string[];
 }
 
@@ -93,7 +113,7 @@ function areTexts(values: readonly string[]): boolean {
   return Array.isArray(values) && values.every(isText);
 }
 
-function bytesOf(value: Bytes | JsonValue | undefined, field: () => string): Buffer {
+function bytesOf(value: NewEvent['data'], field: () => string): Buffer {
   return value === undefined ? noBytes : (bytesOfBuffer(value) ?? encodeJson(value, field()));
 }
 

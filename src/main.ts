@@ -1,14 +1,16 @@
 #!/usr/bin/env node
 /**
  * Entry point of the `graveyar` command. Passes the process's streams and signals to the program
- * and exits with its exit code.
+ * and exits with its exit code. Its static imports must load on Node 20.19.
  */
 import { isatty } from 'node:tty';
+import { ensureRecentNode } from './cli/required-node.ts';
 import { EXIT } from './exit/exit-code.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
 import { exitDespiteLeaks } from './lib/leaked-handles.ts';
 import { restartWithSettings } from './server/start-settings.ts';
 
+await ensureRecentNode();
 // Before the program is loaded: restarting after that takes several times as long.
 if (process.argv[2] === 'serve') restartWithSettings(null);
 // Before there are signal handlers: a signal in the meantime ends the process.

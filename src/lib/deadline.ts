@@ -2,6 +2,7 @@
  * Waits that end with a result, a deadline or an abort. Independent of the work.
  */
 import type { Clock } from './clock.ts';
+import { withResolvers } from './with-resolvers.ts';
 
 /**
  * Runs `work` with a signal that is aborted as soon as one of `signals` is, with the same reason.
@@ -83,7 +84,7 @@ export function withDeadline<T>(
 export async function unlessAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
   if (signal === undefined) return work();
   signal.throwIfAborted();
-  const aborted = Promise.withResolvers<never>();
+  const aborted = withResolvers<never>();
   const abort = (): void => {
     aborted.reject(signal.reason as Error);
   };

@@ -10,6 +10,7 @@ import { connect, isIPv6 } from 'node:net';
 import type { Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { unlessAborted } from '../lib/deadline.ts';
+import { withResolvers } from '../lib/with-resolvers.ts';
 import type { HostPort } from './host-port.ts';
 import { resolveHost } from './resolve-host.ts';
 
@@ -71,7 +72,7 @@ class Race {
   readonly #options: DialOptions;
   /** Each attempt with the function that cancels its timer. */
   readonly #attempts = new Map<Socket, CancelTimer>();
-  readonly #settle = Promise.withResolvers<Socket>();
+  readonly #settle = withResolvers<Socket>();
   #next = 0;
   #cancelStagger: CancelTimer = () => undefined;
   /** The first error that is not a timeout. */

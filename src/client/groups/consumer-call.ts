@@ -9,6 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { Fifo } from '../../lib/fifo.ts';
+import { withResolvers } from '../../lib/with-resolvers.ts';
 import { ConsumeRequest, ConsumeResponse } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
 import type { DuplexCall, OpenedCall } from '../caller.ts';
@@ -43,7 +44,7 @@ export class ConsumerCall implements Settler {
   #next: Settled = nothingSettled();
   #sending = false;
   #failure: Error | null = null;
-  readonly #ended = Promise.withResolvers<undefined>();
+  readonly #ended = withResolvers<undefined>();
   readonly #lost = new AbortController();
   #closed = false;
   #wake: (() => void) | null = null;

@@ -10,9 +10,9 @@ const UNIT = ['test/unit/**', 'test/tidy/**'];
 const END_TO_END = ['test/e2e/**'];
 /** These take long to set up, and run only when a filter names them. */
 const ON_DEMAND = ['test/cql/**', 'test/kurrent/**'];
-/** These need more than Node: root, Java, Kubernetes, openssl, or data outside the repository. */
+/** These need more than Node: root, Java, Kubernetes, openssl, or outside data and packages. */
 const SYSTEM = [
-  'test/{operator,chart,tooling,abuse,chaos}/**',
+  'test/{operator,chart,tooling,abuse,chaos,package}/**',
   'test/**/full-disk',
   'test/cli/{certs,serve,wrong-input}',
   'test/cluster/cassandra',

@@ -1,8 +1,8 @@
 /**
  * Generates `src/wire/gen` from `proto` (messages and services, with buf and the local ts-proto
- * plugin, and the descriptors for the reflection service), and files of the charts from the
- * operator's schemas. Downloads nothing. `--check` changes nothing, and fails if a committed file
- * is outdated.
+ * plugin, and the descriptors for the reflection service), files of the charts from the operator's
+ * schemas, and `docs/reference`. Downloads nothing. `--check` changes nothing, and fails if a
+ * committed file is outdated.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -57,14 +57,19 @@ function differences(fresh: Map<string, string>, committed: Map<string, string>)
   return [...paths].filter((path) => fresh.get(path) !== committed.get(path)).sort();
 }
 
-const ofCharts = await chartFiles(root);
+/** The manual's reference loads the product, so its generated code must be written first. */
+async function derivedFiles(): Promise<[path: string, text: string][]> {
+  const { referenceFiles } = await import('./docs/reference-files.ts');
+  return [...(await chartFiles(root)), ...(await referenceFiles())];
+}
+
 const directory = mkdtempSync(join(tmpdir(), 'graveyar-generate-'));
 try {
   generate(directory);
   if (process.argv.includes('--check')) {
     const stale = [
       ...differences(files(join(directory, TARGET)), files(join(root, TARGET))),
-      ...[...ofCharts]
+      ...(await derivedFiles())
         .filter(([path, text]) => !existsSync(join(root, path)) || readFileSync(join(root, path), 'utf8') !== text)
         .map(([path]) => path),
     ];
@@ -75,7 +80,7 @@ try {
   } else {
     rmSync(join(root, TARGET), { recursive: true, force: true });
     cpSync(join(directory, TARGET), join(root, TARGET), { recursive: true });
-    for (const [path, text] of ofCharts) {
+    for (const [path, text] of await derivedFiles()) {
       mkdirSync(dirname(join(root, path)), { recursive: true });
       writeFileSync(join(root, path), text);
     }

@@ -55,6 +55,7 @@ export function commandsPage(): string {
   return page(
     'Commands',
     '`graveyar COMMAND --help` shows more: defaults, file formats and examples. A flag is described where it first occurs.',
+    'Times look like `2026-12-01T10:00:00Z` or `2026-12-01 10:00`. Without a zone they are local, but a day alone begins at midnight UTC. Control characters in output are escaped, except in JSON lines of events to a pipe or file.',
     '## Connecting',
     'Commands that talk to a server take these flags:',
     connection.join('\n'),

@@ -10,7 +10,7 @@ import { code, page, table } from './markdown.ts';
 const INTRODUCTION = `In the SDK, every error is a \`GraveyarError\` with one of these as its \`code\`. Most have a class of that name, such as
 \`WrongExpectedVersionError\`. \`UnavailableError\` stands for \`OUTCOME_UNKNOWN\`, \`NOT_SERVING\` and \`UNAVAILABLE\` (no
 member was reached). Other gRPC clients find the code and its details in the trailer \`grpc-status-details-bin\`, as a
-\`graveyar.v1.ErrorInfo\`; texts are cut at 1,024 characters. The last five codes appear only in the server's log and in
+\`graveyar.v1.ErrorInfo\`; texts lose their middle beyond 1,024 bytes. The last five codes appear only in the server's log and in
 offline commands.`;
 
 const ADVICE: Readonly<Record<ErrorCode, string>> = {

@@ -8,7 +8,11 @@ import { code, page, plain, table } from './markdown.ts';
 const INTRODUCTION = `\`graveyar serve --print-config > graveyar.json\` writes the settings in effect, and
 \`graveyar serve --config graveyar.json\` reads them. The key in the file is the flag in camel case: \`dataDirectory\`.
 Flags override variables, which override the file. Secrets have no flag, because every user of a machine can list flags.
-Sizes and durations need a unit: \`64MiB\`, \`5s\`.`;
+An empty variable is not set. An unknown \`GRAVEYAR_\` variable is a warning, or an error if it looks misspelt.
+
+- Durations need a unit: \`250ms\`, \`1h30m\`, \`30d\`, \`2 weeks\`. A year has 365 days; there are no months.
+- Sizes are powers of 1,024 with an i (\`2Gi\`, \`2GiB\`), and of 1,000 without (\`2 GB\`).
+- Units and words may have any case. \`yes\`, \`on\` and \`1\` mean \`true\`.`;
 
 export function settingsPage(): string {
   const rows = SETTING_KEYS.map((key) => {

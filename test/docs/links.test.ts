@@ -1,0 +1,38 @@
+// Every link of every Markdown file leads to a file and a heading that exist.
+import { existsSync, readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import { expect, it } from 'vitest';
+import { listFiles, ROOT } from '../tooling/source-tree.ts';
+import { anchors, localLinks } from './markdown.ts';
+
+const read = (path: string): string => readFileSync(`${ROOT}/${path}`, 'utf8');
+const pages = listFiles().filter((path) => path.endsWith('.md'));
+
+function linksOf(page: string): { page: string; path: string; anchor: string | undefined }[] {
+  return localLinks(read(page)).map((link) => {
+    const [file = '', anchor] = link.split('#');
+    return { page, path: file === '' ? page : posix.join(posix.dirname(page), file), anchor };
+  });
+}
+
+it('finds links and anchors outside of code only', () => {
+  const text =
+    '# A `b`, c\n# A b c\n[x](y.md#z) `[x](no)` [w](https://example.org)\n[d]: e.md\n```sh\n# no\n[x](no)\n```\n';
+  expect(localLinks(text)).toEqual(['y.md#z', 'e.md']);
+  expect([...anchors(text)]).toEqual(['a-b-c', 'a-b-c-1']);
+});
+
+it('every link leads to a file and a heading', () => {
+  const broken = pages
+    .flatMap(linksOf)
+    .filter(
+      ({ path, anchor }) =>
+        !existsSync(`${ROOT}/${path}`) || (anchor !== undefined && !anchors(read(path)).has(anchor)),
+    );
+  expect(broken).toEqual([]);
+});
+
+it('the README links every page of the manual', () => {
+  const linked = new Set(linksOf('README.md').map(({ path }) => path));
+  expect(pages.filter((page) => page.startsWith('docs/') && !linked.has(page))).toEqual([]);
+});

@@ -49,7 +49,7 @@ COPY --from=dependencies /app/node_modules node_modules
 COPY --from=build /app/dist dist
 COPY package.json LICENSE ./
 # MALLOC_…: return large buffers to the system when they are freed. With its defaults, glibc keeps as
-# much memory again as the server needs. The same values as in src/server/start-settings.ts.
+# much memory again as the server needs. The same values as in src/server/resources/start-settings.ts.
 ENV NODE_ENV=production \
   MALLOC_ARENA_MAX=2 \
   MALLOC_MMAP_THRESHOLD_=131072 \

@@ -2,7 +2,7 @@
  * Prometheus metrics of the operator. Implements the observers of the other folders.
  */
 import { Counter, Gauge, Histogram } from 'prom-client';
-import { METRIC_PREFIX, MetricsRegistry, SECONDS_BUCKETS } from '../src/telemetry/metrics-registry.ts';
+import { METRIC_PREFIX, MetricsRegistry, SECONDS_BUCKETS } from '../src/telemetry/metrics/metrics-registry.ts';
 import type { ControllerObserver } from './controller/controller.ts';
 import type { ReconcileObserver } from './controller/reconciler.ts';
 import type { ListWatchObserver } from './kubernetes/list-watch.ts';

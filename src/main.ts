@@ -8,7 +8,7 @@ import { ensureRecentNode } from './cli/required-node.ts';
 import { EXIT } from './exit/exit-code.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
 import { exitDespiteLeaks } from './lib/leaked-handles.ts';
-import { restartWithSettings } from './server/start-settings.ts';
+import { restartWithSettings } from './server/resources/start-settings.ts';
 
 await ensureRecentNode();
 // Before the program is loaded: restarting after that takes several times as long.

@@ -14,9 +14,9 @@ const ON_DEMAND = ['test/cql/**', 'test/kurrent/**'];
 const SYSTEM = [
   'test/{operator,chart,tooling,abuse,chaos,package}/**',
   'test/**/full-disk',
-  'test/cli/{certs,serve,wrong-input}',
+  'test/cli/{security/certs,serve,wrong-input}',
   'test/cluster/cassandra',
-  'test/integration/server/offered-tls',
+  'test/integration/{server/offered-tls,net/company-certificates}',
   'test/raft/conformance',
 ];
 /** With the unit tests, these cover every layer in a few minutes. */

@@ -3,7 +3,7 @@
  */
 import { unreachable } from '../../src/lib/assert.ts';
 import type { ClusterSecrets } from '../observe/cluster-secrets.ts';
-import type { MemberPool, MemberTarget } from '../observe/member-pool.ts';
+import type { MemberPool, MemberTarget } from '../observe/members/member-pool.ts';
 import type { Step, Upkeep } from '../plan/action.ts';
 import {
   applySharedObjects,

@@ -6,7 +6,7 @@ import { refOf } from '../kubernetes/object.ts';
 import type { KubernetesObject } from '../kubernetes/object.ts';
 import { claimKind, podKind, statefulSetKind } from '../observe/kinds.ts';
 import type { Pod } from '../observe/kinds.ts';
-import { memberOf, memberPods, ownStatefulSets } from '../observe/member-objects.ts';
+import { memberOf, memberPods, ownStatefulSets } from '../observe/members/member-objects.ts';
 import { claimName, LABEL, LEADER_ROLE, memberSelector, podName } from '../resources/names.ts';
 import { unlessGone } from './kubernetes-actions.ts';
 import type { Action, KubernetesTarget } from './kubernetes-actions.ts';

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../src/lib/clock.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
-import { withAnySignal } from '../../src/lib/deadline.ts';
+import { withAnySignal } from '../../src/lib/flow/deadline.ts';
 import type { Logger } from '../../src/telemetry/logger.ts';
 import { LeaseLost } from '../kubernetes/lease-election.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';

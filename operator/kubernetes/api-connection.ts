@@ -12,7 +12,7 @@
 import { createConfiguration, KubeConfig, RequestContext } from '@kubernetes/client-node';
 import type { DispatcherOptions, ResponseContext } from '@kubernetes/client-node';
 import type { Clock } from '../../src/lib/clock.ts';
-import { withDeadline } from '../../src/lib/deadline.ts';
+import { withDeadline } from '../../src/lib/flow/deadline.ts';
 import { ApiError, errorFromAnswer } from './api-error.ts';
 import { readLines } from './line-reader.ts';
 

@@ -6,7 +6,7 @@
  * through a complete list: the API server may have been restored from a backup.
  */
 
-import { dropOldest } from '../../src/lib/drop-oldest.ts';
+import { dropOldest } from '../../src/lib/collections/drop-oldest.ts';
 import { keyOf, refOf } from './object.ts';
 import type { KubernetesObject, ManagedFields, ObjectRef } from './object.ts';
 

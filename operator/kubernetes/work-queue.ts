@@ -6,8 +6,8 @@
  * timer, the earliest. The number of objects bounds the queue.
  */
 import type { Clock } from '../../src/lib/clock.ts';
-import { backoffMillis } from '../../src/lib/backoff.ts';
-import type { BackoffRange } from '../../src/lib/backoff.ts';
+import { backoffMillis } from '../../src/lib/flow/backoff.ts';
+import type { BackoffRange } from '../../src/lib/flow/backoff.ts';
 
 export interface WorkQueueOptions {
   readonly clock: Clock;

@@ -4,8 +4,8 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../src/lib/clock.ts';
-import { dropOldest } from '../../src/lib/drop-oldest.ts';
-import { certificatesOf } from '../../src/net/pem.ts';
+import { dropOldest } from '../../src/lib/collections/drop-oldest.ts';
+import { certificatesOf } from '../../src/net/tls/pem.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ApiError } from '../kubernetes/api-error.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';

@@ -14,7 +14,7 @@ import { claimName, clusterSelector, DATA_VOLUME, LABEL, memberNames, memberSele
 import { listAll } from './cluster-objects.ts';
 import { claimKind } from './kinds.ts';
 import type { Claim, StatefulSet } from './kinds.ts';
-import { extraClaims, hasLabels } from './member-objects.ts';
+import { extraClaims, hasLabels } from './members/member-objects.ts';
 
 export interface FoundClaims {
   /** Those with the labels of the cluster, as a list with its selector returns them. */

@@ -12,7 +12,7 @@ import { claimName, memberSelector, podName } from '../resources/names.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import { findClaims } from './find-claims.ts';
 import { claimKind, controllerUid, podKind } from './kinds.ts';
-import { hasLabels, memberClaims, memberOf, memberPods, ownStatefulSets } from './member-objects.ts';
+import { hasLabels, memberClaims, memberOf, memberPods, ownStatefulSets } from './members/member-objects.ts';
 
 export interface Unlabelled {
   /** The known objects. Until the cluster is formed, their claims are listed anew. */

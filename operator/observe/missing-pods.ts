@@ -11,7 +11,7 @@ import type { EventObject } from '../kubernetes/event-recorder.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import type { StatefulSet } from './kinds.ts';
-import { memberClaims, memberOf, memberPods, ownStatefulSets } from './member-objects.ts';
+import { memberClaims, memberOf, memberPods, ownStatefulSets } from './members/member-objects.ts';
 
 interface Missing {
   readonly since: number;

@@ -7,7 +7,7 @@
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { ObservedClaim } from '../plan/observed.ts';
 import type { Claim, Pod } from './kinds.ts';
-import { memberOf } from './member-objects.ts';
+import { memberOf } from './members/member-objects.ts';
 import { bytesOf } from './quantity.ts';
 
 /** A file system that has not grown online by then needs a new pod. */

@@ -14,10 +14,10 @@ import { certificateHosts, isSecured, issuesCertificates } from '../resources/se
 import { templateHash } from '../resources/pod-template.ts';
 import { sharedObjects } from '../resources/shared-objects.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
-import { observeFirstRelease } from './first-release.ts';
+import { observeFirstRelease } from './members/first-release.ts';
 import { includes, isPresent } from './includes.ts';
 import { deploymentKind } from './kinds.ts';
-import { extraClaims, memberClaims, memberOf, memberPods, ownStatefulSets } from './member-objects.ts';
+import { extraClaims, memberClaims, memberOf, memberPods, ownStatefulSets } from './members/member-objects.ts';
 import { observeClaim } from './observe-claim.ts';
 import { observePod, observeStatefulSet } from './observe-stateful-set.ts';
 import { bytesOf } from './quantity.ts';

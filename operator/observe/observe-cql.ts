@@ -3,7 +3,7 @@
  */
 import type { CqlStorage } from '../api/cql-storage.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
-import type { ObservedCql } from '../plan/cql-observed.ts';
+import type { ObservedCql } from '../plan/cql/cql-observed.ts';
 import type { Observed } from '../plan/observed.ts';
 import { cqlTemplateHash } from '../resources/cql-deployment.ts';
 import { LABEL, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';

@@ -9,7 +9,7 @@ import { FIELD_MANAGER, LABEL, LEADER_ROLE, TEMPLATE_HASH_ANNOTATION } from '../
 import { templateHash } from '../resources/pod-template.ts';
 import { includes, isPresent } from './includes.ts';
 import type { Pod, StatefulSet } from './kinds.ts';
-import { memberIdOf, memberOf } from './member-objects.ts';
+import { memberIdOf, memberOf } from './members/member-objects.ts';
 import { podStateOf } from './pod-state.ts';
 import { bytesOf } from './quantity.ts';
 

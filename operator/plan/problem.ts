@@ -5,9 +5,9 @@ import { hadMembers, isFormed } from '../api/cluster-status.ts';
 import type { Upkeep } from './action.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
 import type { Intent, Situation } from './concern.ts';
-import { clusterIdsOf } from './bootstrap.ts';
-import { fullStopRefusal } from './full-stop.ts';
-import { isReplaceable } from './lost-volume.ts';
+import { clusterIdsOf } from './steps/bootstrap.ts';
+import { fullStopRefusal } from './steps/full-stop.ts';
+import { isReplaceable } from './steps/lost-volume.ts';
 import type { Slot } from './slot.ts';
 import { isForeign, unavailableReason } from './slot.ts';
 

@@ -6,7 +6,7 @@ import { isFormed } from '../api/cluster-status.ts';
 import type { ClusterStatus, MemberStatus } from '../api/cluster-status.ts';
 import { clusterSelectorText } from '../resources/names.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
-import type { Decided } from './bootstrap.ts';
+import type { Decided } from './steps/bootstrap.ts';
 import { conditionsOf } from './conditions.ts';
 import type { Intent, Situation } from './concern.ts';
 import type { Slots } from './slot.ts';

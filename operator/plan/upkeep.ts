@@ -8,7 +8,7 @@ import type { Intent, Situation } from './concern.ts';
 import { wait } from './concern.ts';
 import type { Slot } from './slot.ts';
 import { awaitSize, resizeUpkeep } from './volume-size.ts';
-import { driftUpkeep } from './drift.ts';
+import { driftUpkeep } from './steps/drift.ts';
 import { awaitRetention, retentionUpkeep } from './retention.ts';
 
 /**

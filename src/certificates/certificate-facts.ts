@@ -2,8 +2,8 @@
  * What a certificate says, in words, and what is wrong with it. Knows no files.
  */
 import type { X509Certificate } from 'node:crypto';
-import { KEY_USAGES } from '../net/tls-parameters.ts';
-import { EXPIRES_SOON_MILLIS } from '../net/tls-files.ts';
+import { KEY_USAGES } from '../net/tls/tls-parameters.ts';
+import { EXPIRES_SOON_MILLIS } from '../net/tls/tls-files.ts';
 
 const DAY_MILLIS = 24 * 3600 * 1000;
 

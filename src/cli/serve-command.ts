@@ -18,10 +18,10 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { write } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
-import { tuneV8 } from '../server/tune-v8.ts';
-import { availableMemory } from '../server/memory-plan.ts';
+import { tuneV8 } from '../server/resources/tune-v8.ts';
+import { availableMemory } from '../server/resources/memory-plan.ts';
 import { endOnUnhandledErrors, endProcess, runUntilSignal } from '../server/lifecycle.ts';
-import { restartWithSettings } from '../server/start-settings.ts';
+import { restartWithSettings } from '../server/resources/start-settings.ts';
 import type { Next, Stoppable } from '../server/lifecycle.ts';
 
 type ServeFlags = Partial<Record<SettingKey, string | true>> & {
@@ -68,7 +68,7 @@ async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
   }
   restartWithSettings(settings.memoryLimit);
   // Before anything is logged: a machine that cannot run the server says so in the first line.
-  if (settings.storage !== 'cql') await (await import('../storage/directory/platform.ts')).requirePlatform();
+  if (settings.storage !== 'cql') await (await import('../storage/files/directory/platform.ts')).requirePlatform();
   const logger = createLogger(settings, terminal);
   for (const warning of warnings) logger.warn(warning);
   const auditLogger = createLogger({ ...settings, logLevel: 'info' }, terminal);

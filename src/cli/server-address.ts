@@ -3,7 +3,7 @@
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
-import { DEFAULT_PORT, readAddresses } from '../client/addresses.ts';
+import { DEFAULT_PORT, readAddresses } from '../client/connection/addresses.ts';
 import { GraveyarClient } from '../client/index.ts';
 import type { ClientOptions } from '../client/index.ts';
 import { parseDuration } from '../config/duration.ts';

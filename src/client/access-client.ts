@@ -18,7 +18,7 @@ import {
 } from '../wire/gen/graveyar/v1/access.ts';
 import type { Token as TokenMessage } from '../wire/gen/graveyar/v1/access.ts';
 import { checkList, checkObject, checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
-import type { Caller } from './caller.ts';
+import type { Caller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Options of a client and of single calls.
  */
-import type { BackoffRange } from '../lib/backoff.ts';
+import type { BackoffRange } from '../lib/flow/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 
 /** Certificates in PEM. */

@@ -21,7 +21,7 @@ import {
   WatchResponse,
 } from '../wire/gen/graveyar/v1/cluster.ts';
 import { asNumber, checkOptionalWhole, checkText, checkWhole } from './arguments.ts';
-import type { Caller } from './caller.ts';
+import type { Caller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterMember, ClusterState } from './cluster-state.ts';
 import { malformed, memberOf, stateOf } from './cluster-state.ts';

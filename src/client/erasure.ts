@@ -7,10 +7,10 @@ import { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/
 import { checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterClient, ErasureProgress } from './cluster-client.ts';
-import { expectedMessage } from './new-event.ts';
-import type { Expected } from './new-event.ts';
-import { pause } from './pause.ts';
-import { timeLeft } from './time-left.ts';
+import { expectedMessage } from './append/new-event.ts';
+import type { Expected } from './append/new-event.ts';
+import { pause } from './connection/pause.ts';
+import { timeLeft } from './connection/time-left.ts';
 
 /** One revision, or the first and the last of a range. */
 export type Revisions = number | readonly [from: number, to: number];

@@ -3,7 +3,7 @@
  */
 export { GraveyarClient } from './graveyar-client.ts';
 export type { AppendOptions, ListStreamsOptions, SetMetadataOptions, StreamPage } from './graveyar-client.ts';
-export type { TransactionOptions, TransactionPart } from './transaction.ts';
+export type { TransactionOptions, TransactionPart } from './append/transaction.ts';
 export type { AddLearnerOptions, ClusterClient, ErasureProgress, Invitation, InviteOptions } from './cluster-client.ts';
 export type { ClusterMember, ClusterState, MemberDisk } from './cluster-state.ts';
 export type { CallOptions, ClientOptions, ClientTls, ClientTlsFiles, Credentials } from './client-options.ts';
@@ -17,22 +17,22 @@ export type {
   TokenOptions,
   User,
 } from './access-client.ts';
-export type { Bytes, Expected, JsonInput, JsonValue, NewEvent } from './new-event.ts';
+export type { Bytes, Expected, JsonInput, JsonValue, NewEvent } from './append/new-event.ts';
 export type { StreamAcl, StreamDeletion, StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
 export type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
-export type { RecordedEvent } from './recorded-event.ts';
-export type { EventStream } from './event-stream.ts';
-export type { ReadLimits } from './read-limits.ts';
-export type { Consistency, ReadAllOptions, ReadOptions, ReadStreamOptions, ReadTime } from './read-requests.ts';
-export type { AppendSession, SessionAppendOptions, SessionOptions } from './append-session.ts';
-export type { SubscribeOptions, Subscription } from './subscription.ts';
-export type { ConsumerGroup, GroupSource, NewGroup } from './groups/group-messages.ts';
-export type { GroupsClient } from './groups/groups-client.ts';
-export type { Deliveries, DeliveriesOptions } from './groups/deliveries.ts';
-export type { ParkedEvent, ParkedSelection } from './groups/parked-events.ts';
-export type { Delivery, Refusal } from './groups/delivery.ts';
-export type { ConsumeOptions, Handler, Worker, WorkerMetrics } from './groups/worker.ts';
-export type { SubscriptionMessage, SubscriptionTarget } from './subscription-requests.ts';
+export type { RecordedEvent } from './read/recorded-event.ts';
+export type { EventStream } from './read/event-stream.ts';
+export type { ReadLimits } from './read/read-limits.ts';
+export type { Consistency, ReadAllOptions, ReadOptions, ReadStreamOptions, ReadTime } from './read/read-requests.ts';
+export type { AppendSession, SessionAppendOptions, SessionOptions } from './append/append-session.ts';
+export type { SubscribeOptions, Subscription } from './read/subscription.ts';
+export type { ConsumerGroup, GroupSource, NewGroup } from './consumer-groups/group-messages.ts';
+export type { GroupsClient } from './consumer-groups/groups-client.ts';
+export type { Deliveries, DeliveriesOptions } from './consumer-groups/deliveries.ts';
+export type { ParkedEvent, ParkedSelection } from './consumer-groups/parked-events.ts';
+export type { Delivery, Refusal } from './consumer-groups/delivery.ts';
+export type { ConsumeOptions, Handler, Worker, WorkerMetrics } from './consumer-groups/worker.ts';
+export type { SubscriptionMessage, SubscriptionTarget } from './read/subscription-requests.ts';
 export {
   AppendConditionFailedError,
   DeadlineExceededError,
@@ -56,7 +56,7 @@ export {
 } from './errors.ts';
 export type { AppendResult } from '../domain/append.ts';
 export type { GroupSettings, GroupStall, GroupStrategy, ParkedPolicy, StallReason } from '../domain/consumer-group.ts';
-export type { Filter } from '../domain/filter.ts';
-export type { Query, QueryItem } from '../domain/query.ts';
+export type { Filter } from '../domain/query/filter.ts';
+export type { Query, QueryItem } from '../domain/query/query.ts';
 export type { StoreIdentity } from '../domain/store-identity.ts';
 export { limits } from '../domain/limits.ts';

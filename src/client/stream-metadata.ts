@@ -2,7 +2,7 @@
  * Converts stream metadata and deletions to and from their messages.
  */
 import { randomUUID } from 'node:crypto';
-import { ACL_LISTS } from '../domain/metadata-document.ts';
+import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
 import { parseExactJson } from '../lib/exact-json.ts';
 import {
   DeleteStreamRequest,
@@ -12,8 +12,8 @@ import {
 import type { Roles, StreamMetadata as MetadataMessage } from '../wire/gen/graveyar/v1/event_store.ts';
 import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText } from './arguments.ts';
 import { InvalidArgumentError } from './errors.ts';
-import { expectedMessage } from './new-event.ts';
-import type { Expected } from './new-event.ts';
+import { expectedMessage } from './append/new-event.ts';
+import type { Expected } from './append/new-event.ts';
 
 /**
  * Users and roles that may access a stream. A missing list leaves the decision to the users' roles.

@@ -7,10 +7,10 @@
  */
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { DataDirectory } from '../storage/directory/data-directory.ts';
-import { discardedPath, keepDiscarded, removeDiscarded } from '../storage/directory/discarded-data.ts';
-import { nodeFileSystem } from '../storage/node-file-system.ts';
-import type { Store } from '../storage/store.ts';
+import type { DataDirectory } from '../storage/files/directory/data-directory.ts';
+import { discardedPath, keepDiscarded, removeDiscarded } from '../storage/files/directory/discarded-data.ts';
+import { nodeFileSystem } from '../storage/files/node-file-system.ts';
+import type { Store } from '../ports/store.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { MemberDisk } from './disk/member-disk.ts';
 

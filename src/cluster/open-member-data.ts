@@ -8,12 +8,12 @@
 import { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { findingOf, isDamage } from '../storage/corruption.ts';
-import { textFile } from '../storage/directory/text-file.ts';
-import { EventState } from '../storage/event-state/event-state.ts';
+import { textFile } from '../storage/files/directory/text-file.ts';
+import { EventState } from '../storage/state/event-state.ts';
 import type { KeyValue } from '../storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../storage/key-value/memory-key-value.ts';
-import { MemoryFileSystem } from '../storage/memory-file-system.ts';
-import type { RaftLogStore } from '../storage/raft-log/raft-log-store.ts';
+import { MemoryFileSystem } from '../storage/files/memory-file-system.ts';
+import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { PeerRecords } from './attestation/peer-records.ts';
 import type { Configuration } from './membership/configuration.ts';

@@ -6,9 +6,9 @@
 import { StoreError } from '../domain/errors.ts';
 import { SNAPSHOT_TEMPORARILY_UNAVAILABLE } from '../raft/log/storage.ts';
 import type { Snapshot } from '../raft/messages.ts';
-import type { EventState } from '../storage/event-state/event-state.ts';
-import type { FileSystem } from '../storage/file-system.ts';
-import { RaftLogStore } from '../storage/raft-log/raft-log-store.ts';
+import type { EventState } from '../storage/state/event-state.ts';
+import type { FileSystem } from '../storage/files/file-system.ts';
+import { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Configuration } from './membership/configuration.ts';
 import {
   decodeConfiguration,

@@ -5,14 +5,14 @@
 import { assembleMember } from './assemble-member.ts';
 import type { MemberParts, RunningParts } from './assemble-member.ts';
 import { notServing } from '../domain/errors.ts';
-import type { ClusterAdmin } from './cluster-admin.ts';
+import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { DriverListener } from './driver/ports.ts';
 import { keepReclaiming } from './keep-reclaiming.ts';
 import { transferLeadershipAway } from './leadership/transfer.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { configurationFields } from './membership/configuration.ts';
-import { findCluster } from './membership/find-cluster.ts';
-import type { ReplicatedNode } from './replicated-node.ts';
+import { findCluster } from './membership/joining/find-cluster.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import type { ConnectionListener, Transport } from './transport.ts';
 

@@ -1,5 +1,5 @@
 /**
- * The transport port: carries messages, snapshots and introductions to other members. `src/peer`
+ * The transport port: carries messages, snapshots and introductions to other members. `src/cluster/peer`
  * and the simulator's in-memory network implement it. Must not know the wire format.
  *
  * Contract of an implementation: sending never blocks the caller and never throws. Queues are
@@ -30,7 +30,7 @@ export interface SnapshotChunk {
   readonly firstPosition: number;
   readonly endPosition: number;
   /**
-   * A group in the store's own encoding (src/storage/group.ts), about a mebibyte or one large
+   * A group in the store's own encoding (src/storage/record/group.ts), about a mebibyte or one large
    * record. The receiver owns it.
    */
   readonly bytes: Uint8Array;

@@ -27,7 +27,7 @@ const SECOND = 1000;
  */
 const LOG_LEVELS = ['silent', 'fatal', 'error', 'warn', 'info', 'debug'] as const;
 const PORTS = { min: 0, max: 65_535 };
-/** Must match `src/security/audit.ts`: the composition root does not compile otherwise. */
+/** Must match `src/security/audit/audit.ts`: the composition root does not compile otherwise. */
 const AUDIT_SCOPES = ['administration', 'appends', 'everything'] as const;
 
 /** In the order of `--help`. */

@@ -2,7 +2,7 @@
  * The size of an append, for the limits of queues and groups. Pure.
  */
 import type { Append } from './append.ts';
-import { CanonicalEvent } from './canonical-event.ts';
+import { CanonicalEvent } from '../storage/record/canonical-event.ts';
 import type { ProposedEvent } from './event.ts';
 
 /**

@@ -1,10 +1,10 @@
 /**
  * Appends, as requested and as decided. Pure data.
  */
-import type { ErasureRequest } from './erasure.ts';
+import type { ErasureRequest } from './removal/erasure.ts';
 import type { EventId, ProposedEvent } from './event.ts';
-import type { Query } from './query.ts';
-import type { Retention } from './retention.ts';
+import type { Query } from './query/query.ts';
+import type { Retention } from './removal/retention.ts';
 
 /** The state that a stream must be in. */
 export type ExpectedVersion =

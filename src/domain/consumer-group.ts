@@ -5,10 +5,10 @@
  * A *place* is a position when the consumer group reads the whole store, and a revision when it
  * reads one stream.
  */
-import type { Filter } from './filter.ts';
+import type { Filter } from './query/filter.ts';
 import { limits } from './limits.ts';
-import { countText, invalidArgument, validateStreamId, validateText } from './validate-text.ts';
-import { validateFilter } from './validate-query.ts';
+import { countText, invalidArgument, validateStreamId, validateText } from './validate/validate-text.ts';
+import { validateFilter } from './validate/validate-query.ts';
 
 /** Which events a consumer group delivers. */
 export type GroupSource =

@@ -9,8 +9,8 @@
  */
 import type { Append, AppendCondition, DecidedAppend, StreamAppend } from './append.ts';
 import { beyondEnd } from './beyond-end.ts';
-import { checkErasure, resolveErasure } from './decide-erasure.ts';
-import { isRedundantChange, resolveChange, subjectOfPart } from './decide-metadata.ts';
+import { checkErasure, resolveErasure } from './removal/decide-erasure.ts';
+import { isRedundantChange, resolveChange, subjectOfPart } from './removal/decide-metadata.ts';
 import type { DecisionPlace, DecisionView, StreamView } from './decision-view.ts';
 import { StoreError, streamTombstoned } from './errors.ts';
 import type { ProposedEvent } from './event.ts';

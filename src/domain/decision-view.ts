@@ -3,7 +3,7 @@
  */
 import type { AppendCondition, StreamHead } from './append.ts';
 import type { EventId } from './event.ts';
-import type { Retention } from './retention.ts';
+import type { Retention } from './removal/retention.ts';
 
 /** A stream that exists. */
 export interface StreamView {

@@ -7,8 +7,8 @@
 import { unreachable } from '../lib/assert.ts';
 import type { ExpectedVersion } from './append.ts';
 import { StoreError } from './errors.ts';
-import { streamExists } from './retention.ts';
-import type { Retention } from './retention.ts';
+import { streamExists } from './removal/retention.ts';
+import type { Retention } from './removal/retention.ts';
 
 /**
  * Null when the stream is at the expected version. `lastRevision` is null when the stream never had

@@ -6,7 +6,7 @@ import type { StreamCheck } from './append.ts';
 import type { DecisionView } from './decision-view.ts';
 import { StoreError } from './errors.ts';
 import { checkVersion } from './expected-version.ts';
-import { streamExists } from './retention.ts';
+import { streamExists } from './removal/retention.ts';
 
 /** A check that does not hold. */
 export interface FailedCheck {

@@ -7,7 +7,7 @@
  * The answer depends only on the event, so it is the same on every member and in every copy.
  */
 import type { RecordedEvent } from './event.ts';
-import { isSystemStream, METADATA_EVENT_TYPE, subjectOf, SYSTEM_PREFIX } from './stream-metadata.ts';
+import { isSystemStream, METADATA_EVENT_TYPE, subjectOf, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 
 /** How the types of the store's events begin, in the streams with a fixed name. */
 const TYPE_PREFIXES = new Map([

@@ -2,34 +2,34 @@
  * The gRPC server: options, start and stop. Composes the other files of this folder, and defines
  * the order of the steps of a stop.
  */
-import type { ClusterAdmin } from '../cluster/cluster-admin.ts';
-import type { ConsumerGroups } from '../groups/consumer-groups.ts';
+import type { ClusterAdmin } from '../ports/cluster-admin.ts';
+import type { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { ConnectionGate } from '../net/connection-gate.ts';
 import type { BoundAddress } from '../net/listen.ts';
-import type { TlsSource } from '../net/tls-source.ts';
+import type { TlsSource } from '../net/tls/tls-source.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import type { CallObserver } from '../telemetry/call-observer.ts';
 import { noCallObserver } from '../telemetry/call-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { CallGate } from './access/call-gate.ts';
-import { CallContext } from './call-context.ts';
-import type { CallSession } from './call-stream.ts';
-import { FailureReporter } from './failure-reporter.ts';
-import { Forwarder } from './forwarder.ts';
+import { CallContext } from './calls/call-context.ts';
+import type { CallSession } from './calls/call-stream.ts';
+import { FailureReporter } from './calls/failure-reporter.ts';
+import { Forwarder } from './calls/forwarder.ts';
 import { Health } from './health.ts';
-import { LeaderConnections } from './leader-connections.ts';
-import { directMethods } from './methods.ts';
-import type { ServedCluster } from './cluster-methods.ts';
-import type { MoreMethods } from './methods.ts';
-import { KeptRequests } from './admission/kept-requests.ts';
+import { LeaderConnections } from './calls/leader-connections.ts';
+import { directMethods } from './native/methods.ts';
+import type { ServedCluster } from './native/cluster-methods.ts';
+import type { MoreMethods } from './native/methods.ts';
+import { KeptRequests } from './calls/limits/kept-requests.ts';
 import { openFront } from './server-front.ts';
-import { defaultMemory } from './server-memory.ts';
-import type { ServerMemory } from './server-memory.ts';
-import { RequestIntake } from './request-intake.ts';
-import { ResponseMemory } from './response-memory.ts';
+import { defaultMemory } from './calls/limits/server-memory.ts';
+import type { ServerMemory } from './calls/limits/server-memory.ts';
+import { RequestIntake } from './calls/limits/request-intake.ts';
+import { ResponseMemory } from './calls/limits/response-memory.ts';
 import { relayedIntake } from './workers/relayed-call.ts';
 import type { WorkerPlan } from './workers/worker-pool.ts';
 

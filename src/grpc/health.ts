@@ -4,7 +4,7 @@
  */
 import { status as Code } from '@grpc/grpc-js';
 import { limits } from '../domain/limits.ts';
-import { validateText } from '../domain/validate-text.ts';
+import { validateText } from '../domain/validate/validate-text.ts';
 import {
   HealthCheckRequest,
   HealthCheckResponse,

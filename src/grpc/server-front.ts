@@ -4,12 +4,12 @@
 import type { InvariantViolation } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { ConnectionGateOptions } from '../net/connection-gate.ts';
-import type { TlsSource } from '../net/tls-source.ts';
+import type { TlsSource } from '../net/tls/tls-source.ts';
 import type { AccessControl } from '../security/access-control.ts';
-import { openTransport } from './call-transport.ts';
-import type { TransportSettings } from './call-transport.ts';
-import { directInterceptor } from './direct-methods.ts';
-import type { ServerMemory } from './server-memory.ts';
+import { openTransport } from './grpc-js/call-transport.ts';
+import type { TransportSettings } from './grpc-js/call-transport.ts';
+import { directInterceptor } from './calls/start-call.ts';
+import type { ServerMemory } from './calls/limits/server-memory.ts';
 import type { CallHandlers } from './workers/relayed-calls.ts';
 import { WorkerPool } from './workers/worker-pool.ts';
 import type { WorkerPlan } from './workers/worker-pool.ts';

@@ -10,7 +10,7 @@ import { isStoreError, notServing } from '../domain/errors.ts';
 import type { ErrorCode } from '../domain/errors.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { defined } from '../lib/assert.ts';
-import { Backoff } from '../lib/backoff.ts';
+import { Backoff } from '../lib/flow/backoff.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';

@@ -9,7 +9,7 @@
 import { connect, isIPv6 } from 'node:net';
 import type { Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
-import { unlessAborted } from '../lib/deadline.ts';
+import { unlessAborted } from '../lib/flow/deadline.ts';
 import { withResolvers } from '../lib/with-resolvers.ts';
 import type { HostPort } from './host-port.ts';
 import { resolveHost } from './resolve-host.ts';

@@ -3,10 +3,10 @@
  */
 import { systemClock } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
-import { WorkSlices } from '../lib/work-slices.ts';
+import { WorkSlices } from '../lib/flow/work-slices.ts';
 import type { AppendResult, StreamAppend } from '../domain/append.ts';
 import type { RecordedEvent } from '../domain/event.ts';
-import type { Store } from '../storage/store.ts';
+import type { Store } from '../ports/store.ts';
 import type { AppendOptions } from './append/append-options.ts';
 import { AppendPipeline } from './append/append-pipeline.ts';
 import type { Contact } from './contact.ts';

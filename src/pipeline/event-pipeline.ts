@@ -3,9 +3,9 @@
  * API layer builds them with the validators of `src/domain`. The pipeline decides everything else.
  */
 import type { Append, AppendResult } from '../domain/append.ts';
-import type { Filter } from '../domain/filter.ts';
+import type { Filter } from '../domain/query/filter.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
-import type { ReadDirection, StreamDocument, StreamSummary } from '../storage/store.ts';
+import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store.ts';
 
 export type { StreamDocument };
 

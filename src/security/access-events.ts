@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { parseObject } from '../lib/raw-members.ts';
-import type { PasswordHash } from './password-hasher.ts';
+import type { PasswordHash } from './authentication/password-hasher.ts';
 import { ACTIONS } from './role.ts';
 import type { Action, Grant, Role } from './role.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Who makes a call. Types only.
  */
-import type { JwtIdentity } from './jwt/jwt-verifier.ts';
+import type { JwtIdentity } from './authentication/jwt/jwt-verifier.ts';
 
 /** What a client presents to authenticate a call. */
 export interface Credentials {

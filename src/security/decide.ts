@@ -2,8 +2,8 @@
  * Decides whether a user may do something. This is the only place that does. Pure.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
-import type { StreamAcl } from '../domain/metadata-document.ts';
-import { isSystemStream, subjectOf } from '../domain/stream-metadata.ts';
+import type { StreamAcl } from '../domain/removal/metadata-document.ts';
+import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
 import { ADMINISTRATOR, ALL_STREAMS, matches, matchesAll } from './role.ts';
 import type { Action, ClusterAction, Grant, GroupAction, StreamAction } from './role.ts';
 

@@ -4,7 +4,7 @@
  * consumer, so each delivery is checked too.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
-import { isSystemStream } from '../domain/stream-metadata.ts';
+import { isSystemStream } from '../domain/removal/stream-metadata.ts';
 import type { Visibility } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { aclNamesOf, isAdministrator, mayTouch, mayTouchSource, NEEDS } from './decide.ts';

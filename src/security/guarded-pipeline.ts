@@ -6,7 +6,7 @@
  * session must use one guarded pipeline for all its appends, which then keep their order.
  */
 import type { Append, AppendResult, StreamAppend } from '../domain/append.ts';
-import { subjectOfPart } from '../domain/decide-metadata.ts';
+import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import type { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';

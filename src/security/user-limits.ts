@@ -7,8 +7,8 @@ import { appendMemory } from '../domain/append-size.ts';
 import { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import type { Clock } from '../lib/clock.ts';
-import { dropOldest } from '../lib/drop-oldest.ts';
-import { TokenBucket } from '../lib/token-bucket.ts';
+import { dropOldest } from '../lib/collections/drop-oldest.ts';
+import { TokenBucket } from '../lib/flow/token-bucket.ts';
 
 /** The limits of each user. Null: no limit. */
 export interface UserLimitSettings {

@@ -10,12 +10,12 @@ import { CommandFailure } from '../exit/failure.ts';
 import { expectLeakedHandles } from '../lib/leaked-handles.ts';
 import { secretText } from '../lib/secret-text.ts';
 import { parseHostPort } from '../net/host-port.ts';
-import { certificatesOf } from '../net/pem.ts';
-import { trustAnchors } from '../net/trust-anchors.ts';
+import { certificatesOf } from '../net/tls/pem.ts';
+import { trustAnchors } from '../net/tls/trust-anchors.ts';
 import { explainConnectFailure } from '../storage/cql/driver/check-database.ts';
 import { CqlSession } from '../storage/cql/driver/cql-session.ts';
 import { UnfitDatabase } from '../storage/cql/driver/unfit-database.ts';
-import { CqlFailure } from '../storage/cql/log-table.ts';
+import { CqlFailure } from '../storage/cql/log/log-table.ts';
 
 const CREATE_KEYSPACE = 'check its name, or create it with graveyar cql init --create-keyspace <replicas>';
 

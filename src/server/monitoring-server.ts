@@ -7,8 +7,8 @@ import { BUILD } from '../lib/build-info.ts';
 import { createHttpServer } from '../telemetry/http-server.ts';
 import type { HttpServer } from '../telemetry/http-server.ts';
 import type { Logger } from '../telemetry/logger.ts';
-import type { MetricsRegistry } from '../telemetry/metrics-registry.ts';
-import type { DescriptorPlan } from './descriptor-plan.ts';
+import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
+import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { Readiness } from './readiness.ts';
 import { statusPage } from './status-page.ts';
 

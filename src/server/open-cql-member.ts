@@ -1,8 +1,8 @@
 /**
  * Opens the node that a server runs over a CQL database.
  */
-import { openCqlNode } from '../cluster/cql/open-cql-node.ts';
-import type { ReplicatedNode } from '../cluster/replicated-node.ts';
+import { openCqlNode } from '../storage/cql/node/open-cql-node.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { clientAddressOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
 import { agreeOnConsistency } from '../storage/cql/driver/agreed-consistency.ts';
@@ -13,7 +13,7 @@ import { asCommandFailure, connectDatabase } from './connect-database.ts';
 import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
 import type { Logger } from '../telemetry/logger.ts';
-import type { MemoryPlan } from './memory-plan.ts';
+import type { MemoryPlan } from './resources/memory-plan.ts';
 
 /** The name of the store in its keyspace. */
 export const STORE = 'main';

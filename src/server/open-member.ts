@@ -4,25 +4,25 @@
  * the server is a cluster of one and opens no such port.
  */
 import { openReplicatedStore } from '../cluster/open-replicated-store.ts';
-import type { Beginning, ReplicatedNode } from '../cluster/replicated-node.ts';
+import type { Beginning, ReplicatedNode } from '../ports/replicated-node.ts';
 import type { Transport } from '../cluster/transport.ts';
 import { clientAddressOf, hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { parseHostPort } from '../net/host-port.ts';
-import type { TlsSource } from '../net/tls-source.ts';
-import { PeerTransport } from '../peer/peer-transport.ts';
+import type { TlsSource } from '../net/tls/tls-source.ts';
+import { PeerTransport } from '../cluster/peer/peer-transport.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, listenFailure } from '../exit/failure.ts';
-import type { DescriptorPlan } from './descriptor-plan.ts';
-import type { MemberAudit } from './member-audit.ts';
-import type { MemoryAccounts } from './memory-accounts.ts';
+import type { DescriptorPlan } from './resources/descriptor-plan.ts';
+import type { MemberAudit } from './access/member-audit.ts';
+import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import type { Readiness } from './readiness.ts';
-import type { MemoryPlan } from './memory-plan.ts';
-import { readSecretFile } from './secret-file.ts';
+import type { MemoryPlan } from './resources/memory-plan.ts';
+import { readSecretFile } from './access/secret-file.ts';
 
 /** The process-wide parts that a member uses. */
 export interface MemberContext {

@@ -3,8 +3,8 @@
  * in contact with a leader recently. A normal election does not make it unready, because clients
  * need not go elsewhere then. The callers report the result to gRPC health checks and /readyz.
  */
-import type { ClusterAdmin, ClusterStatus } from '../cluster/cluster-admin.ts';
-import type { Store } from '../storage/store.ts';
+import type { ClusterAdmin, ClusterStatus } from '../ports/cluster-admin.ts';
+import type { Store } from '../ports/store.ts';
 import type { LeaderContact } from './leader-contact.ts';
 
 /** The member whose readiness is tracked. */

@@ -1,8 +1,8 @@
 /**
  * Warns at the start about streams that an application wrote before the store used their names.
  */
-import { isSystemStream, SYSTEM_PREFIX } from '../domain/stream-metadata.ts';
-import type { Store } from '../storage/store.ts';
+import { isSystemStream, SYSTEM_PREFIX } from '../domain/removal/stream-metadata.ts';
+import type { Store } from '../ports/store.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
 const PAGE_SIZE = 1000;

@@ -7,7 +7,7 @@ import type { WorkerSetup } from '../grpc/workers/protocol.ts';
 import { serveInWorker } from '../grpc/workers/worker-server.ts';
 import { defined } from '../lib/assert.ts';
 import { systemClock } from '../lib/clock.ts';
-import { collectBuffers } from './collect-buffers.ts';
+import { collectBuffers } from './resources/collect-buffers.ts';
 
 const setup = workerData as WorkerSetup;
 collectBuffers(setup.garbageMax, systemClock);

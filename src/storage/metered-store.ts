@@ -7,12 +7,12 @@
  * in progress.
  */
 import { StoreError } from '../domain/errors.ts';
-import type { Query } from '../domain/query.ts';
-import { ByteBudget } from '../lib/byte-budget.ts';
+import type { Query } from '../domain/query/query.ts';
+import { ByteBudget } from '../lib/flow/byte-budget.ts';
 import type { Clock } from '../lib/clock.ts';
-import { WorkSlices } from '../lib/work-slices.ts';
-import type { ReadDirection, Store } from './store.ts';
-import type { StoredAppend } from './stored-append.ts';
+import { WorkSlices } from '../lib/flow/work-slices.ts';
+import type { ReadDirection, Store } from '../ports/store.ts';
+import type { StoredAppend } from './record/stored-append.ts';
 
 type Chunk = readonly StoredAppend[];
 

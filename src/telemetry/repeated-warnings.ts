@@ -4,7 +4,7 @@
  * which counts the suppressed warnings.
  */
 import type { Clock } from '../lib/clock.ts';
-import { dropOldest } from '../lib/drop-oldest.ts';
+import { dropOldest } from '../lib/collections/drop-oldest.ts';
 import type { LogFields, Logger } from './logger.ts';
 
 /** Minimum time between two lines of one kind, in milliseconds. */

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
-import { trustAnchors } from '../net/trust-anchors.ts';
+import { trustAnchors } from '../net/tls/trust-anchors.ts';
 
 /** Supplies the certificates of connections. */
 export interface ChannelTls {

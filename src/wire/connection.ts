@@ -13,7 +13,7 @@
 import { Client, connectivityState } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
 import type { Clock } from '../lib/clock.ts';
-import { unlessAborted } from '../lib/deadline.ts';
+import { unlessAborted } from '../lib/flow/deadline.ts';
 import { dialFailure } from '../net/dial-failure.ts';
 import { dialAddresses, SILENCE } from '../net/dial.ts';
 import { printHostPort } from '../net/host-port.ts';

@@ -1,7 +1,7 @@
 /**
  * Decodes the filters of events, which the server receives, and sends back with consumer groups.
  */
-import type { Filter } from '../domain/filter.ts';
+import type { Filter } from '../domain/query/filter.ts';
 import type { Filter as FilterMessage } from './gen/graveyar/v1/event_store.ts';
 
 /** The filter, not validated; null: no field is set, or one that this version does not know. */

@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { StoreError } from '../domain/errors.ts';
-import { countText, invalidArgument } from '../domain/validate-text.ts';
+import { countText, invalidArgument } from '../domain/validate/validate-text.ts';
 import { readRepeatedText } from '../lib/repeated-text.ts';
 import { takeVarint } from '../lib/varint.ts';
 

@@ -4,11 +4,11 @@
  * it runs.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { compileFilter, matchesFilter } from '../../src/domain/compiled-filter.ts';
+import { compileFilter, matchesFilter } from '../../src/domain/query/compiled-filter.ts';
 import type { ErrorCode } from '../../src/domain/errors.ts';
 import { StoreError } from '../../src/domain/errors.ts';
 import type { ProposedEvent } from '../../src/domain/event.ts';
-import type { Filter } from '../../src/domain/filter.ts';
+import type { Filter } from '../../src/domain/query/filter.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { AllRead, EventPipeline, StreamRead } from '../../src/pipeline/event-pipeline.ts';
 import { collectEvents } from '../support/pipeline/decoded-batch.ts';

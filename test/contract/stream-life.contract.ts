@@ -6,7 +6,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isStoreError } from '../../src/domain/errors.ts';
-import { metadataStreamOf } from '../../src/domain/stream-metadata.ts';
+import { metadataStreamOf } from '../../src/domain/removal/stream-metadata.ts';
 import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
 import { collectEvents } from '../support/pipeline/decoded-batch.ts';
 import { ANY, proposed } from '../support/events.ts';

@@ -1,6 +1,6 @@
 // Runs the contract of stream metadata, retention, deletion and erasure embedded and over gRPC.
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
-import { EventState } from '../../src/storage/event-state/event-state.ts';
+import { EventState } from '../../src/storage/state/event-state.ts';
 import type { KeyValue } from '../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../src/storage/key-value/memory-key-value.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';

@@ -5,7 +5,7 @@
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ProposedEvent } from '../../src/domain/event.ts';
-import type { Filter } from '../../src/domain/filter.ts';
+import type { Filter } from '../../src/domain/query/filter.ts';
 import type { EventPipeline, SubscriptionStart, SubscriptionTarget } from '../../src/pipeline/event-pipeline.ts';
 import type { SubscriptionSettings } from '../../src/pipeline/subscribe/subscription-settings.ts';
 import { collectEvents } from '../support/pipeline/decoded-batch.ts';

@@ -7,7 +7,7 @@ import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts'
 import { appendContract } from '../contract/append.contract.ts';
 import { consumerGroupsContract } from '../contract/consumer-groups.contract.ts';
 import { readContract } from '../contract/read.contract.ts';
-import { storeContract } from '../contract/store.contract.ts';
+import { storeContract } from '../contract/store/store.contract.ts';
 import {
   forgottenIdsContract,
   removalWhileReadingContract,

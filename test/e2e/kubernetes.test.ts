@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { IMAGE_BYTES_MAX } from '../tooling/kubernetes/image/build-image.ts';
 import type { TemporaryDirectory } from '../support/temporary-directory.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { phases } from './phases.ts';
+import { phases } from './phases/phases.ts';
 import type { PhaseReport, Report } from './report.ts';
 
 /** The first run also builds programs and images. */

@@ -20,10 +20,10 @@ import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts'
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
 import { cassandraJars } from '../support/cql/cassandra-files.ts';
-import { loadCompatibleSdk } from './compatible-client.ts';
-import { cqlPhases } from './cql-phases.ts';
-import { phases } from './phases.ts';
-import type { Phase } from './phases.ts';
+import { loadCompatibleSdk } from './phases/compatible-client.ts';
+import { cqlPhases } from './phases/cql-phases.ts';
+import { phases } from './phases/phases.ts';
+import type { Phase } from './phases/phases.ts';
 import { formatReport, isGood } from './report.ts';
 import type { PhaseReport, Report } from './report.ts';
 import type { Scene } from './scene.ts';

@@ -2,7 +2,7 @@
  * Scenarios for the log on a prepared disk, which simulated seeds would produce only by chance.
  * Each throws if the log misbehaves.
  */
-import { SegmentLog } from '../../src/storage/segment-log/segment-log.ts';
+import { SegmentLog } from '../../src/storage/log/segment-log/segment-log.ts';
 import { MemoryFileSystem } from '../support/disk/memory-file-system.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
 

@@ -3,8 +3,8 @@
 // replays a run; GRAVEYAR_FUZZ_ROUNDS makes it longer.
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/domain/limits.ts';
-import { kurrentMethods } from '../../src/kurrent/methods.ts';
-import { ByteBudget } from '../../src/lib/byte-budget.ts';
+import { kurrentMethods } from '../../src/grpc/kurrent/methods.ts';
+import { ByteBudget } from '../../src/lib/flow/byte-budget.ts';
 import { eventually } from '../support/eventually.ts';
 import { compatibleService } from '../support/kurrent/compatible-service.ts';
 import { headers, login } from '../support/kurrent/raw-streams.ts';

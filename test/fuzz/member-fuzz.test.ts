@@ -4,17 +4,17 @@
 // it.
 //
 // One lie cannot be detected: that the sender has won an election. Raft trusts its members there
-// (src/cluster/admission/message-admission.ts). Messages of a later term therefore never continue
+// (src/cluster/checks/message-admission.ts). Messages of a later term therefore never continue
 // the log of their receiver, and snapshots never fit its events.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeSnapshotFacts } from '../../src/cluster/membership/configuration.ts';
 import { NO_SECRETS } from '../../src/cluster/membership/cluster-secrets.ts';
 import { isStoreError } from '../../src/domain/errors.ts';
-import { encodeMessages, messageSize } from '../../src/peer/message-writer.ts';
-import { readMessages } from '../../src/peer/message-reader.ts';
+import { encodeMessages, messageSize } from '../../src/cluster/peer/frames/message-writer.ts';
+import { readMessages } from '../../src/cluster/peer/frames/message-reader.ts';
 import type { Entry, Message, Snapshot } from '../../src/raft/messages.ts';
 import { MessageType, newMessage } from '../../src/raft/messages.ts';
-import { checksum } from '../../src/storage/checksum.ts';
+import { checksum } from '../../src/storage/record/checksum.ts';
 import type { Endpoint } from '../support/cluster/memory-transport.ts';
 import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
 import { eventId } from '../support/events.ts';

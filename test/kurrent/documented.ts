@@ -1,5 +1,5 @@
 /**
- * The tables of `src/kurrent/README.md`, which say what the tests expect.
+ * The tables of `src/grpc/kurrent/README.md`, which say what the tests expect.
  */
 import { readFileSync } from 'node:fs';
 import { ROOT } from '../tooling/source-tree.ts';

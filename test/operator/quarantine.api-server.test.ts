@@ -1,7 +1,7 @@
 // The operator replaces a quarantined member, on a real API server with the controllers of
 // Kubernetes: it gets a new volume, and joins again with the events of the others.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DataDirectory } from '../../src/storage/directory/data-directory.ts';
+import { DataDirectory } from '../../src/storage/files/directory/data-directory.ts';
 import { startOperatedCluster } from '../support/operator/operated-cluster.ts';
 import type { OperatedCluster } from '../support/operator/operated-cluster.ts';
 

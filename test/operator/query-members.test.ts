@@ -1,8 +1,8 @@
 // Queries members over gRPC. A status counts only if it comes from the member itself.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { answerOf, queryMembers } from '../../operator/observe/query-members.ts';
-import { MemberPool } from '../../operator/observe/member-pool.ts';
-import type { MemberTarget } from '../../operator/observe/member-pool.ts';
+import { answerOf, queryMembers } from '../../operator/observe/members/query-members.ts';
+import { MemberPool } from '../../operator/observe/members/member-pool.ts';
+import type { MemberTarget } from '../../operator/observe/members/member-pool.ts';
 import type { ClusterMember, ClusterState } from '../../src/client/cluster-state.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import type { ClusterNode, ClusterProcesses } from '../support/processes/cluster-processes.ts';

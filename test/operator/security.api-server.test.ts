@@ -8,7 +8,7 @@ import { GraveyarClient } from '../../src/client/index.ts';
 import type { ClientOptions } from '../../src/client/index.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import type { Clock } from '../../src/lib/clock.ts';
-import { RELOAD_MILLIS } from '../../src/net/tls-files.ts';
+import { RELOAD_MILLIS } from '../../src/net/tls/tls-files.ts';
 import { startOperatedCluster } from '../support/operator/operated-cluster.ts';
 import type { OperatedCluster } from '../support/operator/operated-cluster.ts';
 import '../support/processes/fast-rotation.ts';

@@ -1,13 +1,13 @@
 // Nodes over a CQL database that stops answering, in whole or in part. Runs on virtual time.
 import { expect, it } from 'vitest';
-import { openCqlNode } from '../../src/cluster/cql/open-cql-node.ts';
+import { openCqlNode } from '../../src/storage/cql/node/open-cql-node.ts';
 import { delay } from '../../src/lib/clock.ts';
 import type { Clock } from '../../src/lib/clock.ts';
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import { LeaderContact } from '../../src/server/leader-contact.ts';
 import { Readiness } from '../../src/server/readiness.ts';
 import type { CqlTables } from '../../src/storage/cql/control-table.ts';
-import { CqlFailure } from '../../src/storage/cql/log-table.ts';
+import { CqlFailure } from '../../src/storage/cql/log/log-table.ts';
 import { memoryTables } from '../support/cql/memory-tables.ts';
 import { ANY, proposed } from '../support/events.ts';
 import { SeededRandom } from '../support/seeded-random.ts';

@@ -6,7 +6,7 @@ import { EMPTY_CONF_STATE, EntryType, NO_DATA } from '../../src/raft/messages.ts
 import { MemoryStorage } from '../support/raft/memory-storage.ts';
 import { RawNode } from '../../src/raft/raw-node.ts';
 import type { AppendTask, ReadState } from '../../src/raft/ready.ts';
-import { LogReplay } from '../../src/storage/raft-log/log-replay.ts';
+import { LogReplay } from '../../src/storage/log/raft-log/log-replay.ts';
 
 /** A single node. The test decides when its log is written. */
 class LoneNode {

@@ -4,39 +4,69 @@ import { describe, expect, it } from 'vitest';
 import type { SourceFile } from '../tooling/source-tree.ts';
 import { isProjectFile, operatorSources, productSources, ROOT, serverSources, sources } from './sources.ts';
 
-/** The folders of `src` that each folder of `src` may import, besides itself. */
+/**
+ * The folders of `src` that each folder of `src` may import, besides itself. A subfolder that is
+ * listed does not count as part of its parent.
+ */
 const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   lib: [],
   domain: ['lib'],
   raft: ['lib'],
-  storage: ['domain', 'raft', 'lib'],
-  cluster: ['raft', 'storage', 'domain', 'lib', 'telemetry'],
-  pipeline: ['storage', 'domain', 'lib', 'telemetry'],
-  jobs: ['pipeline', 'domain', 'lib'],
-  groups: ['jobs', 'pipeline', 'storage', 'domain', 'lib', 'telemetry'],
-  wire: ['domain', 'net', 'lib'],
   net: ['lib'],
-  security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
-  grpc: ['wire', 'security', 'pipeline', 'groups', 'cluster', 'domain', 'net', 'lib', 'telemetry'],
-  kurrent: ['grpc', 'wire', 'security', 'pipeline', 'groups', 'cluster', 'storage', 'domain', 'net', 'lib'],
-  peer: ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry'],
-  client: ['wire', 'domain', 'net', 'lib'],
   config: ['net'],
+  wire: ['domain', 'net', 'lib'],
   telemetry: ['domain', 'net', 'lib'],
   certificates: ['net'],
-  exit: ['client', 'config', 'domain', 'net'],
+  ports: ['cluster', 'storage', 'domain', 'lib', 'telemetry'],
+  storage: ['ports', 'domain', 'raft', 'lib'],
+  'storage/cql': ['ports', 'storage', 'cluster', 'domain', 'lib', 'telemetry'],
+  cluster: ['ports', 'raft', 'storage', 'domain', 'lib', 'telemetry'],
+  'cluster/peer': ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry'],
+  transfer: ['ports', 'cluster', 'storage', 'storage/cql', 'raft', 'domain', 'lib'],
+  pipeline: ['ports', 'storage', 'domain', 'lib', 'telemetry'],
+  security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
+  jobs: ['pipeline', 'domain', 'lib'],
+  'jobs/consumer-groups': ['jobs', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry'],
+  grpc: [
+    'wire',
+    'security',
+    'pipeline',
+    'jobs/consumer-groups',
+    'ports',
+    'storage',
+    'domain',
+    'net',
+    'lib',
+    'telemetry',
+  ],
+  'grpc/kurrent': [
+    'grpc',
+    'wire',
+    'security',
+    'pipeline',
+    'jobs/consumer-groups',
+    'ports',
+    'storage',
+    'domain',
+    'net',
+    'lib',
+  ],
+  client: ['wire', 'domain', 'net', 'lib'],
+  exit: ['config', 'domain', 'net'],
   // The composition roots.
   server: [
     'exit',
     'config',
     'grpc',
-    'kurrent',
-    'peer',
-    'groups',
+    'grpc/kurrent',
+    'cluster/peer',
+    'jobs/consumer-groups',
     'security',
     'pipeline',
+    'ports',
     'cluster',
     'storage',
+    'storage/cql',
     'domain',
     'net',
     'lib',
@@ -67,7 +97,8 @@ const OPERATOR_ARROWS: Readonly<Record<string, readonly string[]>> = {
 };
 
 function folderOf(path: string): string {
-  return path.split('/')[1] ?? '';
+  const [, top = '', below = ''] = path.split('/');
+  return `${top}/${below}` in ARROWS ? `${top}/${below}` : top;
 }
 
 function mayImport(from: SourceFile, to: string): boolean {
@@ -75,7 +106,7 @@ function mayImport(from: SourceFile, to: string): boolean {
   const here = folderOf(from.path);
   if (here === 'main.ts' || folderOf(to) === here) return true;
   const allowed = ARROWS[here];
-  return allowed === 'all' || (allowed ?? []).some((folder) => to.startsWith(`src/${folder}/`));
+  return allowed === 'all' || (allowed ?? []).includes(folderOf(to));
 }
 
 function operatorMayImport(from: SourceFile, to: string): boolean {

@@ -65,6 +65,6 @@ describe('imports of', () => {
     const users = productSources
       .filter(({ imports }) => imports.some((to) => to.startsWith('@grpc/')))
       .map(({ path }) => path);
-    expect(users.filter((path) => !/^src\/(wire|grpc|kurrent|client|cli\/bench)\//.test(path))).toEqual([]);
+    expect(users.filter((path) => !/^src\/(wire|grpc|client|cli\/bench)\//.test(path))).toEqual([]);
   });
 });

@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { EntryType } from '../../src/raft/messages.ts';
-import { EventState } from '../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../src/storage/group.ts';
-import type { EncodedGroup } from '../../src/storage/group.ts';
+import { EventState } from '../../src/storage/state/event-state.ts';
+import { encodeGroup } from '../../src/storage/record/group.ts';
+import type { EncodedGroup } from '../../src/storage/record/group.ts';
 import type { WriteBatch } from '../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../src/storage/key-value/memory-key-value.ts';
-import { encodeEntry, encodeHardState } from '../../src/storage/raft-log/payload-codec.ts';
-import { batchBytes } from '../../src/storage/segment-log/payload-size.ts';
+import { encodeEntry, encodeHardState } from '../../src/storage/log/raft-log/payload-codec.ts';
+import { batchBytes } from '../../src/storage/log/segment-log/payload-size.ts';
 import { proposed } from '../support/events.ts';
 import { Decider } from '../support/store/decided.ts';
 import { ROOT } from './sources.ts';

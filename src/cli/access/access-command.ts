@@ -3,7 +3,7 @@
  */
 import type { Command } from 'commander';
 import type { Grant, GraveyarClient } from '../../client/index.ts';
-import { unlessAborted } from '../../lib/deadline.ts';
+import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { renderTable } from '../table.ts';

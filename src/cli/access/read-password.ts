@@ -4,7 +4,7 @@
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { secretText } from '../../lib/secret-text.ts';
-import { readPayload } from '../payload-argument.ts';
+import { readPayload } from '../events/payload-argument.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The password that `--password-file` names. Throws a CommandFailure when there is none. */

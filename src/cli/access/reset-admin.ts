@@ -1,6 +1,6 @@
 /**
  * `graveyar users reset-admin`: leaves a new password for an administrator in a data directory.
- * Connects to nothing. `src/security/admin-reset.ts` carries the request out.
+ * Connects to nothing. `src/security/accounts/admin-reset.ts` carries the request out.
  */
 import { lchown, rename, rm, stat, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
@@ -54,9 +54,9 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
   }
   const password = await readPassword(passwordFile, terminal);
   // Code of the server, which the other commands for users need not load.
-  const { checkUserChange } = await import('../../security/accounts.ts');
-  const { RESET_FILE } = await import('../../security/admin-reset.ts');
-  const { PasswordHasher } = await import('../../security/password-hasher.ts');
+  const { checkUserChange } = await import('../../security/accounts/accounts.ts');
+  const { RESET_FILE } = await import('../../security/accounts/admin-reset.ts');
+  const { PasswordHasher } = await import('../../security/authentication/password-hasher.ts');
   try {
     checkUserChange({ name, password, roles: undefined });
   } catch (cause) {

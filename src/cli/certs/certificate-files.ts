@@ -11,7 +11,7 @@ import type { Issued } from '../../certificates/issue-certificate.ts';
 import { TLS_FILES } from '../../config/tls-directory.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { certificatesOf, pemOf, privateKeyOf } from '../../net/pem.ts';
+import { certificatesOf, pemOf, privateKeyOf } from '../../net/tls/pem.ts';
 
 const AUTHORITY_KEY = 'ca.key';
 const SECRET = 0o600;

@@ -9,7 +9,7 @@ import { dayOf, factsOf, validityProblem } from '../../certificates/certificate-
 import { TLS_FILES } from '../../config/tls-directory.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { certificatesOf, chainOf, privateKeyOf } from '../../net/pem.ts';
+import { certificatesOf, chainOf, privateKeyOf } from '../../net/tls/pem.ts';
 import { renderTable } from '../table.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';

@@ -7,7 +7,7 @@ import { GraveyarError } from '../../client/index.ts';
 import type { CallOptions, ClusterMember, ClusterState, GraveyarClient } from '../../client/index.ts';
 import { parseDuration } from '../../config/duration.ts';
 import { systemClock } from '../../lib/clock.ts';
-import { unlessAborted } from '../../lib/deadline.ts';
+import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addServerFlags, durationArgument, withClient } from '../server-address.ts';

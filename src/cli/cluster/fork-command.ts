@@ -59,8 +59,8 @@ async function fork(paths: readonly string[], flags: ForkFlags, { stdout }: Term
     throw new CommandFailure('several copies need --into, the directory of the new cluster', EXIT.usage);
   }
   // Loads RocksDB, so only the commands that need it import it.
-  const { forkDirectory, summariseDirectory } = await import('../../cluster/fork-directory.ts');
-  const { forkCopies } = await import('../../cluster/fork-copies.ts');
+  const { forkDirectory, summariseDirectory } = await import('../../transfer/fork/fork-directory.ts');
+  const { forkCopies } = await import('../../transfer/fork/fork-copies.ts');
   if (flags.inspect === true) {
     await writeJson(stdout, await summariseDirectory(path));
     return;

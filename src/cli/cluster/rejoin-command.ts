@@ -10,7 +10,7 @@ import type { Command } from 'commander';
 import { GraveyarError } from '../../client/index.ts';
 import type { ClusterMember, GraveyarClient } from '../../client/index.ts';
 import { delay } from '../../lib/clock.ts';
-import { unlessAborted } from '../../lib/deadline.ts';
+import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addServerFlags, durationArgument, withClient } from '../server-address.ts';

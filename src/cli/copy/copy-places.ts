@@ -1,14 +1,14 @@
 /**
  * Opens the engines of both ends of a copy, and runs it.
  */
-import { copyStore } from '../../cluster/copy/copy-store.ts';
-import type { CopyOptions, CopyReport } from '../../cluster/copy/copy-store.ts';
-import { openCqlSource } from '../../cluster/copy/cql-source.ts';
-import { openCqlTarget } from '../../cluster/copy/cql-target.ts';
-import { openDirectorySource } from '../../cluster/copy/directory-source.ts';
-import { openDirectoryTarget } from '../../cluster/copy/directory-target.ts';
-import { CopyRefused } from '../../cluster/copy/ports.ts';
-import type { CopySource } from '../../cluster/copy/ports.ts';
+import { copyStore } from '../../transfer/copy/copy-store.ts';
+import type { CopyOptions, CopyReport } from '../../transfer/copy/copy-store.ts';
+import { openCqlSource } from '../../transfer/copy/cql-source.ts';
+import { openCqlTarget } from '../../transfer/copy/cql-target.ts';
+import { openDirectorySource } from '../../transfer/copy/directory-source.ts';
+import { openDirectoryTarget } from '../../transfer/copy/directory-target.ts';
+import { CopyRefused } from '../../transfer/copy/ports.ts';
+import type { CopySource } from '../../transfer/copy/ports.ts';
 import type { Settings } from '../../config/settings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';

@@ -4,7 +4,7 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import type { StreamAcl } from '../../client/index.ts';
-import { ACL_LISTS } from '../../domain/metadata-document.ts';
+import { ACL_LISTS } from '../../domain/removal/metadata-document.ts';
 
 /** `roles`: no list, so the users' roles decide. */
 type Names = readonly string[] | 'roles';

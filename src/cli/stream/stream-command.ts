@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import type { Expected, StreamMetadata, StreamMetadataState } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
-import { expectArgument } from '../append-command.ts';
+import { expectArgument } from '../events/append-command.ts';
 import { describeDuration } from '../../config/duration.ts';
 import { parseWord } from '../../config/word.ts';
 import { CommandFailure } from '../../exit/failure.ts';

@@ -4,7 +4,7 @@
  */
 import { PermissionDeniedError, StreamNotFoundError } from '../../client/index.ts';
 import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
-import { metadataStreamOf } from '../../domain/stream-metadata.ts';
+import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 

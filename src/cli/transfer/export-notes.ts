@@ -2,8 +2,8 @@
  * Says what an export cannot carry: what an import of its file would do differently.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
-import { decodeRetention } from '../../domain/retention.ts';
-import { isSystemStream, subjectOf } from '../../domain/stream-metadata.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 
 /** Streams that a note names; it only counts the others. */

@@ -22,7 +22,7 @@ import type { StoreImportFlags } from './from-store/run-store-import.ts';
 import { importEvents } from './import-events.ts';
 import type { AppendBatch, ImportProgress } from './import-events.ts';
 import { importInOrder } from './import-in-order.ts';
-import { openInput } from './input-format.ts';
+import { openInput } from './input/input-format.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { timedThrough } from './ordered-writer.ts';
 import type { TimedAppend } from './ordered-writer.ts';

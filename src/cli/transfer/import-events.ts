@@ -18,9 +18,9 @@ import { formerId, FormerIds } from './former-ids.ts';
 import type { HasIds } from './former-ids.ts';
 import { ImportWindow } from './import-window.ts';
 import type { ImportedLine } from './import-window.ts';
-import { LineParser } from './line-parser.ts';
+import { LineParser } from './input/line-parser.ts';
 import type { MetadataLine } from './metadata-line.ts';
-import type { LineBatch } from './line-source.ts';
+import type { LineBatch } from './input/line-source.ts';
 
 /**
  * Appends events to one stream atomically. Resolves when they are durable. Rejects with an error

@@ -12,13 +12,13 @@
  *   fails, because an event behind a newer one would get that one's time.
  */
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../../exit/failure.ts';
-import { EventLineError } from '../event-line.ts';
-import type { EventLine } from '../event-line.ts';
-import { parseEventTime } from '../event-time.ts';
+import { EventLineError } from '../events/event-line.ts';
+import type { EventLine } from '../events/event-line.ts';
+import { parseEventTime } from '../events/event-time.ts';
 import type { ImportOptions, ImportProgress } from './import-events.ts';
 import { fitsAppend } from './import-window.ts';
-import { LineParser } from './line-parser.ts';
-import type { LineBatch } from './line-source.ts';
+import { LineParser } from './input/line-parser.ts';
+import type { LineBatch } from './input/line-source.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { OrderedWriter } from './ordered-writer.ts';
 import type { SendTimed, TimedAppend } from './ordered-writer.ts';

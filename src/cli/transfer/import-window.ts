@@ -3,7 +3,7 @@
  * into appends. Does not send them.
  */
 import type { ProposedEvent } from '../../domain/event.ts';
-import { EventLineError } from '../event-line.ts';
+import { EventLineError } from '../events/event-line.ts';
 import type { MetadataLine } from './metadata-line.ts';
 
 /** An event, with the number of its line, from 1. */

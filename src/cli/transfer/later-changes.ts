@@ -6,14 +6,14 @@
 import { createReadStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
-import { decodeErasure, ERASURES_STREAM } from '../../domain/erasure.ts';
-import type { RevisionRange } from '../../domain/erasure.ts';
-import { decodeRetention } from '../../domain/retention.ts';
-import type { Retention } from '../../domain/retention.ts';
-import { isSystemStream, subjectOf, SYSTEM_PREFIX } from '../../domain/stream-metadata.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import type { Retention } from '../../domain/removal/retention.ts';
+import { isSystemStream, subjectOf, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
-import { parseEventTime } from '../event-time.ts';
-import { readLines } from './line-source.ts';
+import { parseEventTime } from '../events/event-time.ts';
+import { readLines } from './input/line-source.ts';
 
 interface Change {
   /** Null: the metadata is unchanged. */

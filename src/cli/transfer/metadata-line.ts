@@ -11,15 +11,15 @@ import { InvalidArgumentError } from '../../client/index.ts';
 import { metadataMessage } from '../../client/stream-metadata.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { ACL_LISTS, readDocument, writeDocument } from '../../domain/metadata-document.ts';
-import type { StreamAcl } from '../../domain/metadata-document.ts';
-import { decodeRetention } from '../../domain/retention.ts';
-import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
-import { validateEventId, validateUserStreamId } from '../../domain/validate-text.ts';
+import { ACL_LISTS, readDocument, writeDocument } from '../../domain/removal/metadata-document.ts';
+import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { validateEventId, validateUserStreamId } from '../../domain/validate/validate-text.ts';
 import { parseExactJson } from '../../lib/exact-json.ts';
 import { parseObject } from '../../lib/raw-members.ts';
-import { EventLineError } from '../event-line.ts';
-import type { IdOfLine } from '../event-line.ts';
+import { EventLineError } from '../events/event-line.ts';
+import type { IdOfLine } from '../events/event-line.ts';
 
 /** The metadata that a line sets. */
 export interface MetadataLine {

@@ -8,7 +8,7 @@
 import { z } from 'zod';
 import { StoreError } from '../../domain/errors.ts';
 import { MEMBERS_MAX } from '../membership/member.ts';
-import { MEMBER_REPORT } from './member-report.ts';
+import { MEMBER_REPORT } from '../membership/member-report.ts';
 
 /** One start of a member: the time from when a process opens the data directory until it ends. */
 export interface MemberStart {

@@ -7,9 +7,9 @@
  */
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
-import { withAnySignal, withDeadline } from '../../lib/deadline.ts';
-import { isOutOfSpace } from '../../storage/out-of-space.ts';
-import type { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
+import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
+import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
 import type { Failure } from '../driver/failure.ts';
 import { memberIds } from '../membership/configuration.ts';
 import type { Transport } from '../transport.ts';
@@ -18,7 +18,7 @@ import { decodeAttestation, encodeAttestation } from './attestation.ts';
 import { HistoryReview } from './history-review.ts';
 import type { HistoryReviewParts } from './history-review.ts';
 import { contradiction } from './judge-start.ts';
-import type { MemberReports } from './member-report.ts';
+import type { MemberReports } from '../membership/member-report.ts';
 import type { PeerRecords } from './peer-records.ts';
 import type { SelfRepair } from '../self-repair.ts';
 import { StartReview } from './start-review.ts';

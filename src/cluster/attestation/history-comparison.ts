@@ -5,7 +5,7 @@
  * Two sums that start at the same position must be equal. Sums that start at different positions
  * differ by a constant, which the first comparison learns. Pure.
  */
-import type { HistorySum } from '../../storage/event-state/history-checksum.ts';
+import type { HistorySum } from '../../storage/state/history-checksum.ts';
 
 export type Comparison = 'equal' | 'different' | 'unknown';
 

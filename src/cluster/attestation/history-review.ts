@@ -8,8 +8,8 @@
  * committed an entry that this one lacks, this one was set back to a time when it was alone.
  */
 import type { Clock } from '../../lib/clock.ts';
-import type { EventState } from '../../storage/event-state/event-state.ts';
-import type { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
+import type { EventState } from '../../storage/state/event-state.ts';
+import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Quarantine } from '../quarantine.ts';
 import type { Attestation } from './attestation.ts';

@@ -5,7 +5,7 @@
  */
 import type { Message } from '../../raft/messages.ts';
 import { MessageType } from '../../raft/messages.ts';
-import type { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
+import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
 import type { Quarantine } from '../quarantine.ts';
 import type { VotePermission } from './vote-permission.ts';
 

@@ -8,7 +8,7 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
-import type { ReserveFile } from '../../storage/directory/reserve-file.ts';
+import type { ReserveFile } from '../../storage/files/directory/reserve-file.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { DiskLevel, DiskLimits, DiskSpace } from './disk-limits.ts';

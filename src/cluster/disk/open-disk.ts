@@ -2,14 +2,14 @@
  * Opens the watch of a member's real disk, and fits the storage engine to the size of the disk.
  */
 import { systemClock } from '../../lib/clock.ts';
-import { ReserveFile } from '../../storage/directory/reserve-file.ts';
-import { measureSpace, nodeFileSystem } from '../../storage/node-file-system.ts';
+import { ReserveFile } from '../../storage/files/directory/reserve-file.ts';
+import { measureSpace, nodeFileSystem } from '../../storage/files/node-file-system.ts';
 import { DEFAULT_WRITE_BUFFER_BYTES, FIRST_LEVEL_BYTES } from '../../storage/rocks/rocks-key-value.ts';
 import type { EngineLimits } from '../../storage/rocks/rocks-key-value.ts';
-import { DEFAULT_SEGMENT_BYTES } from '../../storage/segment-log/open-segments.ts';
+import { DEFAULT_SEGMENT_BYTES } from '../../storage/log/segment-log/open-segments.ts';
 import { SILENT_CLUSTER } from '../../telemetry/cluster-observer.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
-import type { OpenReplicatedStoreOptions } from '../replicated-node.ts';
+import type { OpenReplicatedStoreOptions } from '../../ports/replicated-node.ts';
 import { writeBufferFor } from './disk-limits.ts';
 import { DiskWatch } from './disk-watch.ts';
 

@@ -5,7 +5,7 @@
  *
  * Appends are answered when they are committed. An idle applier waits before it begins, so that
  * these answers leave first. Without readers, it gathers entries for a few milliseconds
- * (`gathering.ts`).
+ * (`apply-batching.ts`).
  *
  * Invariants: one write to the state at a time. `appliedIndex` and `appliedEnd` move, and listeners
  * are called, in the same turn. A configuration change is decided after everything before it is
@@ -13,16 +13,16 @@
  * Must not know where entries come from.
  */
 import { assert } from '../../lib/assert.ts';
-import { ThresholdWaiters } from '../../lib/threshold-waiters.ts';
+import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { EntryType } from '../../raft/messages.ts';
-import type { EventState, InstalledSnapshot, StateEntry } from '../../storage/event-state/event-state.ts';
-import { decodeGroup } from '../../storage/group.ts';
-import type { EncodedGroup, ItemGroup } from '../../storage/group.ts';
-import type { AppliedListener } from '../../storage/store.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { EventState, InstalledSnapshot, StateEntry } from '../../storage/state/event-state.ts';
+import { decodeGroup } from '../../storage/record/group.ts';
+import type { EncodedGroup, ItemGroup } from '../../storage/record/group.ts';
+import type { AppliedListener } from '../../ports/store.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { Failure } from './failure.ts';
-import type { Gathering } from './gathering.ts';
+import type { Gathering } from './pacing/apply-batching.ts';
 
 /**
  * Decides the configuration change of a committed entry. Returns the configuration in force from

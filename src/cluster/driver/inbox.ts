@@ -1,5 +1,5 @@
 /**
- * Receives the messages of other members for the Raft core: checks each one (`../admission`), then
+ * Receives the messages of other members for the Raft core: checks each one (`../checks`), then
  * steps it. A refused message is counted and logged, and has no other effect.
  */
 import { membershipRefused, notServing } from '../../domain/errors.ts';
@@ -8,11 +8,11 @@ import { MessageType, messageTypeName, newMessage } from '../../raft/messages.ts
 import type { RawNode } from '../../raft/raw-node.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
-import type { Refusal } from '../admission/message-admission.ts';
-import { refuseEntryData } from '../admission/entry-admission.ts';
-import { refuseMessage, TERM_JUMP_MAX } from '../admission/message-admission.ts';
-import { admitSnapshot } from '../admission/snapshot-admission.ts';
-import type { TermClaims } from '../admission/term-claims.ts';
+import type { Refusal } from '../checks/message-admission.ts';
+import { refuseEntryData } from '../checks/entry-admission.ts';
+import { refuseMessage, TERM_JUMP_MAX } from '../checks/message-admission.ts';
+import { admitSnapshot } from '../checks/snapshot-admission.ts';
+import type { TermClaims } from '../checks/term-claims.ts';
 import type { GatedMember } from '../attestation/message-gate.ts';
 import { mayTake } from '../attestation/message-gate.ts';
 import type { PeerRecords } from '../attestation/peer-records.ts';

@@ -2,11 +2,11 @@
  * What a driver is constructed from, and the events that it reports to its member. Types only.
  */
 import type { Clock } from '../../lib/clock.ts';
-import type { EventState } from '../../storage/event-state/event-state.ts';
-import type { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
+import type { EventState } from '../../storage/state/event-state.ts';
+import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import type { MemberReports } from '../attestation/member-report.ts';
+import type { MemberReports } from '../membership/member-report.ts';
 import type { PeerRecords } from '../attestation/peer-records.ts';
 import type { VotePermission } from '../attestation/vote-permission.ts';
 import type { MemberDisk } from '../disk/member-disk.ts';

@@ -20,7 +20,7 @@
  * sent. Must not know events or gRPC.
  */
 import { assert } from '../../lib/assert.ts';
-import { withAnySignal } from '../../lib/deadline.ts';
+import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { decodeConfChange } from '../../raft/conf-change/codec.ts';
 import type { Entry, HardState, Message, Snapshot } from '../../raft/messages.ts';
 import { MessageType, NO_DATA } from '../../raft/messages.ts';
@@ -36,7 +36,7 @@ import {
 } from '../membership/configuration.ts';
 import { sendSnapshot } from '../snapshot/send-snapshot.ts';
 import type { Applier } from './applier.ts';
-import { CommitNotices } from './commit-notices.ts';
+import { CommitNotices } from './pacing/commit-notices.ts';
 import type { ConfChangeBarrier } from './conf-change-barrier.ts';
 import type { LogWriter } from './log-writer.ts';
 import type { PendingProposals } from './pending-proposals.ts';

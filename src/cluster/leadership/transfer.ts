@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import type { ClusterAdmin } from '../cluster-admin.ts';
+import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Leadership } from './leadership.ts';
 

@@ -16,7 +16,7 @@ import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import type { ClusterAdmin, ClusterStatus } from '../cluster-admin.ts';
+import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { Invitation } from './cluster-secrets.ts';

@@ -13,7 +13,7 @@ import { isStoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import type { MemberReports } from '../attestation/member-report.ts';
+import type { MemberReports } from './member-report.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { isRotating } from './cluster-secrets.ts';
 import { memberIds } from './configuration.ts';

@@ -12,10 +12,10 @@ import type { Attester } from '../attestation/attester.ts';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { withDeadline } from '../../lib/deadline.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
 import { ConfChangeType } from '../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../attestation/peer-records.ts';
-import type { Bootstrap } from './bootstrap.ts';
+import type { Bootstrap } from './joining/bootstrap.ts';
 import type {
   ClusterAdmin,
   ClusterStatus,
@@ -23,15 +23,15 @@ import type {
   InvitationToken,
   LeaderHint,
   MemberStatus,
-} from '../cluster-admin.ts';
+} from '../../ports/cluster-admin.ts';
 import { credentialsOf, isRotating, newClusterKey, rotatedKeys } from './cluster-secrets.ts';
 import type { StatusParts } from './cluster-status.ts';
 import { clusterStatus, erasureStatus, watchStatus } from './cluster-status.ts';
 import type { Configuration } from './configuration.ts';
 import { configurationWith, memberIds } from './configuration.ts';
 import { ConfigurationChanges, outcomeUnknown } from './configuration-changes.ts';
-import type { Discovery } from './discovery.ts';
-import { Joining } from './joining.ts';
+import type { Discovery } from './joining/discovery.ts';
+import { Joining } from './joining/joining.ts';
 import type { Leadership } from '../leadership/leadership.ts';
 import { assertQuorumAnswers } from './quorum-check.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';

@@ -8,12 +8,12 @@
  * moved find each other again. A member that was just added has a leader, and does not ask.
  */
 import type { Clock } from '../../lib/clock.ts';
-import { withDeadline } from '../../lib/deadline.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Configuration } from './configuration.ts';
 import { memberIds } from './configuration.ts';
-import type { Discovery } from './discovery.ts';
+import type { Discovery } from './joining/discovery.ts';
 import type { Introduction, MemberInfo } from './member.ts';
 
 /** Election timeouts without a leader after which a member asks whether it was removed. */

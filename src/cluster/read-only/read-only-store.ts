@@ -7,10 +7,10 @@
 import type { DecisionFacts, DecisionNeed } from '../../domain/append.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { ThresholdWaiters } from '../../lib/threshold-waiters.ts';
-import type { EventState } from '../../storage/event-state/event-state.ts';
-import { StateReads } from '../../storage/state-reads.ts';
-import type { CommitOutcome, DecisionGrant, Store } from '../../storage/store.ts';
+import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
+import type { EventState } from '../../storage/state/event-state.ts';
+import { StateReads } from '../../storage/state/state-reads.ts';
+import type { CommitOutcome, DecisionGrant, Store } from '../../ports/store.ts';
 
 export interface ReadOnlyStoreParts {
   readonly state: EventState;

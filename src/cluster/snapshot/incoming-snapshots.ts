@@ -3,7 +3,7 @@
  * passes the message to the core.
  *
  * Invariants: one transfer at a time. A new transfer replaces the current one, whose sender may no
- * longer lead. A snapshot is admitted (`../admission`) before any of its records is applied. A
+ * longer lead. A snapshot is admitted (`../checks`) before any of its records is applied. A
  * chunk is applied only when its checksum, its events and its positions are correct. The message
  * reaches the core only when every record below the snapshot's end is durable, so that the snapshot
  * may replace the log. The state may be inconsistent until this member has applied every entry that
@@ -12,16 +12,16 @@
  */
 import { notServing } from '../../domain/errors.ts';
 import type { Message } from '../../raft/messages.ts';
-import { checksum } from '../../storage/checksum.ts';
+import { checksum } from '../../storage/record/checksum.ts';
 import { corruption } from '../../storage/corruption.ts';
-import type { EventState } from '../../storage/event-state/event-state.ts';
-import { decodeItemGroup } from '../../storage/group.ts';
-import { StoredRecord } from '../../storage/record.ts';
-import { recordsIn, RemovedRange } from '../../storage/removed-records.ts';
-import type { PageItem } from '../../storage/removed-records.ts';
+import type { EventState } from '../../storage/state/event-state.ts';
+import { decodeItemGroup } from '../../storage/record/group.ts';
+import { StoredRecord } from '../../storage/record/record.ts';
+import { recordsIn, RemovedRange } from '../../storage/record/removed-records.ts';
+import type { PageItem } from '../../storage/record/removed-records.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { MemberDisk } from '../disk/member-disk.ts';
-import type { Adoption } from '../membership/adoption.ts';
+import type { Adoption } from '../membership/joining/adoption.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Quarantine } from '../quarantine.ts';
 import type { SnapshotChunk, SnapshotReceiver, SnapshotTarget } from '../transport.ts';

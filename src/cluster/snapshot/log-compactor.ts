@@ -3,8 +3,8 @@
  * what the state contains, except for a tail that slow followers may still need. So a restart reads
  * a bounded log, however many events are stored. One cut at a time, concurrently with appends.
  */
-import type { EventState } from '../../storage/event-state/event-state.ts';
-import type { RaftLogStore } from '../../storage/raft-log/raft-log-store.ts';
+import type { EventState } from '../../storage/state/event-state.ts';
+import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
 import type { Failure } from '../driver/failure.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { DriverSettings } from '../driver/settings.ts';

@@ -13,8 +13,8 @@ import type { GroupGuard } from '../../security/group-guard.ts';
 import type { ClusterAction, GroupAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
-import { callerOf, streamOf } from '../call-stream.ts';
-import type { CallSession } from '../call-stream.ts';
+import { callerOf, streamOf } from '../calls/call-stream.ts';
+import type { CallSession } from '../calls/call-stream.ts';
 import { certificateNames } from './certificate-names.ts';
 import type { MethodRule } from './method-rules.ts';
 

@@ -8,8 +8,8 @@ import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
 import { ServerReflectionRequest, ServerReflectionResponse } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
-import type { CallContext } from '../call-context.ts';
-import { ServerCall } from '../server-call.ts';
+import type { CallContext } from '../calls/call-context.ts';
+import { ServerCall } from '../calls/server-call.ts';
 import type { DescriptorIndex } from './descriptor-index.ts';
 
 /** The services and files that reflection describes. */

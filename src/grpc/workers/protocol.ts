@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import type { ServerInterceptingCallInterface, status as Code } from '@grpc/grpc-js';
 import type { ErrorDetails } from '../../domain/errors.ts';
 import type { RemoteEnd } from '../../net/connection-gate.ts';
-import type { MethodShape, TransportSettings } from '../call-transport.ts';
+import type { MethodShape, TransportSettings } from '../grpc-js/call-transport.ts';
 
 /** `TlsMaterial` after it was cloned. */
 export interface ClonedTls {
@@ -62,7 +62,7 @@ export interface ToCore extends Lending {
   /**
    * `isLast`: the worker reads no more until {@link ToWorker.read}. `taken`: the memory that it has
    * taken for the message, which the core must release. `isChecked`: the worker has validated all
-   * appends in it (`../canonical/checked-messages.ts`).
+   * appends in it (`../native/append/canonical/checked-messages.ts`).
    */
   message(call: number, message: Uint8Array, isLast: boolean, taken: number, isChecked: boolean): void;
   halfClose(call: number): void;

@@ -9,12 +9,12 @@
 import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { StoreError } from '../../domain/errors.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
-import type { KeepingCall } from '../admission/kept-requests.ts';
-import type { CallListener } from '../admission/paced-listener.ts';
-import type { CallIntake, CallMemory } from '../call-context.ts';
-import type { CallSession, CallStream } from '../call-stream.ts';
-import { COPIES } from '../request-intake.ts';
-import type { IntakeCall } from '../request-intake.ts';
+import type { KeepingCall } from '../calls/limits/kept-requests.ts';
+import type { CallListener } from '../calls/limits/paced-listener.ts';
+import type { CallIntake, CallMemory } from '../calls/call-context.ts';
+import type { CallSession, CallStream } from '../calls/call-stream.ts';
+import { COPIES } from '../calls/limits/request-intake.ts';
+import type { IntakeCall } from '../calls/limits/request-intake.ts';
 import type { Link } from './link.ts';
 import type { AuthContext, ToWorker } from './protocol.ts';
 

@@ -6,8 +6,8 @@
  * Invariant: the memory in use is the sum of two cells. Workers only raise the first one, and the
  * core alone writes the second one, so no lock is needed.
  */
-import type { ByteBudget } from '../../lib/byte-budget.ts';
-import type { IntakeBudget } from '../request-intake.ts';
+import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
+import type { IntakeBudget } from '../calls/limits/request-intake.ts';
 import type { Link } from './link.ts';
 import type { Lending, ToWorker, WorkerSetup } from './protocol.ts';
 

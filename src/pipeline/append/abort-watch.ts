@@ -3,7 +3,7 @@
  * listener: a session passes the same signal with thousands of appends, and removing one of
  * thousands of listeners is a linear search.
  */
-import { ChurningMap } from '../../lib/churning-map.ts';
+import { ChurningMap } from '../../lib/collections/churning-map.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 export class AbortWatch {

@@ -6,7 +6,7 @@
  * Invariants: within a lane, appends keep their order. An append never overtakes an earlier one of
  * the same caller, for example of the same session. Appends that were put back come first.
  */
-import { LinkedQueue } from '../../lib/linked-queue.ts';
+import { LinkedQueue } from '../../lib/collections/linked-queue.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /**

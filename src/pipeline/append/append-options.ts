@@ -5,13 +5,13 @@ import type { Clock } from '../../lib/clock.ts';
 import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
-import { WorkSlices } from '../../lib/work-slices.ts';
+import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { SILENT_PIPELINE } from '../../telemetry/pipeline-observer.ts';
 import type { PipelineObserver } from '../../telemetry/pipeline-observer.ts';
 import type { AdmissionLimits } from './admission.ts';
-import type { ConditionLimits } from './condition-checks.ts';
+import type { ConditionLimits } from './conditions/condition-checks.ts';
 import type { GroupLimits } from './group-appends.ts';
 
 export interface AppendOptions {

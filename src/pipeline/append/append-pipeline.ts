@@ -9,13 +9,13 @@
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
-import type { Store } from '../../storage/store.ts';
+import type { Store } from '../../ports/store.ts';
 import { AbortWatch } from './abort-watch.ts';
 import { Admission } from './admission.ts';
 import { DEFAULT_APPEND_OPTIONS } from './append-options.ts';
 import type { Wanted } from './append-lanes.ts';
 import type { AppendOptions } from './append-options.ts';
-import { ConditionChecks } from './condition-checks.ts';
+import { ConditionChecks } from './conditions/condition-checks.ts';
 import { decideGroup } from './decide-group.ts';
 import type { GroupTime } from './decide-group.ts';
 import { needOf } from './decision-need.ts';

@@ -3,7 +3,7 @@
  * the store loads it. Pure.
  */
 import type { DecisionNeed } from '../../domain/append.ts';
-import { subjectOfPart } from '../../domain/decide-metadata.ts';
+import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import type { PendingAppend } from './pending-append.ts';
 

@@ -7,9 +7,9 @@
 import type { DecisionFacts, StreamHead } from '../../domain/append.ts';
 import type { DecisionView, StreamView } from '../../domain/decision-view.ts';
 import type { EventId } from '../../domain/event.ts';
-import { decodeRetention, KEEP_ALL } from '../../domain/retention.ts';
-import type { Retention } from '../../domain/retention.ts';
-import type { ConditionProgress } from './condition-progress.ts';
+import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
+import type { Retention } from '../../domain/removal/retention.ts';
+import type { ConditionProgress } from './conditions/condition-progress.ts';
 import type { InFlightState } from './in-flight-state.ts';
 import type { InFlightStream } from './in-flight-stream.ts';
 

@@ -10,13 +10,13 @@
  */
 import type { DecidedAppend } from '../../domain/append.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
-import { ERASURES_STREAM } from '../../domain/erasure.ts';
-import { metadataStreamOf, subjectOf } from '../../domain/stream-metadata.ts';
+import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { assert } from '../../lib/assert.ts';
-import { ChurningMap } from '../../lib/churning-map.ts';
-import type { StoreTail } from '../../storage/store.ts';
+import { ChurningMap } from '../../lib/collections/churning-map.ts';
+import type { StoreTail } from '../../ports/store.ts';
 import { InFlightStream } from './in-flight-stream.ts';
-import { RecentEvents } from './recent-events.ts';
+import { RecentEvents } from './conditions/recent-events.ts';
 
 interface InFlightGroup {
   /** One more than its last position. */

@@ -5,11 +5,11 @@
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { appendEvents, appendMemory } from '../../domain/append-size.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
-import type { ChurningMap } from '../../lib/churning-map.ts';
-import type { LinkedQueue, QueueItem } from '../../lib/linked-queue.ts';
+import type { ChurningMap } from '../../lib/collections/churning-map.ts';
+import type { LinkedQueue, QueueItem } from '../../lib/collections/linked-queue.ts';
 import type { AppendOutcome, PipelineObserver } from '../../telemetry/pipeline-observer.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { ConditionProgress } from './condition-progress.ts';
+import { ConditionProgress } from './conditions/condition-progress.ts';
 
 export type Resolve = (results: readonly AppendResult[]) => void;
 export type Reject = (error: Error) => void;

@@ -4,8 +4,8 @@
  * append is passed on without a copy.
  */
 import { defined } from '../../lib/assert.ts';
-import { TurnMemo } from '../../lib/turn-memo.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import { TurnMemo } from '../../lib/collections/turn-memo.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { EventBatch } from '../event-pipeline.ts';
 
 /** The events of an append with ordinals from <= n < to. */

@@ -2,10 +2,10 @@
  * Turns the request of a read into a scan plan: where the read begins and what it covers. All
  * lookups that precede the first event happen here.
  */
-import { compileFilter } from '../../domain/compiled-filter.ts';
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
+import { compileFilter } from '../../domain/query/compiled-filter.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
-import type { Store } from '../../storage/store.ts';
+import type { Store } from '../../ports/store.ts';
 import type { AllRead, StreamRead } from '../event-pipeline.ts';
 import { awaitPositions, awaitRevisions } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';

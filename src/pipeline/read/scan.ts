@@ -4,14 +4,14 @@
  * one chunk of the store and one batch at a time, and continues only when its caller asks. Ending
  * it early releases the store's iterator.
  */
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { limits } from '../../domain/limits.ts';
 import { defined } from '../../lib/assert.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
-import type { WorkSlices } from '../../lib/work-slices.ts';
-import type { ReadDirection } from '../../storage/store.ts';
-import type { Store } from '../../storage/store.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { WorkSlices } from '../../lib/flow/work-slices.ts';
+import type { ReadDirection } from '../../ports/store.ts';
+import type { Store } from '../../ports/store.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { EventBatch, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from './batch-builder.ts';
 import { selectRuns } from './selection.ts';

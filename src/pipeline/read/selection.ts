@@ -2,12 +2,12 @@
  * Selects events of an append, as runs of ordinals: a flat array [from, to, from, to, ...] with
  * from < to, ascending, never adjacent. It is flat because filters create one for every append.
  */
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
-import { TOMBSTONE_TYPE } from '../../domain/filter.ts';
-import { decodeRetention } from '../../domain/retention.ts';
-import { subjectOf } from '../../domain/stream-metadata.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import { TOMBSTONE_TYPE } from '../../domain/query/filter.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { unreachable } from '../../lib/assert.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 
 export type Runs = readonly number[];
 

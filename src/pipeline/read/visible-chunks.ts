@@ -5,8 +5,8 @@
  *
  * Invariant: the non-empty chunks depend only on the visible appends.
  */
-import type { ReadDirection, Store } from '../../storage/store.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { ReadDirection, Store } from '../../ports/store.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
 type Chunk = readonly StoredAppend[];

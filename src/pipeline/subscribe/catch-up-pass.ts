@@ -3,9 +3,9 @@
  * store's iterator when the first step is requested. It can be released at any time; a new pass
  * then continues from the progress.
  */
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
-import type { WorkSlices } from '../../lib/work-slices.ts';
-import type { Store } from '../../storage/store.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import type { WorkSlices } from '../../lib/flow/work-slices.ts';
+import type { Store } from '../../ports/store.ts';
 import type { SubscriptionTarget } from '../event-pipeline.ts';
 import { openAll } from '../read/read-plan.ts';
 import { scan, wholeScan } from '../read/scan.ts';

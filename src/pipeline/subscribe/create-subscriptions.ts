@@ -3,13 +3,13 @@
  * A message is produced when the consumer asks for it. When the caller aborts, the server stops or
  * this member loses contact with its cluster, all resources are released at once.
  */
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import type { StoreError } from '../../domain/errors.ts';
-import type { ByteBudget } from '../../lib/byte-budget.ts';
+import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { WorkSlices } from '../../lib/work-slices.ts';
-import type { Store } from '../../storage/store.ts';
+import { WorkSlices } from '../../lib/flow/work-slices.ts';
+import type { Store } from '../../ports/store.ts';
 import { noSubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import { checkStoreIdentity } from '../check-store-identity.ts';

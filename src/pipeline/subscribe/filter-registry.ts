@@ -2,10 +2,10 @@
  * The filters of all subscriptions. Equal filters are shared. All regular expressions together have
  * a budget, because each new event type or stream id is matched against them.
  */
-import { compileFilter } from '../../domain/compiled-filter.ts';
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
+import { compileFilter } from '../../domain/query/compiled-filter.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { StoreError } from '../../domain/errors.ts';
-import type { Filter } from '../../domain/filter.ts';
+import type { Filter } from '../../domain/query/filter.ts';
 
 interface Use {
   readonly filter: CompiledFilter;

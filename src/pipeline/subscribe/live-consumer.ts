@@ -1,8 +1,8 @@
 /**
  * The interface between the live hub and its subscriptions.
  */
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { Runs } from '../read/selection.ts';
 
 /**

@@ -8,11 +8,11 @@
  * gets none twice.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
-import { decodeErasure, ERASURES_STREAM } from '../../domain/erasure.ts';
-import { subjectOf } from '../../domain/stream-metadata.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
-import type { Store } from '../../storage/store.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { Store } from '../../ports/store.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { LiveConsumer, LiveRoute } from './live-consumer.ts';
 import { RouteTable } from './route-table.ts';

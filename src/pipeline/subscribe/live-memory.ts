@@ -6,7 +6,7 @@
  * A reservation lasts until the next turn of the event loop. By then, the consumer has dropped its
  * copy or counts it itself.
  */
-import type { ByteBudget } from '../../lib/byte-budget.ts';
+import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 

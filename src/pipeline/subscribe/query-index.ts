@@ -3,7 +3,7 @@
  * tag with the fewest routes, or, without tags, under each of its types. An event that matches the
  * item has that tag, or one of those types.
  */
-import type { QueryFilter } from '../../domain/compiled-filter.ts';
+import type { QueryFilter } from '../../domain/query/compiled-filter.ts';
 import type { EventFacts } from '../../domain/event.ts';
 import type { Route } from './route.ts';
 

@@ -4,10 +4,10 @@
  * evaluated at most once for an event. Matches that depend only on the stream id or on the type are
  * cached.
  */
-import type { CompiledFilter, TextFilter } from '../../domain/compiled-filter.ts';
-import { TOMBSTONE_TYPE } from '../../domain/filter.ts';
-import { BoundedMemo } from '../../lib/bounded-memo.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { CompiledFilter, TextFilter } from '../../domain/query/compiled-filter.ts';
+import { TOMBSTONE_TYPE } from '../../domain/query/filter.ts';
+import { BoundedMemo } from '../../lib/collections/bounded-memo.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import { extendRuns, tombstonedStream } from '../read/selection.ts';
 import type { Runs } from '../read/selection.ts';
 import type { LiveConsumer, LiveEvents, LiveRoute } from './live-consumer.ts';

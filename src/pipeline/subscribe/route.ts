@@ -1,7 +1,7 @@
 /**
  * One distinct target (a stream, a filter or everything) and the consumers that share it.
  */
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import type { LiveConsumer } from './live-consumer.ts';
 
 export class Route {

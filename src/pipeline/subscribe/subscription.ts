@@ -8,11 +8,11 @@
  * only while its consumer waits for a message, except that it queues live events, up to a bound.
  * The consumer asks for one message at a time.
  */
-import type { CompiledFilter } from '../../domain/compiled-filter.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { assert, unreachable } from '../../lib/assert.ts';
-import type { WorkSlices } from '../../lib/work-slices.ts';
-import type { Store } from '../../storage/store.ts';
-import type { StoredAppend } from '../../storage/stored-append.ts';
+import type { WorkSlices } from '../../lib/flow/work-slices.ts';
+import type { Store } from '../../ports/store.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { EventBatch, SubscriptionMessage, SubscriptionTarget, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from '../read/batch-builder.ts';

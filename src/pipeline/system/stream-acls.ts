@@ -5,10 +5,10 @@
  * during which metadata has changed is not cached.
  */
 import { isStoreError } from '../../domain/errors.ts';
-import { readDocument } from '../../domain/metadata-document.ts';
-import type { StreamAcl } from '../../domain/metadata-document.ts';
-import { metadataStreamOf, subjectOf } from '../../domain/stream-metadata.ts';
-import type { Store } from '../../storage/store.ts';
+import { readDocument } from '../../domain/removal/metadata-document.ts';
+import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
+import { metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import type { Store } from '../../ports/store.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
 /** Memory for the cache, in bytes, roughly. */

@@ -10,9 +10,9 @@ import { notServing } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { unlessAborted } from '../../lib/deadline.ts';
-import { ThresholdWaiters } from '../../lib/threshold-waiters.ts';
-import type { Store } from '../../storage/store.ts';
+import { unlessAborted } from '../../lib/flow/deadline.ts';
+import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
+import type { Store } from '../../ports/store.ts';
 
 /** Pause after a failed read. Reads fail while a snapshot arrives. */
 const RETRY_MILLIS = 100;

@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Store } from '../../storage/store.ts';
+import type { Store } from '../../ports/store.ts';
 import type { EventPipeline } from '../event-pipeline.ts';
 
 /** What {@link markTime} works with. */

@@ -13,8 +13,8 @@
  * - Only one call is in progress at a time.
  * - If the API server is unavailable, only the label is affected.
  */
-import type { ClusterAdmin, ClusterStatus } from '../../cluster/cluster-admin.ts';
-import { Backoff } from '../../lib/backoff.ts';
+import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
+import { Backoff } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Pod, PodApi, PodChange } from './pod-api.ts';

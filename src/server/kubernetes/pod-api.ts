@@ -7,7 +7,7 @@ import { request } from 'node:https';
 import type { RequestOptions } from 'node:https';
 import { z } from 'zod';
 import type { Clock } from '../../lib/clock.ts';
-import { withDeadline } from '../../lib/deadline.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
 import type { ApiServerAddress } from './service-account.ts';
 import { readCredentials } from './service-account.ts';
 

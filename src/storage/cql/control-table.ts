@@ -2,7 +2,7 @@
  * The port to the two small tables by which the nodes of a store find each other and their leader.
  * Types only.
  */
-import type { LogTable, Swapped } from './log-table.ts';
+import type { LogTable, Swapped } from './log/log-table.ts';
 import type { StateTable } from './state-table.ts';
 
 /** What all nodes agree on. Only conditional writes change it. */

@@ -16,13 +16,13 @@
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
-import { keyText, metaKeys } from '../keys.ts';
-import type { KeyRange } from '../keys.ts';
-import { decodeApplied } from '../values.ts';
+import { keyText, metaKeys } from '../state/keys.ts';
+import type { KeyRange } from '../state/keys.ts';
+import { decodeApplied } from '../state/values.ts';
 import { isInLog } from './cql-reader.ts';
 import type { CqlReader } from './cql-reader.ts';
 import { placeOf } from './layout.ts';
-import { decodeMark, encodeMark, isMeta } from './mark.ts';
+import { decodeMark, encodeMark, isMeta } from './log/mark.ts';
 import type { RowChange, RowPlace, StateTable } from './state-table.ts';
 import type { Ask } from './until-answered.ts';
 import { writeRows } from './write-rows.ts';

@@ -5,13 +5,13 @@
  */
 import { assert } from '../../lib/assert.ts';
 import type { KeyValueEntry, KeyValueReader, ScanOptions } from '../key-value/key-value.ts';
-import { keyKinds, pageKey, positionOfKey } from '../keys.ts';
-import type { KeyRange } from '../keys.ts';
-import { RECORD_LENGTH_SIZE } from '../group.ts';
-import { INLINE_PAGE_BYTES } from '../page.ts';
+import { keyKinds, pageKey, positionOfKey } from '../state/keys.ts';
+import type { KeyRange } from '../state/keys.ts';
+import { RECORD_LENGTH_SIZE } from '../record/group.ts';
+import { INLINE_PAGE_BYTES } from '../record/page.ts';
 import { impliedLength, placeOf, spreadOf } from './layout.ts';
-import type { LogPages } from './log-pages.ts';
-import type { LogRow } from './log-table.ts';
+import type { LogPages } from './log/log-pages.ts';
+import type { LogRow } from './log/log-table.ts';
 import { mergeParts } from './merge-parts.ts';
 import type { FoundRow, StateTable } from './state-table.ts';
 import type { Ask } from './until-answered.ts';

@@ -10,16 +10,16 @@ import type { DecisionFacts } from '../../domain/append.ts';
 import { notServing } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { withDeadline } from '../../lib/deadline.ts';
-import { ThresholdWaiters } from '../../lib/threshold-waiters.ts';
-import { Erasures, erasuresIn } from '../event-state/erasures.ts';
-import { EventReads } from '../event-state/event-reads.ts';
-import { Retentions, retentionsIn } from '../event-state/retentions.ts';
-import { readHeads } from '../event-state/state-view.ts';
-import type { StateView } from '../event-state/state-view.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
+import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
+import { Erasures, erasuresIn } from '../state/erasures.ts';
+import { EventReads } from '../state/read/event-reads.ts';
+import { Retentions, retentionsIn } from '../state/retentions.ts';
+import { readHeads } from '../state/state-view.ts';
+import type { StateView } from '../state/state-view.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
-import type { StoreTail } from '../store.ts';
-import type { StoredAppend } from '../stored-append.ts';
+import type { StoreTail } from '../../ports/store.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 
 /** How long a read waits for an event that it has found in an index. */
 const VISIBLE_MILLIS = 30_000;

@@ -10,10 +10,10 @@
  * of the log: see `cql-key-value.ts`.
  */
 import { assert } from '../../lib/assert.ts';
-import { readU64, writeU32 } from '../big-endian.ts';
-import { keyKinds } from '../keys.ts';
-import type { KeyRange } from '../keys.ts';
-import { asBuffer } from '../utf8.ts';
+import { readU64, writeU32 } from '../record/big-endian.ts';
+import { keyKinds } from '../state/keys.ts';
+import type { KeyRange } from '../state/keys.ts';
+import { asBuffer } from '../record/utf8.ts';
 import type { PartRange, RowPlace } from './state-table.ts';
 
 /** The partitions over which streams are spread. Part of the format. */

@@ -2,8 +2,8 @@
  * How far all indexes in the database are written. The leader says it after each group, and the
  * other nodes show events up to there.
  */
-import type { StoreTail } from '../store.ts';
-import { decodeApplied, encodeApplied } from '../values.ts';
+import type { StoreTail } from '../../ports/store.ts';
+import { decodeApplied, encodeApplied } from '../state/values.ts';
 import type { RowPlace, StateTable } from './state-table.ts';
 
 /** No key of the event state begins with this byte. */

@@ -2,12 +2,12 @@
  * Repeats statements until the database answers them. Only for statements that may be repeated:
  * reads, and writes whose condition lets at most one attempt take effect.
  */
-import { backoffMillis } from '../../lib/backoff.ts';
+import { backoffMillis } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { delay } from '../../lib/clock.ts';
 import { notServing } from '../../domain/errors.ts';
-import { withAnySignal, withDeadline } from '../../lib/deadline.ts';
-import { CqlFailure } from './log-table.ts';
+import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { CqlFailure } from './log/log-table.ts';
 
 const PAUSES = { first: 20, longest: 1000 };
 

@@ -2,8 +2,8 @@
  * Writes any number of rows of the state in slices. Each slice has its own deadline and is retried
  * separately, so a large write also completes on a database that is slow or loses some statements.
  */
-import { ConcurrencyLimit } from '../../lib/concurrency-limit.ts';
-import { asBuffer } from '../utf8.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import { asBuffer } from '../record/utf8.ts';
 import type { RowChange, StateTable } from './state-table.ts';
 import type { Ask } from './until-answered.ts';
 

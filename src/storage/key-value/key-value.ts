@@ -7,7 +7,7 @@
  * buffers but must not change them. Failures are StoreErrors: STORAGE_CORRUPT if stored bytes are
  * damaged, STORAGE_IO if the disk failed, NOT_SERVING after `close`.
  */
-import type { KeyRange } from '../keys.ts';
+import type { KeyRange } from '../state/keys.ts';
 
 export interface KeyValueEntry {
   readonly key: Uint8Array;

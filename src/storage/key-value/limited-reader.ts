@@ -3,8 +3,8 @@
  * of readers. The engine and the log share a small thread pool, and a write to the log must not
  * wait behind a queue of reads.
  */
-import { ConcurrencyLimit } from '../../lib/concurrency-limit.ts';
-import type { KeyRange } from '../keys.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import type { KeyRange } from '../state/keys.ts';
 import type { KeyValueEntry, KeyValueReader, ScanOptions } from './key-value.ts';
 
 /** One less than the size of Node's default thread pool. */

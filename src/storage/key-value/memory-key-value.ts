@@ -6,8 +6,8 @@
 import { Buffer } from 'node:buffer';
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
-import { keyText } from '../keys.ts';
-import type { KeyRange } from '../keys.ts';
+import { keyText } from '../state/keys.ts';
+import type { KeyRange } from '../state/keys.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from './key-value.ts';
 
 const LEAF_ENTRIES = 256;

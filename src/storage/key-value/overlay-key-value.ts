@@ -5,8 +5,8 @@
  * Invariant: the engine does not change while it is used here. Must not know what the keys mean.
  */
 import { Buffer } from 'node:buffer';
-import { keyAfter } from '../keys.ts';
-import type { KeyRange } from '../keys.ts';
+import { keyAfter } from '../state/keys.ts';
+import type { KeyRange } from '../state/keys.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from './key-value.ts';
 import { MemoryKeyValue } from './memory-key-value.ts';
 import { mergeEntries } from './merge-entries.ts';

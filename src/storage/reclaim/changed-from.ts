@@ -2,11 +2,11 @@
  * Finds where a pass must begin to cover the streams whose metadata changed. A deletion of recent
  * streams then does not read the whole store.
  */
-import { METADATA_EVENT_TYPE, subjectOf } from '../../domain/stream-metadata.ts';
-import { currentItems, readHeads } from '../event-state/state-view.ts';
-import type { StateView } from '../event-state/state-view.ts';
-import { keyAfter, pageKey, positionOfKey, typeKey } from '../keys.ts';
-import { recordsIn } from '../removed-records.ts';
+import { METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { currentItems, readHeads } from '../state/state-view.ts';
+import type { StateView } from '../state/state-view.ts';
+import { keyAfter, pageKey, positionOfKey, typeKey } from '../state/keys.ts';
+import { recordsIn } from '../record/removed-records.ts';
 
 const PAGES_AT_ONCE = 64;
 /** With more changed pages than this, the pass begins at the first event. */

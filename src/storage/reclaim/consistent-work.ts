@@ -4,7 +4,7 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { ReclaimableState } from '../event-state/reclaimable-state.ts';
+import type { ReclaimableState } from '../state/reclaimable-state.ts';
 
 const WAIT_MILLIS = 1000;
 

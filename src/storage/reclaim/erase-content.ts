@@ -2,13 +2,13 @@
  * Removes the content of erased events from the pages of the state. The engine's files and the log
  * still have it afterwards.
  */
-import type { RevisionRange } from '../../domain/erasure.ts';
-import type { ErasedRevisions } from '../event-state/erased-revisions.ts';
-import type { ReclaimableState } from '../event-state/reclaimable-state.ts';
-import { placeOf } from '../event-state/read-stream.ts';
-import { readHeads } from '../event-state/state-view.ts';
-import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
-import { decodePlace } from '../values.ts';
+import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import type { ErasedRevisions } from '../state/erased-revisions.ts';
+import type { ReclaimableState } from '../state/reclaimable-state.ts';
+import { placeOf } from '../state/read/read-stream.ts';
+import { readHeads } from '../state/state-view.ts';
+import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../state/keys.ts';
+import { decodePlace } from '../state/values.ts';
 import { onConsistentState } from './consistent-work.ts';
 import type { ConsistencyWait } from './consistent-work.ts';
 import type { Pace } from './pace.ts';

@@ -5,10 +5,10 @@
  * Each write is small and atomic, and lookups and merges continue meanwhile. No progress is stored:
  * after a crash, a later pass over the pages finds what is left.
  */
-import type { ReclaimableState } from '../event-state/reclaimable-state.ts';
-import type { LiveRun } from '../event-id-index/live-runs.ts';
-import { eventIdBucketKey } from '../keys.ts';
-import { checkedBucket, withoutForgotten } from '../event-id-index/id-bucket.ts';
+import type { ReclaimableState } from '../state/reclaimable-state.ts';
+import type { LiveRun } from '../state/event-id-index/live-runs.ts';
+import { eventIdBucketKey } from '../state/keys.ts';
+import { checkedBucket, withoutForgotten } from '../state/event-id-index/id-bucket.ts';
 import { compactRange } from './compact-ranges.ts';
 import type { ForgottenPositions } from './forgotten-positions.ts';
 import type { Pace } from './pace.ts';

@@ -4,7 +4,7 @@
  * both kinds of entries until none of the old ones is left.
  */
 import type { KeyValue } from '../key-value/key-value.ts';
-import { kindRange, positionOfKey, readTextKey, tagKey } from '../keys.ts';
+import { kindRange, positionOfKey, readTextKey, tagKey } from '../state/keys.ts';
 
 const ENTRIES_AT_ONCE = 512;
 const NOTHING = new Uint8Array(0);

@@ -1,7 +1,7 @@
 /**
  * The progress of reclaiming, stored in one entry of the state. Layout: FORMAT.md, "Keys".
  */
-import { readU64, writeU64 } from '../big-endian.ts';
+import { readU64, writeU64 } from '../record/big-endian.ts';
 import { corruption } from '../corruption.ts';
 
 export interface ReclaimProgress {

@@ -8,8 +8,8 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { ReclaimableState } from '../event-state/reclaimable-state.ts';
-import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../keys.ts';
+import type { ReclaimableState } from '../state/reclaimable-state.ts';
+import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../state/keys.ts';
 import { changedFrom } from './changed-from.ts';
 import { compactRange } from './compact-ranges.ts';
 import { onConsistentState } from './consistent-work.ts';
@@ -17,7 +17,7 @@ import { eraseContent } from './erase-content.ts';
 import { forgetIds } from './forget-ids.ts';
 import { hashSomeTags } from './hash-tags.ts';
 import { Pace } from './pace.ts';
-import { PAGE_BYTES } from '../page.ts';
+import { PAGE_BYTES } from '../record/page.ts';
 import { PagePass } from './page-pass.ts';
 import { decodeProgress, NOTHING_RECLAIMED } from './progress.ts';
 import type { ReclaimProgress } from './progress.ts';

@@ -3,11 +3,11 @@
  * different times, but what they answer never depends on it.
  */
 import type { StreamHead } from '../../domain/append.ts';
-import { visibleFrom } from '../../domain/retention.ts';
-import type { Retention } from '../../domain/retention.ts';
-import { isInherited } from '../event-state/inherited.ts';
-import { StoredRecord } from '../record.ts';
-import type { RecordStub } from '../removed-records.ts';
+import { visibleFrom } from '../../domain/removal/retention.ts';
+import type { Retention } from '../../domain/removal/retention.ts';
+import { isInherited } from '../state/inherited.ts';
+import { StoredRecord } from '../record/record.ts';
+import type { RecordStub } from '../record/removed-records.ts';
 
 /** The state of a record's stream. */
 export interface StreamState {

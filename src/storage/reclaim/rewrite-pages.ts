@@ -2,15 +2,15 @@
  * Computes what pages look like without removed records and erased content, and which entries that
  * point to them become surplus. Writes nothing itself.
  */
-import { keepsAll } from '../../domain/retention.ts';
+import { keepsAll } from '../../domain/removal/retention.ts';
 import { defined } from '../../lib/assert.ts';
-import { writeU32 } from '../big-endian.ts';
-import { eraseEvents } from '../erase-events.ts';
-import { currentItems, readHeads } from '../event-state/state-view.ts';
-import type { FetchedPage, StateView } from '../event-state/state-view.ts';
-import type { ReclaimableState } from '../event-state/reclaimable-state.ts';
-import { addFacts } from '../event-state/write-group.ts';
-import { RECORD_LENGTH_SIZE } from '../group.ts';
+import { writeU32 } from '../record/big-endian.ts';
+import { eraseEvents } from '../record/erase-events.ts';
+import { currentItems, readHeads } from '../state/state-view.ts';
+import type { FetchedPage, StateView } from '../state/state-view.ts';
+import type { ReclaimableState } from '../state/reclaimable-state.ts';
+import { addFacts } from '../state/write-group.ts';
+import { RECORD_LENGTH_SIZE } from '../record/group.ts';
 import type { WriteBatch } from '../key-value/key-value.ts';
 import {
   keyText,
@@ -22,11 +22,11 @@ import {
   tagKey,
   textTagKey,
   typeKey,
-} from '../keys.ts';
-import { INLINE_PAGE_BYTES } from '../page.ts';
-import { StoredRecord } from '../record.ts';
-import { RemovedRange, stubOf } from '../removed-records.ts';
-import type { PageItem, RecordStub } from '../removed-records.ts';
+} from '../state/keys.ts';
+import { INLINE_PAGE_BYTES } from '../record/page.ts';
+import { StoredRecord } from '../record/record.ts';
+import { RemovedRange, stubOf } from '../record/removed-records.ts';
+import type { PageItem, RecordStub } from '../record/removed-records.ts';
 import { remainsOf } from './remains.ts';
 import type { StreamState } from './remains.ts';
 

@@ -5,9 +5,9 @@
  *
  * Invariant: the guards lie outside `LARGE_RECORDS`, and mean nothing. Layout: FORMAT.md, "Keys".
  */
-import { readMeta } from '../event-state/state-meta.ts';
+import { readMeta } from '../state/state-meta.ts';
 import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';
-import { keyAfter, keyKinds, LARGE_RECORDS } from '../keys.ts';
+import { keyAfter, keyKinds, LARGE_RECORDS } from '../state/keys.ts';
 
 const BEFORE = Uint8Array.of(keyKinds.largeRecord);
 const AFTER = LARGE_RECORDS.lt;

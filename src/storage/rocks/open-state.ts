@@ -2,7 +2,7 @@
  * Opens the key-value store of the event state in a data directory.
  */
 import type { KeyValue } from '../key-value/key-value.ts';
-import { StreamRuns } from '../stream-runs/stream-runs.ts';
+import { StreamRuns } from '../state/stream-runs/stream-runs.ts';
 import type { RocksOptions } from './binding.ts';
 import { addMissingGuards, withGuards } from './guard-keys.ts';
 import { RocksKeyValue } from './rocks-key-value.ts';

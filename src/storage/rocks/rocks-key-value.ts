@@ -14,7 +14,7 @@ import { systemClock } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { corruption } from '../corruption.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
-import type { KeyRange } from '../keys.ts';
+import type { KeyRange } from '../state/keys.ts';
 import { compactRange, openRocksDatabase } from './binding.ts';
 import type { RocksDatabase, RocksOptions } from './binding.ts';
 import { keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';

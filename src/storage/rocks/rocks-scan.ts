@@ -6,7 +6,7 @@
  * range is reported as empty only if a forward iterator has found it so.
  */
 import type { KeyValueEntry, ScanOptions } from '../key-value/key-value.ts';
-import type { KeyRange } from '../keys.ts';
+import type { KeyRange } from '../state/keys.ts';
 import type { RocksSession } from './binding.ts';
 
 const NOTHING = new Uint8Array(0);

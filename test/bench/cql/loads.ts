@@ -4,10 +4,10 @@
  */
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { GraveyarClient, NewEvent } from '../../../src/client/index.ts';
-import { bucketOf } from '../../../src/storage/cql/buckets.ts';
+import { bucketOf } from '../../../src/storage/cql/log/buckets.ts';
 import type { CqlSession, Statement } from '../../../src/storage/cql/driver/cql-session.ts';
 import { databaseLog } from '../../../src/storage/cql/driver/database-log.ts';
-import { CqlFailure } from '../../../src/storage/cql/log-table.ts';
+import { CqlFailure } from '../../../src/storage/cql/log/log-table.ts';
 
 export interface Load {
   /** Each writer has a stream of its own, and one append in flight. */

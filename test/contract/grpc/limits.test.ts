@@ -154,7 +154,7 @@ describe('limits over the wire', () => {
       ...['appendBytes', 'requestBytes'],
       // No request can break them.
       ...['defaultPageSize', 'responseBytes'],
-      // test/unit/domain/compiled-filter.test.ts
+      // test/unit/domain/query/compiled-filter.test.ts
       'regexInstructions',
       // test/contract/security/limits.test.ts
       ...['users', 'rolesPerUser', 'roles', 'grantsPerRole', 'passwordBytesMin', 'passwordBytes'],

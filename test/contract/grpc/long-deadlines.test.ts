@@ -2,7 +2,7 @@
 // during a call.
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GraveyarClient, UnavailableError } from '../../../src/client/index.ts';
-import { dropLongTimeout } from '../../../src/grpc/long-timeouts.ts';
+import { dropLongTimeout } from '../../../src/grpc/calls/long-timeouts.ts';
 import { SubscribeRequest, SubscribeResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
+import type { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { streamSettings } from '../../support/kurrent/node-groups.ts';
 import type { SdkGroups } from '../../support/kurrent/node-groups.ts';
 import { eventsOf, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';

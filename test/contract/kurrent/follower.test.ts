@@ -2,7 +2,7 @@
 // leader, with a status that none of them mistakes for a result.
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
+import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { headers } from '../../support/kurrent/raw-streams.ts';

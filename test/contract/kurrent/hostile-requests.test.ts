@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it, vi } from 'vitest';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { ReadResp, StreamsService } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { eventId } from '../../support/events.ts';

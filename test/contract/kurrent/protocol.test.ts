@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { diskFull, notLeader, notServing } from '../../../src/domain/errors.ts';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import type {
   AppendReq,
   AppendReq_Options,

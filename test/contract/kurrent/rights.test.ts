@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
-import { RULES } from '../../../src/kurrent/rules.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
+import { RULES } from '../../../src/grpc/kurrent/rules.ts';
 import { PersistentSubscriptionsService } from '../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { headers, login } from '../../support/kurrent/raw-streams.ts';
 import { callMethod, encodeFields, sampleCalls } from '../../support/kurrent/sample-calls.ts';

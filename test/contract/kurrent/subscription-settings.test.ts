@@ -1,6 +1,6 @@
 // Each setting of a persistent subscription takes effect or is refused, and its info is true.
 import { expect, it } from 'vitest';
-import { readUpdate, redefinition } from '../../../src/kurrent/groups/group-requests.ts';
+import { readUpdate, redefinition } from '../../../src/grpc/kurrent/consumer-groups/group-requests.ts';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { PermissionDeniedError, UnauthenticatedError } from '../../../src/client/index.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { encodeChange } from '../../../src/security/access-events.ts';
-import { hashOfToken } from '../../../src/security/authenticator.ts';
+import { hashOfToken } from '../../../src/security/authentication/authenticator.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 
 const EVENT = { type: 't' };

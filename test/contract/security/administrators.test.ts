@@ -2,7 +2,7 @@
 import { status as Code } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError, PermissionDeniedError, UnauthenticatedError } from '../../../src/client/index.ts';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { encodeChange } from '../../../src/security/access-events.ts';
 import { login } from '../../support/kurrent/raw-streams.ts';
 import { callMethod, encodeFields } from '../../support/kurrent/sample-calls.ts';

@@ -2,7 +2,7 @@
 import type { ClientHttp2Session } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { eventually } from '../../support/eventually.ts';
 import { framed } from '../../support/grpc/framed.ts';
 import { connectRaw, RawStream } from '../../support/grpc/raw-stream.ts';

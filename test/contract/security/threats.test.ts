@@ -6,8 +6,8 @@ import { UnsecuredJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient, PermissionDeniedError, UnauthenticatedError } from '../../../src/client/index.ts';
 import { loadSettings, printSettings } from '../../../src/config/load-settings.ts';
-import { PasswordHasher } from '../../../src/security/password-hasher.ts';
-import type { PasswordHash } from '../../../src/security/password-hasher.ts';
+import { PasswordHasher } from '../../../src/security/authentication/password-hasher.ts';
+import type { PasswordHash } from '../../../src/security/authentication/password-hasher.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { fixedTls } from '../../support/net/fixed-tls.ts';
 import { tap } from '../../support/net/wiretap.ts';
@@ -179,7 +179,7 @@ const HELD: Readonly<Record<string, () => Promise<void>>> = {
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'has a certificate of another authority': 'test/integration/server/forged-certificates.test.ts',
   'is a member of another cluster': 'test/integration/peer/peer-transport.test.ts',
-  "has the operator's token": 'test/unit/security/operator-token.test.ts',
+  "has the operator's token": 'test/unit/security/authentication/operator-token.test.ts',
   'sends endless or broken requests': 'test/abuse/abuse.test.ts',
 };
 

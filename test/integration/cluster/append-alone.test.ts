@@ -1,11 +1,11 @@
 // What a member does to answer a single append sooner: it writes on the main thread if it has no
 // peers, and applies later if it has no readers.
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { BlockingWrites } from '../../../src/cluster/driver/blocking-writes.ts';
+import { BlockingWrites } from '../../../src/cluster/driver/pacing/blocking-writes.ts';
 import { alwaysInTouch } from '../../../src/pipeline/contact.ts';
 import { awaitConsistency, GATHERED_WAIT_MILLIS } from '../../../src/pipeline/read/consistency.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
+import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 import { append } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

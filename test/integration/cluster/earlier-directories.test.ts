@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { NO_SECRETS } from '../../../src/cluster/membership/cluster-secrets.ts';
 import { encodeSnapshotFacts } from '../../../src/cluster/membership/configuration.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
-import { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
+import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import { Decider } from '../../support/store/decided.ts';
 import { proposed } from '../../support/events.ts';
 import { MemoryDisk } from '../../support/disk/memory-disk.ts';

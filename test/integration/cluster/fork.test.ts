@@ -1,17 +1,17 @@
 // A copied data directory becomes an independent cluster, and never contacts the original one.
 import { cpSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { forkCopies } from '../../../src/cluster/fork-copies.ts';
-import { forkDirectory, summariseDirectory } from '../../../src/cluster/fork-directory.ts';
+import { forkCopies } from '../../../src/transfer/fork/fork-copies.ts';
+import { forkDirectory, summariseDirectory } from '../../../src/transfer/fork/fork-directory.ts';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
-import type { ReplicatedNode } from '../../../src/cluster/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import type { Peer } from '../../../src/cluster/transport.ts';
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
-import { DataDirectory } from '../../../src/storage/directory/data-directory.ts';
-import { readIdentity } from '../../../src/storage/directory/identity-file.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { decodeItemGroup, encodeGroup } from '../../../src/storage/group.ts';
-import { nodeFileSystem } from '../../../src/storage/node-file-system.ts';
+import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
+import { readIdentity } from '../../../src/storage/files/directory/identity-file.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
+import { decodeItemGroup, encodeGroup } from '../../../src/storage/record/group.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
 import { append } from '../../support/events.ts';

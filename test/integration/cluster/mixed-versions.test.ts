@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Append } from '../../../src/domain/append.ts';
 import { FIRST_LEVEL } from '../../../src/domain/feature-level.ts';
-import { metadataStreamOf } from '../../../src/domain/stream-metadata.ts';
+import { metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 import { ANY, proposed } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -1,7 +1,7 @@
 // A client that opens as many calls as it can leaves places for others at the same address.
 import { afterEach, describe, expect, it } from 'vitest';
-import { STALLED_MILLIS } from '../../../src/grpc/admission/stalled-calls.ts';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { STALLED_MILLIS } from '../../../src/grpc/calls/limits/stalled-calls.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import { framed } from '../../support/grpc/framed.ts';

@@ -2,9 +2,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished } from 'vitest';
-import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { eventually } from '../../support/eventually.ts';
 import { framed } from '../../support/grpc/framed.ts';

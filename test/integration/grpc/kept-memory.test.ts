@@ -1,8 +1,8 @@
 // Calls whose clients stall do not keep memory that others wait for, and the memory of decoded
 // requests is counted.
 import { expect, it, onTestFinished } from 'vitest';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { eventId } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { framed } from '../../support/grpc/framed.ts';

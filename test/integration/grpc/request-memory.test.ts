@@ -4,7 +4,7 @@ import type { ClientHttp2Session } from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { AppendEventRequest, AppendSessionRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventId } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';

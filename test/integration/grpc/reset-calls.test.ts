@@ -1,7 +1,7 @@
 // Calls that their clients reset cost no places.
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';

@@ -5,7 +5,7 @@ import type { ClientHttp2Session, ServerHttp2Stream } from 'node:http2';
 import { connect } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { BLOCK_BYTES } from '../../../src/grpc/admission/unread-data.ts';
+import { BLOCK_BYTES } from '../../../src/grpc/grpc-js/unread-data.ts';
 import {
   BACKLOG_BYTES,
   BULK_BYTES,
@@ -13,7 +13,7 @@ import {
   UploadWindows,
   WIDE_CONNECTION_BYTES,
   WIDE_WINDOW,
-} from '../../../src/grpc/admission/upload-windows.ts';
+} from '../../../src/grpc/grpc-js/upload-windows.ts';
 import { AppendEventRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventId } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';

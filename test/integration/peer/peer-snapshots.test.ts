@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MessageType } from '../../../src/raft/messages.ts';
 import type { SnapshotChunk } from '../../../src/cluster/transport.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { eventually } from '../../support/eventually.ts';
 import { messageOf, startMember, untilConnected } from '../../support/cluster/peer-transports.ts';
 

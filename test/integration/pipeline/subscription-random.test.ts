@@ -2,7 +2,7 @@
 // end at random. Each one gets exactly the events that a naive filter over the log finds.
 // SUBSCRIPTION_SEED repeats a run; SUBSCRIPTION_ROUNDS sets the number of runs.
 import { describe, expect, it } from 'vitest';
-import type { Filter } from '../../../src/domain/filter.ts';
+import type { Filter } from '../../../src/domain/query/filter.ts';
 import { createSubscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { SubscriptionStart, SubscriptionTarget } from '../../../src/pipeline/event-pipeline.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';

@@ -2,8 +2,8 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { followResets, LOOK_MILLIS, RESET_FILE } from '../../../src/security/admin-reset.ts';
-import type { ResetParts } from '../../../src/security/admin-reset.ts';
+import { followResets, LOOK_MILLIS, RESET_FILE } from '../../../src/security/accounts/admin-reset.ts';
+import type { ResetParts } from '../../../src/security/accounts/admin-reset.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

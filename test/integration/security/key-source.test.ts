@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { keySource } from '../../../src/security/jwt/key-source.ts';
+import { keySource } from '../../../src/security/authentication/jwt/key-source.ts';
 import { clusterCertificates } from '../../support/processes/cluster-certificates.ts';
 import { savedForms } from '../../support/saved-forms.ts';
 import { publishIssuer } from '../../support/security/jwt-issuer.ts';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { readAdminPassword } from '../../../src/server/admin-password.ts';
+import { readAdminPassword } from '../../../src/server/access/admin-password.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 async function scene(): Promise<{ dataDirectory: string; adminPasswordFile: string; read: () => string | null }> {

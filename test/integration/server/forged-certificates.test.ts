@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
 import type { Issued, Subject } from '../../../src/certificates/issue-certificate.ts';
 import { GraveyarClient, UnavailableError } from '../../../src/client/index.ts';
-import type { TlsMaterial } from '../../../src/net/tls-source.ts';
+import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
 import { messageOf, startMember } from '../../support/cluster/peer-transports.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';

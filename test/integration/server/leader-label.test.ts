@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LeaderLabel } from '../../../src/server/kubernetes/leader-label.ts';
 import { PodApi } from '../../../src/server/kubernetes/pod-api.ts';
-import type { ClusterAdmin, ClusterStatus } from '../../../src/cluster/cluster-admin.ts';
+import type { ClusterAdmin, ClusterStatus } from '../../../src/ports/cluster-admin.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';

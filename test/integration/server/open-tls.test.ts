@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { loadSettings } from '../../../src/config/load-settings.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { openServerTls } from '../../../src/server/open-tls.ts';
+import { openServerTls } from '../../../src/server/access/open-tls.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics-registry.ts';
+import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
 import { clusterCertificates } from '../../support/processes/cluster-certificates.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

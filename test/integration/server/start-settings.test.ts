@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { availableMemory, planMemory } from '../../../src/server/memory-plan.ts';
-import { ALLOCATOR_SETTINGS } from '../../../src/server/start-settings.ts';
+import { availableMemory, planMemory } from '../../../src/server/resources/memory-plan.ts';
+import { ALLOCATOR_SETTINGS } from '../../../src/server/resources/start-settings.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { ROOT } from '../../tooling/source-tree.ts';

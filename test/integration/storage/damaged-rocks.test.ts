@@ -12,11 +12,11 @@ import { cp, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/p
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { checkState } from '../../../src/storage/check-state.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
+import { checkState } from '../../../src/storage/check/check-state.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import { RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';
-import type { StoredAppend } from '../../../src/storage/stored-append.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { Decider } from '../../support/store/decided.ts';
 import { proposed } from '../../support/events.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

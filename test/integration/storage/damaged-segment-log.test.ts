@@ -5,10 +5,10 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { nodeFileSystem } from '../../../src/storage/node-file-system.ts';
-import { inspectSegmentLog } from '../../../src/storage/segment-log/inspect.ts';
-import { SEGMENT_HEADER_BYTES } from '../../../src/storage/segment-log/segment-header.ts';
-import { SegmentLog } from '../../../src/storage/segment-log/segment-log.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
+import { inspectSegmentLog } from '../../../src/storage/log/segment-log/inspect.ts';
+import { SEGMENT_HEADER_BYTES } from '../../../src/storage/log/segment-log/segment-header.ts';
+import { SegmentLog } from '../../../src/storage/log/segment-log/segment-log.ts';
 import { eventually } from '../../support/eventually.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 
@@ -278,7 +278,7 @@ describe('damaged segment log', () => {
     const file = `${directory}/0000000001.segment`;
     const bytes = fs.readFileSync(file);
     bytes.writeUInt32LE(2, 8);
-    const { checksum } = await import('../../../src/storage/checksum.ts');
+    const { checksum } = await import('../../../src/storage/record/checksum.ts');
     bytes.writeUInt32LE(checksum(bytes.subarray(0, 32)), 32);
     fs.writeFileSync(file, bytes);
     await expect(openLog()).rejects.toMatchObject({

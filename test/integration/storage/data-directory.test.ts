@@ -8,12 +8,12 @@ import path from 'node:path';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { checksum } from '../../../src/storage/checksum.ts';
-import type { DataDirectoryOptions } from '../../../src/storage/directory/data-directory.ts';
-import { DataDirectory } from '../../../src/storage/directory/data-directory.ts';
-import type { FileLock } from '../../../src/storage/directory/file-lock.ts';
-import { newMember } from '../../../src/storage/directory/identity.ts';
-import { SegmentLog } from '../../../src/storage/segment-log/segment-log.ts';
+import { checksum } from '../../../src/storage/record/checksum.ts';
+import type { DataDirectoryOptions } from '../../../src/storage/files/directory/data-directory.ts';
+import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
+import type { FileLock } from '../../../src/storage/files/directory/file-lock.ts';
+import { newMember } from '../../../src/storage/files/directory/identity.ts';
+import { SegmentLog } from '../../../src/storage/log/segment-log/segment-log.ts';
 import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
 
 let root: string;
@@ -81,7 +81,7 @@ describe('data directory', () => {
   });
 
   it('is unlocked when its holder is killed', async () => {
-    const source = new URL('../../../src/storage/directory/data-directory.ts', import.meta.url).pathname;
+    const source = new URL('../../../src/storage/files/directory/data-directory.ts', import.meta.url).pathname;
     const code = `import { DataDirectory } from ${JSON.stringify(source)};
       globalThis.held = await DataDirectory.open({ path: ${JSON.stringify(root)} });
       console.log('open');

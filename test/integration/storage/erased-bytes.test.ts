@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
-import type { ReplicatedNode } from '../../../src/cluster/replicated-node.ts';
-import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/erasure.ts';
-import type { RevisionRange } from '../../../src/domain/erasure.ts';
+import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
+import type { RevisionRange } from '../../../src/domain/removal/erasure.ts';
 import { delay, systemClock } from '../../../src/lib/clock.ts';
 import { BLOB_BYTES_MIN } from '../../../src/storage/rocks/rocks-key-value.ts';
 import { filesWith } from '../../support/files-with.ts';

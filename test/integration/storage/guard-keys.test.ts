@@ -2,11 +2,11 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { checkState } from '../../../src/storage/check-state.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
+import { checkState } from '../../../src/storage/check/check-state.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import type { KeyValue } from '../../../src/storage/key-value/key-value.ts';
-import { kindRange, largeRecordKey } from '../../../src/storage/keys.ts';
+import { kindRange, largeRecordKey } from '../../../src/storage/state/keys.ts';
 import { GUARDED_BYTES_MIN } from '../../../src/storage/rocks/guard-keys.ts';
 import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { BLOB_BYTES_MIN, RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';

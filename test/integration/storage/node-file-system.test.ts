@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { nodeFileSystem } from '../../../src/storage/node-file-system.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 
 const O_DSYNC = 0o10000;
 const onLinux = process.platform === 'linux';

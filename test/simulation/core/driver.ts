@@ -16,7 +16,7 @@ import type { AppendTask, ApplyTask, ReadState, Ready, SoftState } from '../../.
 import { StateType } from '../../../src/raft/ready.ts';
 import type { ProposalResult } from '../../../src/raft/results.ts';
 import type { RaftConfig } from '../../../src/raft/config.ts';
-import type { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
+import type { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import type { ApplicationState, StateMachine } from './state-machine.ts';
 
 /** What a driver needs from its process, and what it reports to it. */

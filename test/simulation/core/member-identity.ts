@@ -4,8 +4,8 @@
  *
  * Invariant: the file exists completely and durably, or not at all. Must not know machines.
  */
-import type { FileSystem } from '../../../src/storage/file-system.ts';
-import { decodeIdentity, encodeIdentity, newMember } from '../../../src/storage/directory/identity.ts';
+import type { FileSystem } from '../../../src/storage/files/file-system.ts';
+import { decodeIdentity, encodeIdentity, newMember } from '../../../src/storage/files/directory/identity.ts';
 
 const DIRECTORY = 'identity';
 const FILE = `${DIRECTORY}/member.json`;

@@ -9,7 +9,7 @@ import { EMPTY_CONF_STATE } from '../../../src/raft/messages.ts';
 import type { Message, Snapshot } from '../../../src/raft/messages.ts';
 import type { AppendTask, ReadState, Ready, SoftState } from '../../../src/raft/ready.ts';
 import { SNAPSHOT_TEMPORARILY_UNAVAILABLE } from '../../../src/raft/log/storage.ts';
-import { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
+import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import { SimulatedProcess } from '../virtual/process.ts';
 import type { ProcessMachine } from '../virtual/process.ts';
 import { Driver } from './driver.ts';

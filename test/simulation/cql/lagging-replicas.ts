@@ -2,7 +2,7 @@
  * Tables whose writes can stop halfway, as when their coordinator dies: some replicas have them,
  * and the others are stale. `overRoute` calls `partly` instead of the method of the same name.
  */
-import type { LogRow, LogTable, LogTail, RowRange } from '../../../src/storage/cql/log-table.ts';
+import type { LogRow, LogTable, LogTail, RowRange } from '../../../src/storage/cql/log/log-table.ts';
 import type { RowChange } from '../../../src/storage/cql/state-table.ts';
 import { MemoryLogTable } from '../../support/cql/memory-log-table.ts';
 import { MemoryStateTable } from '../../support/cql/memory-tables.ts';

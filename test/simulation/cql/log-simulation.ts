@@ -9,8 +9,8 @@
 import { StoreError } from '../../../src/domain/errors.ts';
 import { delay } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
-import { FencedLog } from '../../../src/storage/cql/fenced-log.ts';
-import type { RowGroup } from '../../../src/storage/cql/fenced-log.ts';
+import { FencedLog } from '../../../src/storage/cql/log/fenced-log.ts';
+import type { RowGroup } from '../../../src/storage/cql/log/fenced-log.ts';
 import { Unanswered } from '../../../src/storage/cql/until-answered.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { isolated } from '../virtual/isolation.ts';

@@ -9,7 +9,7 @@ import type { HistoryRecorder } from '../../support/client/recording-client.ts';
 import type { AppendIntent, Workload } from '../../support/client/workload.ts';
 import type { Answer, HistoryLine } from '../../support/history/history.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
-import { appendAt, appendOf, eventsOf, readAt } from '../whole/pipeline-calls.ts';
+import { appendAt, appendOf, eventsOf, readAt } from '../whole/clients/pipeline-calls.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { SimulatedNodes } from './simulated-nodes.ts';
 

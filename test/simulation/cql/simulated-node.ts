@@ -5,13 +5,13 @@
  * Invariant: a killed process does nothing more, except for calls that are on the way to the
  * database.
  */
-import type { CqlStore } from '../../../src/cluster/cql/cql-store.ts';
-import { openCqlStore } from '../../../src/cluster/cql/open-cql-store.ts';
+import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
+import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
-import type { IndexShape } from '../../../src/storage/event-id-index/index-shape.ts';
+import type { IndexShape } from '../../../src/storage/state/event-id-index/index-shape.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Scheduler } from '../virtual/scheduler.ts';
 import { overRoute } from './unreliable-database.ts';

@@ -7,8 +7,8 @@
  * without a further append, the indexes agree with it, and a dead leader is replaced in two leases.
  */
 import { defined } from '../../../src/lib/assert.ts';
-import type { Store } from '../../../src/storage/store.ts';
-import type { StoredAppend } from '../../../src/storage/stored-append.ts';
+import type { Store } from '../../../src/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { Workload } from '../../support/client/workload.ts';
 import { MemoryControlTable } from '../../support/cql/memory-tables.ts';
 import { eventId } from '../../support/events.ts';

@@ -3,7 +3,7 @@
  * lost before or after they took effect, that take effect long after the caller has given up, that
  * stop halfway (`lagging-replicas.ts`), or are refused.
  */
-import { CqlFailure } from '../../../src/storage/cql/log-table.ts';
+import { CqlFailure } from '../../../src/storage/cql/log/log-table.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
 
 /** How often each thing happens. */

@@ -5,7 +5,7 @@
  * others settle at once. After the process has ended, neither its pending operations nor new ones
  * ever settle. Must not know what the files contain.
  */
-import type { FileSystem, OpenMode, StorageFile } from '../../../src/storage/file-system.ts';
+import type { FileSystem, OpenMode, StorageFile } from '../../../src/storage/files/file-system.ts';
 import { diskError, Inode } from './disk.ts';
 import type { DirtyRange, Disk } from './disk.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';

@@ -8,18 +8,18 @@
  */
 import { openMemberAt } from '../../../src/cluster/open-replicated-store.ts';
 import { decodeReason } from '../../../src/cluster/quarantine.ts';
-import type { Beginning, ReplicatedNode } from '../../../src/cluster/replicated-node.ts';
-import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
+import type { Beginning, ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import type { DataDirectoryPaths } from '../../../src/storage/directory/create-directory.ts';
-import { DataDirectory } from '../../../src/storage/directory/data-directory.ts';
-import type { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
-import { recordsIn } from '../../../src/storage/removed-records.ts';
-import type { StoredAppend } from '../../../src/storage/stored-append.ts';
-import { StreamRuns } from '../../../src/storage/stream-runs/stream-runs.ts';
+import type { DataDirectoryPaths } from '../../../src/storage/files/directory/create-directory.ts';
+import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
+import type { EventState } from '../../../src/storage/state/event-state.ts';
+import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
+import { recordsIn } from '../../../src/storage/record/removed-records.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
+import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
 import { SILENT_CLUSTER } from '../../../src/telemetry/cluster-observer.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { SimulatedProcess } from '../virtual/process.ts';

@@ -148,7 +148,7 @@ export class SimulatedTransport implements Transport {
   }
 
   /**
-   * Offers the cluster to a member that has none yet, as `src/peer/connector.ts` does when it
+   * Offers the cluster to a member that has none yet, as `src/cluster/peer/connector.ts` does when it
    * greets one.
    */
   #offer(target: WholeMachine, id: number, { introduction, credentials }: TransportSelf): void {

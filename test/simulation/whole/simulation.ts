@@ -5,19 +5,19 @@
  * Invariant: the seed determines everything, and a run can stop at any event. Composes the parts,
  * which contain the logic.
  */
-import type { Beginning } from '../../../src/cluster/replicated-node.ts';
-import type { Store } from '../../../src/storage/store.ts';
+import type { Beginning } from '../../../src/ports/replicated-node.ts';
+import type { Store } from '../../../src/ports/store.ts';
 import { checkHistory } from '../../support/history/check-history.ts';
 import type { LogEvent } from '../../support/history/history.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { Simulation } from '../virtual/simulation.ts';
 import type { RunOptions, RunResult, RunTotals } from '../virtual/simulation.ts';
 import { Violation } from '../virtual/violation.ts';
-import { WholeClients } from './clients.ts';
+import { WholeClients } from './clients/clients.ts';
 import { GroupLife } from './groups/group-life.ts';
 import { groupProfileOf } from './groups/profile.ts';
 import type { GroupProfile } from './groups/profile.ts';
-import { Ledger } from './ledger.ts';
+import { Ledger } from './clients/ledger.ts';
 import { Life } from './life/life.ts';
 import { plainLines, plainLog } from './life/plain-history.ts';
 import { lifeProfileOf } from './life/profile.ts';
@@ -27,7 +27,7 @@ import { WholeMachine } from './machine.ts';
 import { WholeNemesis } from './nemesis.ts';
 import { wholeProfileOf } from './profile.ts';
 import type { WholeProfile } from './profile.ts';
-import { Subscriber } from './subscribers.ts';
+import { Subscriber } from './clients/subscribers.ts';
 import { Network } from '../virtual/network.ts';
 import { addressOf } from './world.ts';
 import type { WholeWorld } from './world.ts';

@@ -7,7 +7,7 @@
  * process has ended, nothing that it began settles. Must not know what keys mean.
  */
 import type { KeyValue, WriteBatch } from '../../../src/storage/key-value/key-value.ts';
-import type { KeyRange } from '../../../src/storage/keys.ts';
+import type { KeyRange } from '../../../src/storage/state/keys.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import type { DiskProcess } from '../virtual/disk-file-system.ts';
 import type { SimulatedFileSystem } from '../virtual/disk-file-system.ts';

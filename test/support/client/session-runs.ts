@@ -4,11 +4,11 @@
  */
 import { Metadata } from '@grpc/grpc-js';
 import type { Client } from '@grpc/grpc-js';
-import { AppendSession } from '../../../src/client/append-session.ts';
-import { Caller } from '../../../src/client/caller.ts';
-import { encodeAppend } from '../../../src/client/encode-append.ts';
-import type { Endpoints } from '../../../src/client/endpoints.ts';
-import { appendMessage } from '../../../src/client/new-event.ts';
+import { AppendSession } from '../../../src/client/append/append-session.ts';
+import { Caller } from '../../../src/client/connection/caller.ts';
+import { encodeAppend } from '../../../src/client/append/encode-append.ts';
+import type { Endpoints } from '../../../src/client/connection/endpoints.ts';
+import { appendMessage } from '../../../src/client/append/new-event.ts';
 import type { AppendResult } from '../../../src/domain/append.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { decodeAnswers, encodeAppends } from '../../../src/wire/append-lists.ts';

@@ -2,7 +2,7 @@
  * Member 1 of voters 1, 2 and 3, with its production driver. The test plays the other members and
  * the disk. `events` records what the driver does, in order.
  */
-import { MemberReports } from '../../../src/cluster/attestation/member-report.ts';
+import { MemberReports } from '../../../src/cluster/membership/member-report.ts';
 import { PeerRecords } from '../../../src/cluster/attestation/peer-records.ts';
 import { VotePermission } from '../../../src/cluster/attestation/vote-permission.ts';
 import { RaftDriver } from '../../../src/cluster/driver/raft-driver.ts';
@@ -12,16 +12,16 @@ import type { Configuration } from '../../../src/cluster/membership/configuratio
 import { NO_CONFIGURATION } from '../../../src/cluster/membership/configuration.ts';
 import { Quarantine } from '../../../src/cluster/quarantine.ts';
 import type { SnapshotSource, Transport } from '../../../src/cluster/transport.ts';
-import { unlessAborted } from '../../../src/lib/deadline.ts';
+import { unlessAborted } from '../../../src/lib/flow/deadline.ts';
 import type { Message } from '../../../src/raft/messages.ts';
 import { EMPTY_CONF_STATE, MessageType, messageTypeName, newMessage } from '../../../src/raft/messages.ts';
 import type { InitialState } from '../../../src/raft/log/storage.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import type { EncodedGroup } from '../../../src/storage/group.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
+import type { EncodedGroup } from '../../../src/storage/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import type { PersistBatch } from '../../../src/storage/raft-log/types.ts';
-import type { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
+import type { PersistBatch } from '../../../src/storage/log/raft-log/types.ts';
+import type { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import { SILENT_CLUSTER } from '../../../src/telemetry/cluster-observer.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { ManualClock } from '../manual-clock.ts';

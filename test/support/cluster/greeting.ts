@@ -1,6 +1,6 @@
 /**
  * How members greet each other on in-memory networks. Keys are compared instead of proven;
- * everything else follows src/peer.
+ * everything else follows src/cluster/peer.
  */
 import type { TransportReceivers, TransportSelf } from '../../../src/cluster/transport.ts';
 import { isSameCluster } from '../../../src/cluster/membership/cluster-secrets.ts';

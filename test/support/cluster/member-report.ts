@@ -1,7 +1,7 @@
 /**
  * Reports of members for tests.
  */
-import type { MemberReport } from '../../../src/cluster/attestation/member-report.ts';
+import type { MemberReport } from '../../../src/cluster/membership/member-report.ts';
 
 /** What a member without any problem reports. */
 export const SOUND_REPORT: MemberReport = {

@@ -16,11 +16,11 @@ import type {
   JoinService,
 } from '../../../src/cluster/transport.ts';
 import type { InvariantViolation } from '../../../src/lib/assert.ts';
-import type { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import type { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { fixedTls } from '../net/fixed-tls.ts';
-import type { TlsMaterial } from '../../../src/net/tls-source.ts';
-import { PeerTransport } from '../../../src/peer/peer-transport.ts';
+import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
+import { PeerTransport } from '../../../src/cluster/peer/peer-transport.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { eventually } from '../eventually.ts';
 

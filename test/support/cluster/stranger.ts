@@ -6,10 +6,10 @@ import { createConnection } from 'node:net';
 import type { Socket } from 'node:net';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { parseHostPort } from '../../../src/net/host-port.ts';
-import { FrameConnection } from '../../../src/peer/frame-connection.ts';
-import type { Frame } from '../../../src/peer/frame.ts';
-import { FrameKind } from '../../../src/peer/frame.ts';
-import { PROTOCOL_VERSION } from '../../../src/peer/limits.ts';
+import { FrameConnection } from '../../../src/cluster/peer/frames/frame-connection.ts';
+import type { Frame } from '../../../src/cluster/peer/frames/frame.ts';
+import { FrameKind } from '../../../src/cluster/peer/frames/frame.ts';
+import { PROTOCOL_VERSION } from '../../../src/cluster/peer/limits.ts';
 import { Failure, Hello, Purpose } from '../../../src/wire/gen/graveyar/raft/v1/peer.ts';
 
 const ANSWER_MAX = 1024 * 1024;

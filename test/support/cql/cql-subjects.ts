@@ -1,8 +1,8 @@
 /**
  * Stores over the tables of a CQL database, as the subjects of the contract suites.
  */
-import type { CqlStore } from '../../../src/cluster/cql/cql-store.ts';
-import { openCqlStore } from '../../../src/cluster/cql/open-cql-store.ts';
+import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
+import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';

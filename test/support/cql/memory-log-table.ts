@@ -2,7 +2,7 @@
  * The log's table of a CQL database, in memory. Every call takes effect at once and atomically.
  * What may go wrong on the way to a database, a simulation adds around it.
  */
-import { bucketOf } from '../../../src/storage/cql/buckets.ts';
+import { bucketOf } from '../../../src/storage/cql/log/buckets.ts';
 import type {
   LogChunk,
   LogCondition,
@@ -12,7 +12,7 @@ import type {
   RowRange,
   Swapped,
   TailChange,
-} from '../../../src/storage/cql/log-table.ts';
+} from '../../../src/storage/cql/log/log-table.ts';
 
 interface Bucket {
   tail: LogTail;

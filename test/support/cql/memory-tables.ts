@@ -8,7 +8,7 @@ import type {
   NodeRecord,
   StoreRecord,
 } from '../../../src/storage/cql/control-table.ts';
-import type { Swapped } from '../../../src/storage/cql/log-table.ts';
+import type { Swapped } from '../../../src/storage/cql/log/log-table.ts';
 import type {
   FoundRow,
   PartRange,

@@ -5,9 +5,9 @@
 import fs from 'node:fs';
 
 import { StoreError } from '../../../src/domain/errors.ts';
-import { DataDirectory } from '../../../src/storage/directory/data-directory.ts';
-import { nodeFileSystem } from '../../../src/storage/node-file-system.ts';
-import { SegmentLog } from '../../../src/storage/segment-log/segment-log.ts';
+import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
+import { SegmentLog } from '../../../src/storage/log/segment-log/segment-log.ts';
 
 const mount = process.argv[2] ?? '';
 const SEGMENT_BYTES = 128 << 10;

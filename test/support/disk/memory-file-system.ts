@@ -10,7 +10,7 @@
  * operations.
  */
 import { StoreError } from '../../../src/domain/errors.ts';
-import type { FileSystem, OpenMode, StorageFile } from '../../../src/storage/file-system.ts';
+import type { FileSystem, OpenMode, StorageFile } from '../../../src/storage/files/file-system.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { Directory, Inode } from './inode.ts';
 

@@ -3,8 +3,8 @@
  * over and miss; and entries for them.
  */
 import type { ConfState, Entry } from '../../../src/raft/messages.ts';
-import { RaftLogStore } from '../../../src/storage/raft-log/raft-log-store.ts';
-import type { RaftLogOptions } from '../../../src/storage/raft-log/types.ts';
+import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
+import type { RaftLogOptions } from '../../../src/storage/log/raft-log/types.ts';
 import type { MemoryFileSystem } from './memory-file-system.ts';
 
 const DIRECTORY = '/log';

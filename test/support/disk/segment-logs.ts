@@ -1,8 +1,8 @@
 /**
  * Segment logs on an in-memory file system, with segments so small that tests often roll over.
  */
-import type { SegmentLogOptions } from '../../../src/storage/segment-log/types.ts';
-import { SegmentLog } from '../../../src/storage/segment-log/segment-log.ts';
+import type { SegmentLogOptions } from '../../../src/storage/log/segment-log/types.ts';
+import { SegmentLog } from '../../../src/storage/log/segment-log/segment-log.ts';
 import type { MemoryFileSystem } from './memory-file-system.ts';
 
 export const LOG_DIRECTORY = '/log';

@@ -3,8 +3,8 @@
  * order the events of a key may be delivered.
  */
 import { expect } from 'vitest';
-import type { Checkpoint, Parking } from '../../../src/groups/dispatch/checkpoint.ts';
-import type { SourceEvent } from '../../../src/groups/dispatch/entry.ts';
+import type { Checkpoint, Parking } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
+import type { SourceEvent } from '../../../src/jobs/consumer-groups/dispatch/entry.ts';
 
 /** An event, and what really happened to it. */
 export interface Fact extends SourceEvent {

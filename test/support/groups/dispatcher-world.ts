@@ -6,12 +6,12 @@
 import { expect } from 'vitest';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 import type { GroupSettings } from '../../../src/domain/consumer-group.ts';
-import { checkpointAt } from '../../../src/groups/dispatch/checkpoint.ts';
-import type { Checkpoint, Parking } from '../../../src/groups/dispatch/checkpoint.ts';
-import type { Dispatched } from '../../../src/groups/dispatch/delivery.ts';
-import { Dispatcher } from '../../../src/groups/dispatch/dispatcher.ts';
-import type { Postponed } from '../../../src/groups/dispatch/postponed-keys.ts';
-import { checkpointEvent, readCheckpoint } from '../../../src/groups/state/checkpoint-event.ts';
+import { checkpointAt } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
+import type { Checkpoint, Parking } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
+import type { Dispatched } from '../../../src/jobs/consumer-groups/dispatch/delivery.ts';
+import { Dispatcher } from '../../../src/jobs/consumer-groups/dispatch/dispatcher.ts';
+import type { Postponed } from '../../../src/jobs/consumer-groups/dispatch/postponed-keys.ts';
+import { checkpointEvent, readCheckpoint } from '../../../src/jobs/consumer-groups/state/checkpoint-event.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import { judgeCheckpoint, judgeOrder } from './dispatcher-judge.ts';

@@ -2,11 +2,11 @@
  * Stores that run consumer groups and serve clients over gRPC, for the contract of consumer groups.
  */
 import { GraveyarClient } from '../../../src/client/index.ts';
-import type { ClusterAdmin, LeaderHint } from '../../../src/cluster/cluster-admin.ts';
-import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
+import type { ClusterAdmin, LeaderHint } from '../../../src/ports/cluster-admin.ts';
+import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import type { Leadership } from '../../../src/jobs/leader-job.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import type { Store } from '../../../src/storage/store.ts';
+import type { Store } from '../../../src/ports/store.ts';
 import { MemoryCluster } from '../cluster/memory-cluster.ts';
 import { startService } from '../grpc/grpc-service.ts';
 import type { GroupsSubject } from '../../contract/consumer-groups.contract.ts';

@@ -20,12 +20,12 @@ import {
   StreamTombstonedError,
   WrongExpectedVersionError,
 } from '../../../src/client/index.ts';
-import type { Expected } from '../../../src/client/new-event.ts';
+import type { Expected } from '../../../src/client/append/new-event.ts';
 import type { Append, AppendResult, ExpectedVersion, StreamAppend } from '../../../src/domain/append.ts';
-import type { ErasureRequest } from '../../../src/domain/erasure.ts';
+import type { ErasureRequest } from '../../../src/domain/removal/erasure.ts';
 import { StoreError, streamTombstoned } from '../../../src/domain/errors.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { readDocument } from '../../../src/domain/metadata-document.ts';
+import { readDocument } from '../../../src/domain/removal/metadata-document.ts';
 import type {
   AllRead,
   EventBatch,

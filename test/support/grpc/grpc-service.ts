@@ -12,7 +12,7 @@ import { ErrorInfo } from '../../../src/wire/gen/graveyar/v1/errors.ts';
 import { Status } from '../../../src/wire/gen/google/rpc/status.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { InvariantViolation } from '../../../src/lib/assert.ts';
-import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
+import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';

@@ -2,7 +2,7 @@
  * A server with the compatible API.
  */
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
-import { kurrentMethods } from '../../../src/kurrent/methods.ts';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import type { GrpcService } from '../grpc/grpc-service.ts';
 import { serviceOfTest } from '../grpc/service-of-test.ts';
 

@@ -4,8 +4,8 @@
  * examined before all matching events up to it were delivered.
  */
 import { expect } from 'vitest';
-import { compileFilter, matchesFilter } from '../../../src/domain/compiled-filter.ts';
-import type { CompiledFilter } from '../../../src/domain/compiled-filter.ts';
+import { compileFilter, matchesFilter } from '../../../src/domain/query/compiled-filter.ts';
+import type { CompiledFilter } from '../../../src/domain/query/compiled-filter.ts';
 import type { EventFacts } from '../../../src/domain/event.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { EventPipeline, SubscriptionMessage, SubscriptionTarget } from '../../../src/pipeline/event-pipeline.ts';

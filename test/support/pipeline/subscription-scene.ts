@@ -2,14 +2,14 @@
  * Subscriptions over a store in memory, whose time and observer the test controls.
  */
 import { expect } from 'vitest';
-import type { Filter } from '../../../src/domain/filter.ts';
+import type { Filter } from '../../../src/domain/query/filter.ts';
 import type { SubscriptionStart, SubscriptionTarget } from '../../../src/pipeline/event-pipeline.ts';
 import { createSubscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { Subscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { SubscriptionSettings } from '../../../src/pipeline/subscribe/subscription-settings.ts';
 import { MemoryStore } from '../store/memory-store.ts';
-import type { Store } from '../../../src/storage/store.ts';
-import type { StoredAppend } from '../../../src/storage/stored-append.ts';
+import type { Store } from '../../../src/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { StoreWriter } from '../store/store-writer.ts';
 import { Subscriber } from './subscriber.ts';

@@ -4,14 +4,14 @@
 import { onTestFinished } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { Credentials } from '../../../src/client/index.ts';
-import { ConsumerGroups } from '../../../src/groups/consumer-groups.ts';
+import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
 import type { AccessControlOptions } from '../../../src/security/access-control.ts';
-import { PasswordHasher } from '../../../src/security/password-hasher.ts';
+import { PasswordHasher } from '../../../src/security/authentication/password-hasher.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Logger, LogFields } from '../../../src/telemetry/logger.ts';

@@ -3,9 +3,9 @@
  * of {@link LifeModel}. Must not know where the store runs.
  */
 import type { Append, ExpectedVersion, MetadataChange, StreamAppend } from '../../../src/domain/append.ts';
-import type { RevisionRange } from '../../../src/domain/erasure.ts';
+import type { RevisionRange } from '../../../src/domain/removal/erasure.ts';
 import type { ProposedEvent } from '../../../src/domain/event.ts';
-import { metadataStreamOf } from '../../../src/domain/stream-metadata.ts';
+import { metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { ANY, at, NO_STREAM, proposed, STREAM_EXISTS } from '../events.ts';
 import type { Expectation, LifeModel, Outcome } from './life-model.ts';
 

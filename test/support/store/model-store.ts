@@ -4,9 +4,9 @@
  */
 import type { Append, AppendCondition, StreamAppend, StreamHead } from '../../../src/domain/append.ts';
 import type { EventId, ProposedEvent } from '../../../src/domain/event.ts';
-import type { Query } from '../../../src/domain/query.ts';
-import { KEEP_ALL } from '../../../src/domain/retention.ts';
-import type { Retention } from '../../../src/domain/retention.ts';
+import type { Query } from '../../../src/domain/query/query.ts';
+import { KEEP_ALL } from '../../../src/domain/removal/retention.ts';
+import type { Retention } from '../../../src/domain/removal/retention.ts';
 
 export interface ModelEvent {
   readonly streamId: string;

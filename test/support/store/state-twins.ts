@@ -3,19 +3,19 @@
  * can learn from them must be equal.
  */
 import fc from 'fast-check';
-import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/erasure.ts';
+import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
-import { changeRetention, encodeRetention, KEEP_ALL, tombstone } from '../../../src/domain/retention.ts';
-import type { Retention } from '../../../src/domain/retention.ts';
-import { subjectOf } from '../../../src/domain/stream-metadata.ts';
-import { EventState } from '../../../src/storage/event-state/event-state.ts';
-import { encodeGroup } from '../../../src/storage/group.ts';
-import type { KeyRange } from '../../../src/storage/keys.ts';
+import { changeRetention, encodeRetention, KEEP_ALL, tombstone } from '../../../src/domain/removal/retention.ts';
+import type { Retention } from '../../../src/domain/removal/retention.ts';
+import { subjectOf } from '../../../src/domain/removal/stream-metadata.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
+import type { KeyRange } from '../../../src/storage/state/keys.ts';
 import type { WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { Reclaimer } from '../../../src/storage/reclaim/reclaimer.ts';
-import type { Store } from '../../../src/storage/store.ts';
-import type { StoredAppend } from '../../../src/storage/stored-append.ts';
+import type { Store } from '../../../src/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { proposed } from '../events.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { Decider } from './decided.ts';

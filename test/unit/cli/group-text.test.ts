@@ -1,6 +1,6 @@
 // What `graveyar groups show` prints of text that other users have chosen.
 import { expect, it } from 'vitest';
-import { groupsTable, groupText } from '../../../src/cli/groups/group-text.ts';
+import { groupsTable, groupText } from '../../../src/cli/consumer-groups/group-text.ts';
 import type { ConsumerGroup } from '../../../src/client/index.ts';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 

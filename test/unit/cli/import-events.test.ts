@@ -6,8 +6,8 @@ import { importEvents } from '../../../src/cli/transfer/import-events.ts';
 import type { AppendBatch } from '../../../src/cli/transfer/import-events.ts';
 import { importInOrder } from '../../../src/cli/transfer/import-in-order.ts';
 import { lineId } from '../../../src/cli/transfer/line-ids.ts';
-import { readLines } from '../../../src/cli/transfer/line-source.ts';
-import type { LineBatch } from '../../../src/cli/transfer/line-source.ts';
+import { readLines } from '../../../src/cli/transfer/input/line-source.ts';
+import type { LineBatch } from '../../../src/cli/transfer/input/line-source.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 
 async function* chunks(bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator<Uint8Array> {

@@ -4,7 +4,7 @@ import { importInOrder } from '../../../src/cli/transfer/import-in-order.ts';
 import type { OrderedImportOptions } from '../../../src/cli/transfer/import-in-order.ts';
 import type { TimedAppend } from '../../../src/cli/transfer/ordered-writer.ts';
 import type { ImportProgress } from '../../../src/cli/transfer/import-events.ts';
-import type { LineBatch } from '../../../src/cli/transfer/line-source.ts';
+import type { LineBatch } from '../../../src/cli/transfer/input/line-source.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 
 const SECOND = 1_000_000;

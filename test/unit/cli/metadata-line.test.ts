@@ -1,9 +1,9 @@
 // The metadata of a stream as one line of an export.
 import { describe, expect, it } from 'vitest';
-import { EventLineError } from '../../../src/cli/event-line.ts';
+import { EventLineError } from '../../../src/cli/events/event-line.ts';
 import { formatMetadataLine, parseMetadataLine } from '../../../src/cli/transfer/metadata-line.ts';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
-import { encodeRetention, KEEP_ALL } from '../../../src/domain/retention.ts';
+import { encodeRetention, KEEP_ALL } from '../../../src/domain/removal/retention.ts';
 import { eventId, proposed } from '../../support/events.ts';
 
 const DERIVED = eventId(99);

@@ -1,6 +1,6 @@
 // Which data an event accepts. The compiler checks most of this file.
 import { expect, expectTypeOf, it } from 'vitest';
-import { appendMessage } from '../../../src/client/new-event.ts';
+import { appendMessage } from '../../../src/client/append/new-event.ts';
 import type { NewEvent } from '../../../src/client/index.ts';
 
 interface Money {

@@ -6,7 +6,7 @@ import type { StreamRead } from '../../../src/pipeline/event-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
 import type { Credentials } from '../../../src/security/caller.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
-import type { Store } from '../../../src/storage/store.ts';
+import type { Store } from '../../../src/ports/store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 
 const { signal } = new AbortController();

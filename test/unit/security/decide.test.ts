@@ -1,6 +1,6 @@
 // What roles and ACLs allow.
 import { describe, expect, it } from 'vitest';
-import type { StreamAcl } from '../../../src/domain/metadata-document.ts';
+import type { StreamAcl } from '../../../src/domain/removal/metadata-document.ts';
 import { mayManage, mayTouch, NEEDS } from '../../../src/security/decide.ts';
 import type { Rights } from '../../../src/security/decide.ts';
 import { Directory } from '../../../src/security/directory.ts';

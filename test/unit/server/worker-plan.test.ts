@@ -1,8 +1,8 @@
 // The number of workers follows from cores and memory, and their memory is part of the plan.
 import { describe, expect, it } from 'vitest';
 import { loadSettings } from '../../../src/config/load-settings.ts';
-import { availableCores } from '../../../src/server/available-cores.ts';
-import { planMemory, WORKER_BYTES } from '../../../src/server/memory-plan.ts';
+import { availableCores } from '../../../src/server/resources/available-cores.ts';
+import { planMemory, WORKER_BYTES } from '../../../src/server/resources/memory-plan.ts';
 import { countWorkers } from '../../../src/server/worker-plan.ts';
 
 const MiB = 1024 * 1024;

@@ -1,6 +1,6 @@
 // The space of a file system is counted in fragments.
 import { expect, it } from 'vitest';
-import { spaceOf } from '../../../src/storage/node-file-system.ts';
+import { spaceOf } from '../../../src/storage/files/node-file-system.ts';
 
 it.each([
   [{ bsize: 1 << 20, frsize: 4096 }, 4096],

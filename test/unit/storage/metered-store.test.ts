@@ -1,12 +1,12 @@
 // Readers of a metered store wait for memory, and release it however they end.
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ByteBudget } from '../../../src/lib/byte-budget.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { meterReads } from '../../../src/storage/metered-store.ts';
-import type { Store } from '../../../src/storage/store.ts';
-import type { StoredAppend } from '../../../src/storage/stored-append.ts';
+import type { Store } from '../../../src/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { eventId } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { KeyValue, ScanOptions } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { OverlayKeyValue } from '../../../src/storage/key-value/overlay-key-value.ts';
-import type { KeyRange } from '../../../src/storage/keys.ts';
+import type { KeyRange } from '../../../src/storage/state/keys.ts';
 
 type Change = readonly [key: Uint8Array, value: Uint8Array | null];
 

@@ -3,13 +3,19 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
-import { DEFAULT_SHAPE } from '../../../src/storage/event-id-index/index-shape.ts';
-import { readMeta, STATE_FORMAT, writeFirstMeta, writeFormat } from '../../../src/storage/event-state/state-meta.ts';
+import { DEFAULT_SHAPE } from '../../../src/storage/state/event-id-index/index-shape.ts';
+import { readMeta, STATE_FORMAT, writeFirstMeta, writeFormat } from '../../../src/storage/state/state-meta.ts';
 import type { KeyValue, KeyValueEntry, WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { keyAfter, kindRange, streamHeadKey, streamIndexKey, streamJournalKey } from '../../../src/storage/keys.ts';
-import { StreamRuns } from '../../../src/storage/stream-runs/stream-runs.ts';
-import { encodeHead, encodePlace } from '../../../src/storage/values.ts';
+import {
+  keyAfter,
+  kindRange,
+  streamHeadKey,
+  streamIndexKey,
+  streamJournalKey,
+} from '../../../src/storage/state/keys.ts';
+import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
+import { encodeHead, encodePlace } from '../../../src/storage/state/values.ts';
 
 type Fill = (batch: WriteBatch) => void;
 

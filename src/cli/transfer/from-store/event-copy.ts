@@ -6,8 +6,8 @@ import { createHash } from 'node:crypto';
 import { StreamTombstonedError } from '../../../client/index.ts';
 import type { AppendSession, GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
-import { subjectOf } from '../../../domain/stream-metadata.ts';
-import { validateStreamAppend } from '../../../domain/validate-append.ts';
+import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
+import { validateStreamAppend } from '../../../domain/validate/validate-append.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { OrderedWriter, timedThrough } from '../ordered-writer.ts';
 

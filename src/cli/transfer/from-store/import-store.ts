@@ -4,7 +4,7 @@
  */
 import type { GraveyarClient } from '../../../client/index.ts';
 import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
-import type { SourceStore } from '../../../kurrent/source/source-store.ts';
+import type { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { EventCopy } from './event-copy.ts';
 import { applyEntry, isRenumbered, StreamLedger } from './stream-ledger.ts';
 

@@ -2,11 +2,11 @@
  * `graveyar import --from`: connects to both stores, and shows the progress.
  */
 import { readFileSync } from 'node:fs';
-import { openTls } from '../../../client/open-tls.ts';
+import { openTls } from '../../../client/connection/open-tls.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
-import { parseConnectionString, PASSWORD_VARIABLE } from '../../../kurrent/source/connection-string.ts';
-import { SourceError, SourceStore } from '../../../kurrent/source/source-store.ts';
+import { parseConnectionString, PASSWORD_VARIABLE } from '../../../grpc/kurrent/source/connection-string.ts';
+import { SourceError, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { Progress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
 import type { ServerFlags } from '../../server-address.ts';

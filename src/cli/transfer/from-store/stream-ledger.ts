@@ -5,9 +5,9 @@
  */
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
-import { TOMBSTONE_TYPE } from '../../../domain/filter.ts';
-import { readMetadataRules, subjectOf, SYSTEM_PREFIX } from '../../../domain/stream-metadata.ts';
-import type { SourceStore } from '../../../kurrent/source/source-store.ts';
+import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
+import { readMetadataRules, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import type { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { portableMetadata } from '../metadata-line.ts';
 
 /** One stream. */

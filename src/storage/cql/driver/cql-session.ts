@@ -10,9 +10,9 @@ import { Client, policies, types } from 'cassandra-driver';
 import type { ClientOptions, QueryOptions } from 'cassandra-driver';
 import type { ConnectionOptions } from 'node:tls';
 import { systemClock } from '../../../lib/clock.ts';
-import { ConcurrencyLimit } from '../../../lib/concurrency-limit.ts';
-import { withDeadline } from '../../../lib/deadline.ts';
-import { CqlFailure } from '../log-table.ts';
+import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
+import { withDeadline } from '../../../lib/flow/deadline.ts';
+import { CqlFailure } from '../log/log-table.ts';
 import { asFailure } from './driver-failure.ts';
 import { refreshSerially } from './serial-refresh.ts';
 

@@ -1,7 +1,7 @@
 /**
  * The log's table in a CQL database.
  */
-import type { LogCondition, LogRow, LogTable, LogTail, RowRange, TailChange } from '../log-table.ts';
+import type { LogCondition, LogRow, LogTable, LogTail, RowRange, TailChange } from '../log/log-table.ts';
 import { IN_VALUES_MAX } from './cql-session.ts';
 import type { CqlSession, Row, Statement } from './cql-session.ts';
 import { blob, bytesIn, numberIn, textIn } from './columns.ts';

@@ -2,7 +2,7 @@
  * Classifies driver errors by whether the failed statement may have taken effect.
  */
 import { StoreError } from '../../../domain/errors.ts';
-import { CqlFailure } from '../log-table.ts';
+import { CqlFailure } from '../log/log-table.ts';
 
 /** Error codes of the protocol. */
 const BAD_CREDENTIALS = 0x0100;

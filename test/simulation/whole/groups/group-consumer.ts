@@ -3,11 +3,11 @@
  * delays some. It leaves and comes back at random, and whenever its connection breaks.
  */
 import { isStoreError } from '../../../../src/domain/errors.ts';
-import type { Dispatched } from '../../../../src/groups/dispatch/delivery.ts';
-import type { GroupConsumer } from '../../../../src/groups/group-consumer.ts';
-import { readEvent } from '../../../../src/storage/read-event.ts';
+import type { Dispatched } from '../../../../src/jobs/consumer-groups/dispatch/delivery.ts';
+import type { GroupConsumer } from '../../../../src/jobs/consumer-groups/group-consumer.ts';
+import { readEvent } from '../../../../src/storage/record/read-event.ts';
 import type { SeededRandom } from '../../../support/seeded-random.ts';
-import { machineAfter } from '../client-call.ts';
+import { machineAfter } from '../clients/client-call.ts';
 import type { WholeMachine } from '../machine.ts';
 import type { NodeProcess } from '../node-process.ts';
 import type { WholeWorld } from '../world.ts';

@@ -9,7 +9,7 @@ import type { SeededRandom } from '../../../support/seeded-random.ts';
 import type { Expectation } from '../../../support/store/life-model.ts';
 import { appendOfStep, LIFE_TAG } from '../../../support/store/life-steps.ts';
 import type { LifeStep } from '../../../support/store/life-steps.ts';
-import { callMember, machineAfter } from '../client-call.ts';
+import { callMember, machineAfter } from '../clients/client-call.ts';
 import type { WholeMachine } from '../machine.ts';
 import type { WholeWorld } from '../world.ts';
 import type { LifeProfile } from './profile.ts';

@@ -2,8 +2,8 @@
  * The streams of a run that live and die: composes the clients that change them, the comparison of
  * members with the record, and the search for erased contents.
  */
-import { checkState } from '../../../../src/storage/check-state.ts';
-import { StreamRuns } from '../../../../src/storage/stream-runs/stream-runs.ts';
+import { checkState } from '../../../../src/storage/check/check-state.ts';
+import { StreamRuns } from '../../../../src/storage/state/stream-runs/stream-runs.ts';
 import { SeededRandom } from '../../../support/seeded-random.ts';
 import { Violation } from '../../virtual/violation.ts';
 import type { WholeMachine } from '../machine.ts';

@@ -6,8 +6,8 @@
  * Invariant: every member that has applied a position has the state that this record describes for
  * it. Must not know members or clients.
  */
-import { subjectOf } from '../../../../src/domain/stream-metadata.ts';
-import type { StoredAppend } from '../../../../src/storage/stored-append.ts';
+import { subjectOf } from '../../../../src/domain/removal/stream-metadata.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { eventId } from '../../../support/events.ts';
 import { LifeModel } from '../../../support/store/life-model.ts';
 import { applyStep } from '../../../support/store/life-steps.ts';

@@ -17,8 +17,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { FileLock } from '../../../../src/storage/directory/file-lock.ts';
-import { lockFile } from '../../../../src/storage/directory/file-lock.ts';
+import type { FileLock } from '../../../../src/storage/files/directory/file-lock.ts';
+import { lockFile } from '../../../../src/storage/files/directory/file-lock.ts';
 import { ROOT } from '../../source-tree.ts';
 import { cacheDirectory } from '../go-programs.ts';
 import { baseImages } from './base-images.ts';

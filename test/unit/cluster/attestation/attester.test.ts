@@ -4,7 +4,7 @@ import type { Attestation } from '../../../../src/cluster/attestation/attestatio
 import { encodeAttestation } from '../../../../src/cluster/attestation/attestation.ts';
 import { Attester } from '../../../../src/cluster/attestation/attester.ts';
 import type { AttesterParts } from '../../../../src/cluster/attestation/attester.ts';
-import { MemberReports } from '../../../../src/cluster/attestation/member-report.ts';
+import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import { PeerRecords } from '../../../../src/cluster/attestation/peer-records.ts';
 import { ToldVoters } from '../../../../src/cluster/attestation/told-voters.ts';
 import { VotePermission } from '../../../../src/cluster/attestation/vote-permission.ts';

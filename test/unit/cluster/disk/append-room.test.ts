@@ -1,6 +1,6 @@
 // Whose full disk refuses appends, and when a leader with a full disk leaves.
 import { describe, expect, it } from 'vitest';
-import { MemberReports } from '../../../../src/cluster/attestation/member-report.ts';
+import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import { AppendRoom } from '../../../../src/cluster/disk/append-room.ts';
 import type { DiskLevel } from '../../../../src/cluster/disk/disk-limits.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';

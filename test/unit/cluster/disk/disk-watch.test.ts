@@ -1,7 +1,7 @@
 // Measuring free space in time, and giving up the reserve file before the disk counts as full.
 import { describe, expect, it } from 'vitest';
 import { DiskWatch } from '../../../../src/cluster/disk/disk-watch.ts';
-import { ReserveFile } from '../../../../src/storage/directory/reserve-file.ts';
+import { ReserveFile } from '../../../../src/storage/files/directory/reserve-file.ts';
 import { SILENT_CLUSTER } from '../../../../src/telemetry/cluster-observer.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { MemoryFileSystem } from '../../../support/disk/memory-file-system.ts';

@@ -3,14 +3,14 @@
 import { describe, expect, it } from 'vitest';
 import { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { Failure } from '../../../../src/cluster/driver/failure.ts';
-import { AFTER_READER_MILLIS, Gathering } from '../../../../src/cluster/driver/gathering.ts';
+import { AFTER_READER_MILLIS, Gathering } from '../../../../src/cluster/driver/pacing/apply-batching.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import type { Entry } from '../../../../src/raft/messages.ts';
 import { EntryType, NO_DATA } from '../../../../src/raft/messages.ts';
 import { StateType } from '../../../../src/raft/ready.ts';
-import { EventState } from '../../../../src/storage/event-state/event-state.ts';
-import type { EncodedGroup } from '../../../../src/storage/group.ts';
-import { encodeGroup } from '../../../../src/storage/group.ts';
+import { EventState } from '../../../../src/storage/state/event-state.ts';
+import type { EncodedGroup } from '../../../../src/storage/record/group.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import type { ProposedEvent } from '../../../../src/domain/event.ts';

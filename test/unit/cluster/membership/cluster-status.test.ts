@@ -1,7 +1,7 @@
 // When the leader reports that a member has caught up and is healthy, on both sides of each limit.
 import { describe, expect, it } from 'vitest';
-import { MemberReports } from '../../../../src/cluster/attestation/member-report.ts';
-import type { MemberStatus } from '../../../../src/cluster/cluster-admin.ts';
+import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
+import type { MemberStatus } from '../../../../src/ports/cluster-admin.ts';
 import type { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import { BEHIND_MAX, clusterStatus } from '../../../../src/cluster/membership/cluster-status.ts';

@@ -1,7 +1,7 @@
 // How a member without a leader detects that it was removed, and finds the others.
 import { describe, expect, it } from 'vitest';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
-import type { Discovery } from '../../../../src/cluster/membership/discovery.ts';
+import type { Discovery } from '../../../../src/cluster/membership/joining/discovery.ts';
 import type { Introduction, MemberInfo } from '../../../../src/cluster/membership/member.ts';
 import { RemovalWatch } from '../../../../src/cluster/membership/removal-watch.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';

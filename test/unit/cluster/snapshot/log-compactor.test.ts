@@ -5,10 +5,10 @@ import { Failure } from '../../../../src/cluster/driver/failure.ts';
 import { DEFAULT_DRIVER_SETTINGS } from '../../../../src/cluster/driver/settings.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import { LogCompactor } from '../../../../src/cluster/snapshot/log-compactor.ts';
-import { ThresholdWaiters } from '../../../../src/lib/threshold-waiters.ts';
+import { ThresholdWaiters } from '../../../../src/lib/flow/threshold-waiters.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
-import type { EventState } from '../../../../src/storage/event-state/event-state.ts';
-import type { RaftLogStore } from '../../../../src/storage/raft-log/raft-log-store.ts';
+import type { EventState } from '../../../../src/storage/state/event-state.ts';
+import type { RaftLogStore } from '../../../../src/storage/log/raft-log/raft-log-store.ts';
 import { stubDriver } from '../../../support/cluster/stub-driver.ts';
 
 const MiB = 1024 * 1024;

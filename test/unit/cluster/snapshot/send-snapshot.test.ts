@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 
 import { snapshotSource } from '../../../../src/cluster/snapshot/send-snapshot.ts';
 import { decide } from '../../../../src/domain/decide.ts';
-import { KEEP_ALL } from '../../../../src/domain/retention.ts';
+import { KEEP_ALL } from '../../../../src/domain/removal/retention.ts';
 import type { DecisionView } from '../../../../src/domain/decision-view.ts';
-import { checksum } from '../../../../src/storage/checksum.ts';
-import { EventState } from '../../../../src/storage/event-state/event-state.ts';
-import { decodeGroup, encodeGroup } from '../../../../src/storage/group.ts';
+import { checksum } from '../../../../src/storage/record/checksum.ts';
+import { EventState } from '../../../../src/storage/state/event-state.ts';
+import { decodeGroup, encodeGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { append, part, transaction } from '../../../support/events.ts';
 

@@ -4,7 +4,7 @@ import { deliver, Link } from '../../../../src/grpc/workers/link.ts';
 import type { Methods } from '../../../../src/grpc/workers/link.ts';
 import type { Lending, ToWorker } from '../../../../src/grpc/workers/protocol.ts';
 import { BorrowedBudget, BudgetLender } from '../../../../src/grpc/workers/shared-budget.ts';
-import { ByteBudget } from '../../../../src/lib/byte-budget.ts';
+import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
 
 /** A link whose calls arrive when the test says so. */
 function heldLink<T extends Methods<T>>(receiver: () => T): [Link<T>, () => void] {

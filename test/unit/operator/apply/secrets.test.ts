@@ -9,8 +9,8 @@ import { textIn } from '../../../../operator/observe/read-secret.ts';
 import { secretTasks } from '../../../../operator/plan/secrets.ts';
 import { memberHost } from '../../../../operator/resources/names.ts';
 import { certificateHosts } from '../../../../operator/resources/security.ts';
-import { certificatesOf } from '../../../../src/net/pem.ts';
-import { certificateProblem } from '../../../../src/peer/member-certificate.ts';
+import { certificatesOf } from '../../../../src/net/tls/pem.ts';
+import { certificateProblem } from '../../../../src/cluster/peer/handshake/member-certificate.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
 import { ScriptedApi } from '../../../support/operator/scripted-api.ts';
 

@@ -8,10 +8,10 @@ import type { KubernetesObject } from '../../../../operator/kubernetes/object.ts
 import { ClusterCaches } from '../../../../operator/observe/cluster-caches.ts';
 import { ClusterSecrets } from '../../../../operator/observe/cluster-secrets.ts';
 import { clusterKind } from '../../../../operator/observe/kinds.ts';
-import { MemberPool } from '../../../../operator/observe/member-pool.ts';
-import { MemberTlsSource } from '../../../../operator/observe/member-tls.ts';
+import { MemberPool } from '../../../../operator/observe/members/member-pool.ts';
+import { MemberTlsSource } from '../../../../operator/observe/members/member-tls.ts';
 import { MissingPods } from '../../../../operator/observe/missing-pods.ts';
-import { podAddress } from '../../../../operator/observe/query-members.ts';
+import { podAddress } from '../../../../operator/observe/members/query-members.ts';
 import { silentLogger as logger } from '../../../../src/telemetry/logger.ts';
 import { MINIMAL_SPEC } from '../../../support/operator/cluster-specs.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { ManagedFields } from '../../../../operator/kubernetes/object.ts';
 import type { Claim, Pod, StatefulSet } from '../../../../operator/observe/kinds.ts';
 import { observeClaim, ONLINE_RESIZE_MILLIS } from '../../../../operator/observe/observe-claim.ts';
-import { extraClaims } from '../../../../operator/observe/member-objects.ts';
+import { extraClaims } from '../../../../operator/observe/members/member-objects.ts';
 import { observePod, observeStatefulSet } from '../../../../operator/observe/observe-stateful-set.ts';
 import { memberStatefulSet } from '../../../../operator/resources/member-stateful-set.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';

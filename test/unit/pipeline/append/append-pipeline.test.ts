@@ -1,6 +1,6 @@
 // The guarantees of the append pipeline. Each test controls the order of events.
 import { describe, expect, it } from 'vitest';
-import { ERASURES_STREAM } from '../../../../src/domain/erasure.ts';
+import { ERASURES_STREAM } from '../../../../src/domain/removal/erasure.ts';
 import { StoreError } from '../../../../src/domain/errors.ts';
 import { accepted, AppendBench, repeated } from '../../../support/pipeline/stepped-pipeline.ts';
 import type { Asked } from '../../../support/pipeline/stepped-pipeline.ts';

@@ -2,7 +2,7 @@
 // ages by the clock, so such events must not be acknowledged in a stream with a maximum age.
 import { expect, it, onTestFinished } from 'vitest';
 import type { StreamAppend } from '../../../../src/domain/append.ts';
-import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../../src/domain/stream-metadata.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../../src/domain/removal/stream-metadata.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import { ANY, part, proposed, transaction } from '../../../support/events.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

@@ -1,9 +1,9 @@
 // Reads, compared with a naive filter over all written events.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import fc from 'fast-check';
-import { compileFilter, matchesFilter } from '../../../../src/domain/compiled-filter.ts';
+import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
-import type { Filter } from '../../../../src/domain/filter.ts';
+import type { Filter } from '../../../../src/domain/query/filter.ts';
 import { createReads } from '../../../../src/pipeline/read/create-reads.ts';
 import { scan, wholeScan } from '../../../../src/pipeline/read/scan.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';

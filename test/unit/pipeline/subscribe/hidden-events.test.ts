@@ -1,6 +1,6 @@
 // The positions that a subscription reports do not reveal hidden events that match its filter.
 import { expect, it, onTestFinished } from 'vitest';
-import type { Filter } from '../../../../src/domain/filter.ts';
+import type { Filter } from '../../../../src/domain/query/filter.ts';
 import type { SubscriptionMessage } from '../../../../src/pipeline/event-pipeline.ts';
 import { BEGINNING, SubscriptionScene } from '../../../support/pipeline/subscription-scene.ts';
 

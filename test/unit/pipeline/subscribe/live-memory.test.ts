@@ -1,6 +1,6 @@
 // Large live batches wait for memory, because each subscriber copies them.
 import { expect, it, onTestFinished } from 'vitest';
-import { ByteBudget } from '../../../../src/lib/byte-budget.ts';
+import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
 import { createSubscriptions } from '../../../../src/pipeline/subscribe/create-subscriptions.ts';
 import { SubscriptionScene, untilTurn, waiting } from '../../../support/pipeline/subscription-scene.ts';
 

@@ -1,14 +1,14 @@
 // Compares the route table with testing every event against every consumer's filter.
 import { describe, expect, it } from 'vitest';
 import fc from 'fast-check';
-import { compileFilter, matchesFilter } from '../../../../src/domain/compiled-filter.ts';
-import type { CompiledFilter } from '../../../../src/domain/compiled-filter.ts';
+import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
+import type { CompiledFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { EventFacts } from '../../../../src/domain/event.ts';
-import type { Filter } from '../../../../src/domain/filter.ts';
+import type { Filter } from '../../../../src/domain/query/filter.ts';
 import type { LiveConsumer, LiveEvents, LiveRoute } from '../../../../src/pipeline/subscribe/live-consumer.ts';
 import { RouteTable } from '../../../../src/pipeline/subscribe/route-table.ts';
-import { encodeGroup } from '../../../../src/storage/group.ts';
-import type { StoredAppend } from '../../../../src/storage/stored-append.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { proposed } from '../../../support/events.ts';
 import { nth } from '../../../support/nth.ts';
 import { runs } from '../../../support/runs.ts';

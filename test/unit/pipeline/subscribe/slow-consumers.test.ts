@@ -1,7 +1,7 @@
 // Subscriptions whose consumers are slow, leave, or are too many.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { SubscriptionStart } from '../../../../src/pipeline/event-pipeline.ts';
-import type { Filter } from '../../../../src/domain/filter.ts';
+import type { Filter } from '../../../../src/domain/query/filter.ts';
 import { nth } from '../../../support/nth.ts';
 import type { Subscriber } from '../../../support/pipeline/subscriber.ts';
 import { storeWith } from '../../../support/store/store-with.ts';

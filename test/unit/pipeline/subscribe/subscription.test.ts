@@ -1,7 +1,7 @@
 // Subscriptions message by message: when each kind is sent, and where a subscription begins.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Filter } from '../../../../src/domain/filter.ts';
-import { metadataStreamOf } from '../../../../src/domain/stream-metadata.ts';
+import type { Filter } from '../../../../src/domain/query/filter.ts';
+import { metadataStreamOf } from '../../../../src/domain/removal/stream-metadata.ts';
 import { AppendPipeline } from '../../../../src/pipeline/append/append-pipeline.ts';
 import type { SubscriptionMessage, SubscriptionStart } from '../../../../src/pipeline/event-pipeline.ts';
 import { proposed } from '../../../support/events.ts';

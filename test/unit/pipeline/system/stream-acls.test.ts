@@ -1,6 +1,6 @@
 // The cached ACLs of streams.
 import { expect, it, onTestFinished } from 'vitest';
-import { writeDocument } from '../../../../src/domain/metadata-document.ts';
+import { writeDocument } from '../../../../src/domain/removal/metadata-document.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import { StreamAcls } from '../../../../src/pipeline/system/stream-acls.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { CqlReader } from '../../../../src/storage/cql/cql-reader.ts';
 import { impliedLength, placeOf, spreadOf } from '../../../../src/storage/cql/layout.ts';
-import { LogPages } from '../../../../src/storage/cql/log-pages.ts';
+import { LogPages } from '../../../../src/storage/cql/log/log-pages.ts';
 import { mergeParts } from '../../../../src/storage/cql/merge-parts.ts';
 import type { Ask } from '../../../../src/storage/cql/until-answered.ts';
 import {
@@ -13,7 +13,7 @@ import {
   streamIndexKey,
   tagKey,
   typeKey,
-} from '../../../../src/storage/keys.ts';
+} from '../../../../src/storage/state/keys.ts';
 import { MemoryLogTable } from '../../../support/cql/memory-log-table.ts';
 import { MemoryStateTable } from '../../../support/cql/memory-tables.ts';
 

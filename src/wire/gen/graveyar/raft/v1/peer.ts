@@ -14,7 +14,7 @@ export const protobufFileName = "graveyar/raft/v1/peer.proto";
 
 /**
  * The protocol between members, on the peer port. It does not use gRPC: each message is the payload
- * of a frame on a TCP or TLS connection. src/peer/README.md describes the order of messages.
+ * of a frame on a TCP or TLS connection. src/cluster/peer/README.md describes the order of messages.
  */
 
 /** What a connection is for. */

@@ -1,0 +1,103 @@
+/**
+ * Queries all members in parallel, each with a deadline. An unreachable member is a valid result.
+ */
+import { PermissionDeniedError, UnauthenticatedError } from '../../../src/client/errors.ts';
+import type { ClusterMember, ClusterState } from '../../../src/client/cluster-state.ts';
+import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
+import type { Answer, ConfiguredMember, MemberAnswer } from '../../plan/observed.ts';
+import { CONTAINER, LABEL, memberHost, PORTS } from '../../resources/names.ts';
+import type { Pod } from '../kinds.ts';
+import type { MemberPool, MemberTarget } from './member-pool.ts';
+import type { MemberTls } from './member-tls.ts';
+
+/** The address of a pod for clients, `host:port`; null: it has none yet. Replaced in tests. */
+export type PodAddress = (pod: Pod) => string | null;
+
+/**
+ * The IP address of the pod: its DNS name may not resolve yet, or still point to the previous pod.
+ */
+export const podAddress: PodAddress = ({ status }) => {
+  const ip = status?.podIP ?? '';
+  if (ip === '') return null;
+  return ip.includes(':') ? `[${ip}]:${PORTS.grpc}` : `${ip}:${PORTS.grpc}`;
+};
+
+/** Whether the member in the pod was started with TLS for clients. */
+export function usesTls({ spec }: Pod): boolean {
+  const args = spec?.containers?.find(({ name }) => name === CONTAINER)?.args;
+  return args === undefined || args.some((arg) => arg.startsWith('--tls-certificate='));
+}
+
+/** How to reach the member in a pod; null: it has no address yet. */
+export function targetOf(
+  cluster: GraveyarCluster,
+  pod: Pod,
+  tls: MemberTls | null,
+  addressOf: PodAddress,
+): MemberTarget | null {
+  const address = addressOf(pod);
+  // The certificate of servers over a database is valid for any name under their Service.
+  const member = cluster.spec.storage.cql === undefined ? pod.metadata?.labels?.[LABEL.member] : cluster.metadata.name;
+  if (address === null || member === undefined) return null;
+  const { name, namespace } = cluster.metadata;
+  const serverName = memberHost(name, namespace, member);
+  return { podUid: pod.metadata?.uid ?? '', address, serverName, tls: usesTls(pod) ? tls : null };
+}
+
+/**
+ * By member. `targets`: null for members that cannot be queried. `refused` is called for each
+ * member that does not accept the operator's credentials. Rejects only with the signal's reason.
+ */
+export async function queryMembers(
+  pool: MemberPool,
+  clusterKey: string,
+  targets: ReadonlyMap<string, MemberTarget | null>,
+  limits: { readonly signal: AbortSignal; readonly deadlineMillis: number },
+  refused: (reason: string) => void = () => undefined,
+): Promise<ReadonlyMap<string, Answer>> {
+  const answers = [...targets].map(async ([member, target]): Promise<[string, Answer]> => {
+    if (target === null) return [member, { kind: 'unreachable', reason: 'its pod has no address' }];
+    try {
+      return [member, answerOf(await pool.clientOf(clusterKey, target).status(limits), member)];
+    } catch (error) {
+      limits.signal.throwIfAborted();
+      if (error instanceof UnauthenticatedError || error instanceof PermissionDeniedError) refused(error.message);
+      return [member, { kind: 'unreachable', reason: error instanceof Error ? error.message : String(error) }];
+    }
+  });
+  return new Map(await Promise.all(answers));
+}
+
+const ROLES: readonly MemberAnswer['role'][] = ['leader', 'follower', 'candidate', 'learner', 'removed'];
+
+/**
+ * Translates the status that a pod has returned. A member with another name means that the address
+ * now belongs to another pod.
+ */
+export function answerOf(state: ClusterState, member: string): Answer {
+  const { clusterId, memberId, quarantine, quarantineKind } = state;
+  const name = state.members.find(({ id }) => id === memberId)?.name ?? member;
+  if (name !== member) return { kind: 'unreachable', reason: `its address belongs to ${name}` };
+  if (clusterId === null) return { kind: 'waiting', memberId };
+  const role = ROLES.find((known) => known === state.role);
+  if (role === undefined) return { kind: 'unreachable', reason: `it has the unknown role ${state.role}` };
+  return {
+    kind: 'member',
+    clusterId,
+    memberId,
+    role,
+    term: state.term,
+    leaderId: state.leaderId,
+    lastIndex: state.lastIndex,
+    commitIndex: state.commitIndex,
+    appliedIndex: state.appliedIndex,
+    changing: state.changing,
+    quarantine: quarantine === null ? null : { kind: quarantineKind ?? 'unknown', text: quarantine },
+    members: state.members.map(configuredMember),
+  };
+}
+
+function configuredMember(member: ClusterMember): ConfiguredMember {
+  const { id, name, role, outgoing, active, matchIndex, disk, healthy } = member;
+  return { id, name, role, outgoing, active, matchIndex, disk, healthy };
+}

@@ -1,0 +1,71 @@
+/**
+ * The conditions of a cluster over a CQL database. They mean the same as in `conditions.ts`.
+ */
+import type { Upkeep } from '../action.ts';
+import type { Verdict, Verdicts } from '../conditions.ts';
+import { isServing, leaderOf } from './cql-observed.ts';
+import type { ObservedCql, ObservedServer } from './cql-observed.ts';
+import { failedUpkeep, secretUnreadable } from '../problem.ts';
+import type { Problem } from '../problem.ts';
+
+/** `upkeep`: what is planned now. Only its failures are reported. */
+export function cqlVerdicts(observed: ObservedCql, upkeep: readonly Upkeep[]): Verdicts {
+  return [
+    ['Available', available(observed)],
+    ['Progressing', progressing(observed)],
+    ['Degraded', degraded(observed, upkeep)],
+  ];
+}
+
+/** A server is ready only while it knows a leader, which may run outside of this cluster. */
+function available({ servers, resource }: ObservedCql): Verdict {
+  const { length } = servers.filter(isServing);
+  if (length === 0) return { status: 'False', reason: 'NoServerReady', message: 'no server is ready' };
+  const leader = leaderOf(servers);
+  const message = `${leader === null ? '' : `leader ${leader.name}, `}${length} of ${resource.replicas} servers ready`;
+  return { status: 'True', reason: 'LeaderServes', message };
+}
+
+function progressing({ resource, servers, lacksSecrets, sharedObjectsCurrent, rolledOut }: ObservedCql): Verdict {
+  const { paused, replicas } = resource;
+  const busy = (reason: string, message: string): Verdict => ({ status: 'True', reason, message });
+  if (paused) return { status: 'False', reason: 'Paused', message: 'paused by the annotation graveyar.dev/paused' };
+  if (lacksSecrets)
+    return busy('WritingSecrets', 'creating the certificates, the password and the token of the cluster');
+  if (!sharedObjectsCurrent) return busy('ApplyingObjects', 'applying the Deployment, Services and disruption budget');
+  const ready = servers.filter(isServing).length;
+  const message = `${ready} of ${replicas} servers ready`;
+  if (ready === 0) return busy('Starting', message);
+  if (!rolledOut || servers.some(({ current }) => !current)) return busy('RollingUpdate', message);
+  if (ready < replicas) return busy('ScalingUp', message);
+  if (servers.length > replicas) return busy('ScalingDown', message);
+  return { status: 'False', reason: 'Settled', message: `${message}, all up to date` };
+}
+
+function degraded(observed: ObservedCql, upkeep: readonly Upkeep[]): Verdict {
+  const { resource, rolloutError } = observed;
+  const { clusterId } = resource.status;
+  const servers = observed.servers.filter(({ deleting }) => !deleting);
+  const among = (reason: string, describe: (server: ObservedServer) => string | null): Problem | null => {
+    const found = servers.flatMap((server) => (describe(server) === null ? [] : `${server.name}: ${describe(server)}`));
+    return found.length === 0 ? null : { reason, message: found.join('; ') };
+  };
+  const isDown = clusterId !== undefined && servers.length > 0 && !servers.some(isServing);
+  const problems = [
+    secretUnreadable({ observed }),
+    among('ConflictingData', ({ answer }) =>
+      answer.kind === 'member' && answer.clusterId !== (clusterId ?? answer.clusterId)
+        ? `its database has the store ${answer.clusterId}, not ${clusterId}: check spec.storage.cql.contactPoints`
+        : null,
+    ),
+    failedUpkeep({ observed }, upkeep),
+    among('PodsNotRunning', ({ error }) => error),
+    isDown ? { reason: 'NoServerReady', message: 'no server is ready: check that the database answers' } : null,
+    rolloutError === null ? null : { reason: 'RolloutStuck', message: rolloutError },
+    among('MembersUnreachable', ({ state, answer }) =>
+      state === 'ready' && answer.kind === 'unreachable' && observed.secretError === null ? answer.reason : null,
+    ),
+  ].filter((problem) => problem !== null);
+  if (problems[0] === undefined) return { status: 'False', reason: 'Healthy', message: 'no problem is known' };
+  return { status: 'True', reason: problems[0].reason, message: problems.map(({ message }) => message).join(' | ') };
+}

@@ -1,0 +1,37 @@
+/**
+ * The state of a cluster over a CQL database as plain data: the complete input of its plan.
+ */
+import type { Answer, Observed, ObservedPod } from '../observed.ts';
+
+/** A pod of the Deployment. */
+export interface ObservedServer extends Pick<ObservedPod, 'deleting' | 'state' | 'error'> {
+  readonly name: string;
+  /** It was created from the template of the current spec. */
+  readonly current: boolean;
+  readonly answer: Answer;
+}
+
+export interface ObservedCql extends Pick<
+  Observed,
+  'now' | 'resource' | 'sharedObjectsCurrent' | 'secretTasks' | 'lacksSecrets' | 'secretError' | 'lastFailures'
+> {
+  /** By name. */
+  readonly servers: readonly ObservedServer[];
+  /** The Deployment has no pods of earlier templates, also after `kubectl rollout restart`. */
+  readonly rolledOut: boolean;
+  /** Why the Deployment cannot create or update its pods; null: no problem. */
+  readonly rolloutError: string | null;
+}
+
+/** Whether the Services send clients to it. */
+export function isServing({ deleting, state }: ObservedServer): boolean {
+  return !deleting && state === 'ready';
+}
+
+/** The server that leads in the newest epoch that any server reports; null: there is none. */
+export function leaderOf(servers: readonly ObservedServer[]): ObservedServer | null {
+  const newest = Math.max(...servers.map(({ answer }) => (answer.kind === 'member' ? answer.term : 0)));
+  return (
+    servers.find(({ answer }) => answer.kind === 'member' && answer.role === 'leader' && answer.term === newest) ?? null
+  );
+}

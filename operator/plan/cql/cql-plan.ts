@@ -1,0 +1,67 @@
+/**
+ * The plan for a cluster over a CQL database. Pure. It has no steps: the Deployment scales and
+ * updates the servers, and they elect their leader in the database.
+ */
+import type { ClusterStatus, MemberStatus } from '../../api/cluster-status.ts';
+import { clusterSelectorText } from '../../resources/names.ts';
+import type { Plan, Upkeep } from '../action.ts';
+import { datedConditions, transitionEvents } from '../conditions.ts';
+import { cqlVerdicts } from './cql-conditions.ts';
+import { isServing, leaderOf } from './cql-observed.ts';
+import type { ObservedCql, ObservedServer } from './cql-observed.ts';
+import { BUSY_MILLIS, SETTLED_MILLIS } from '../plan.ts';
+import { MEMBERS_MAX } from '../status.ts';
+
+/** What to do now. */
+export function planCql(observed: ObservedCql): Plan {
+  const { status: before, deleting, paused } = observed.resource;
+  if (deleting) return { status: before, upkeep: [], step: null, events: [], requeueAfterMillis: SETTLED_MILLIS };
+  const upkeep = paused ? [] : upkeepOf(observed);
+  const conditions = datedConditions(observed, cqlVerdicts(observed, upkeep));
+  const isBusy = conditions.some(({ type, status }) => type !== 'Available' && status === 'True');
+  return {
+    status: { ...statusOf(observed), conditions },
+    upkeep,
+    step: null,
+    events: paused ? [] : transitionEvents(before.conditions, conditions),
+    requeueAfterMillis: isBusy && !paused ? BUSY_MILLIS : SETTLED_MILLIS,
+  };
+}
+
+/** The Deployment is one of the shared objects. Its pods could not start without the Secrets. */
+function upkeepOf({ secretTasks, lacksSecrets, sharedObjectsCurrent }: ObservedCql): Upkeep[] {
+  const secrets: Upkeep[] = secretTasks.length === 0 ? [] : [{ kind: 'write-secrets' }];
+  return sharedObjectsCurrent || lacksSecrets ? secrets : [...secrets, { kind: 'apply-shared-objects' }];
+}
+
+function statusOf({ resource, servers, rolledOut }: ObservedCql): ClusterStatus {
+  const { status, security } = resource;
+  const leader = leaderOf(servers);
+  // The id is immutable. An outdated pod may be left from an earlier cluster of the same name.
+  const [reported] = servers.flatMap(({ current, deleting, answer }) =>
+    current && !deleting && answer.kind === 'member' ? [answer.clusterId] : [],
+  );
+  const clusterId = status.clusterId ?? reported;
+  const isEverywhere = rolledOut && servers.length > 0 && servers.every(({ current }) => current);
+  return {
+    observedGeneration: resource.generation,
+    ...(clusterId === undefined ? {} : { clusterId }),
+    ...(leader === null ? {} : { leader: leader.name }),
+    replicas: servers.filter(({ deleting }) => !deleting).length,
+    readyReplicas: servers.filter(isServing).length,
+    selector: clusterSelectorText(resource.name),
+    ...(security !== 'Disabled' && (isEverywhere || status.security === security) ? { security } : {}),
+    members: membersOf(servers, leader),
+  };
+}
+
+function membersOf(servers: readonly ObservedServer[], leader: ObservedServer | null): MemberStatus[] {
+  const members = servers.flatMap((server): MemberStatus[] => {
+    const { name, answer } = server;
+    if (answer.kind !== 'member') return [];
+    return [
+      { name, id: String(answer.memberId), role: server === leader ? 'leader' : 'voter', healthy: isServing(server) },
+    ];
+  });
+  return [...new Map(members.map((member) => [member.id, member])).values()].slice(0, MEMBERS_MAX);
+}

@@ -1,0 +1,56 @@
+/**
+ * Leaves the first release, whose members cannot talk to those of any later one, and do not know
+ * the flags of the current template. A rolling update would break one member and never end.
+ *
+ * Invariant: while such a member exists, the only steps are those of the full stop, and a cluster
+ * of several members gets none without the user's annotation, because the majority goes down.
+ */
+import { FULL_STOP_ANNOTATION } from '../../api/graveyar-cluster.ts';
+import type { Intent, Situation } from '../concern.ts';
+import { hold } from '../concern.ts';
+import { updateNext } from './rolling-update.ts';
+import type { Slot } from '../slot.ts';
+import { losesVolumeWithPod } from '../slot.ts';
+
+/** Null: no member runs the first release. */
+export function fullStop(situation: Situation): Intent | null {
+  const old = oldSlots(situation);
+  if (old.length === 0) return null;
+  if (fullStopRefusal(situation) !== null) return hold('FullStop', 'waiting for the steps in the condition Degraded');
+  // All templates first: a pod that Kubernetes creates during the stop must be a new one.
+  const { templateHash } = situation.observed;
+  const unprepared = old.filter(({ statefulSet }) => statefulSet !== null && statefulSet.templateHash !== templateHash);
+  const steps = (unprepared.length > 0 ? unprepared : old).map((slot) => updateNext(situation, slot, 'FullStop'));
+  // Without a step, StatefulSets are missing or being deleted, which other concerns repair.
+  return steps.find((intent) => intent !== null) ?? null;
+}
+
+/** What the user must do before the full stop. Null: nothing, or none is needed. */
+export function fullStopRefusal(situation: Situation): { reason: string; message: string } | null {
+  const { observed, slots } = situation;
+  const old = oldSlots(situation);
+  if (observed.firstRelease === undefined || old.length === 0) return null;
+  const { hasNewImage, isStopAllowed } = observed.firstRelease;
+  const isAlone = [...slots.values()].filter(({ statefulSet }) => statefulSet !== null).length === 1;
+  const doomed = old.filter(losesVolumeWithPod).map(({ name }) => name);
+  const annotate = `kubectl annotate graveyarcluster ${observed.resource.name} ${FULL_STOP_ANNOTATION}=true`;
+  const steps = [
+    ...(doomed.length === 0
+      ? []
+      : [`copy the data of ${doomed.join(', ')}, whose volume goes with its pod, and delete that pod`]),
+    ...(hasNewImage ? [] : ['set spec.image.reference to an image of version 0.2.0 or later, under a new tag']),
+    ...(isStopAllowed || isAlone ? [] : [`run "${annotate}" when clients can wait until all members have restarted`]),
+  ];
+  if (steps.length === 0) return null;
+  const names = old.map(({ name }) => name).join(', ');
+  const cause = `members of the first release, 5c81a1b (${names}), cannot talk to later ones, so the operator changes no member`;
+  return { reason: 'FullStopRequired', message: `${cause}. To upgrade and keep all data: ${steps.join('; then ')}` };
+}
+
+/** Members that report their disk run a later release, whatever made their template. */
+function oldSlots({ observed, slots }: Situation): Slot[] {
+  return [...slots.values()].filter(({ name, answer }) => {
+    const isLater = answer.kind === 'member' && answer.members.some(({ disk }) => disk !== null);
+    return observed.firstRelease?.members.includes(name) === true && !isLater;
+  });
+}

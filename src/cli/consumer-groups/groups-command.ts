@@ -1,0 +1,148 @@
+/**
+ * `graveyar groups`: creates, lists, shows, changes and deletes consumer groups.
+ */
+import type { Command } from 'commander';
+import type { ConsumerGroup, NewGroup } from '../../client/index.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { delay } from '../../lib/clock.ts';
+import { eventTimeOf } from '../events/event-time.ts';
+import { addFilterFlags, filterOf } from '../events/filter-flags.ts';
+import type { FilterFlags } from '../events/filter-flags.ts';
+import { unguarded } from '../guarded-output.ts';
+import { addServerFlags, countArgument, withClient } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import { confirm } from '../stream/confirm.ts';
+import { write, writeJson } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { groupsTable, groupText } from './group-text.ts';
+import { addParkedCommands } from './parked-commands.ts';
+import { addSettingsFlags, settingsOf, throwWithFlag } from './settings-flags.ts';
+import type { SettingsFlags } from './settings-flags.ts';
+
+interface CreateFlags extends ServerFlags, FilterFlags, SettingsFlags {
+  readonly stream?: string;
+  readonly after?: number;
+  readonly fromTime?: string;
+  readonly fromEnd?: boolean;
+}
+
+interface ShowFlags extends ServerFlags {
+  readonly json?: boolean;
+  readonly watch?: boolean;
+}
+
+const HELP = `
+Examples:
+  graveyar groups create mailer --type-prefix order- --from-end
+  graveyar groups create invoices --strategy by-tag --tag-prefix customer: --after-parked hold
+  graveyar groups list
+  graveyar groups show mailer --watch
+  graveyar groups update mailer --retries 3 --time-limit 2m
+  graveyar groups parked mailer
+  graveyar groups replay mailer --before 2026-01-31T12:00:00Z
+  graveyar groups discard mailer --id 7
+  graveyar groups delete mailer
+
+graveyar consume delivers the events of a consumer group.`;
+
+/** How often `--watch` asks. */
+const WATCH_MILLIS = 1_000;
+
+/** Adds the command. */
+export function addGroupsCommand(program: Command, terminal: Terminal): void {
+  const groups = program
+    .command('groups')
+    .description('manage consumer groups and their parked events')
+    .addHelpText('after', HELP);
+  const create = groups
+    .command('create')
+    .description('create a consumer group; by default, it begins with the first event')
+    .argument('<name>')
+    .option('--stream <stream>', 'deliver the events of this stream (default: of the whole store)')
+    .option('--from-end', 'begin with new events')
+    .option('--after <number>', 'begin after this position (of a stream: revision)', countArgument)
+    .option('--from-time <time>', 'begin with the first event at or after this time (ISO 8601)');
+  addServerFlags(addSettingsFlags(addFilterFlags(create))).action((name: string, flags: CreateFlags) =>
+    withClient(flags, terminal, async (client) => {
+      await client.groups.create(name, newGroup(flags), { signal: terminal.interrupted }).catch(throwWithFlag);
+      await write(terminal.stdout, `created: ${name}\n`);
+    }),
+  );
+  addServerFlags(groups.command('list').description('list the consumer groups'))
+    .option('--json', 'print one JSON object per line')
+    .action((flags: ServerFlags & { json?: boolean }) => list(flags, terminal));
+  addServerFlags(groups.command('show').description('show a consumer group and its consumers').argument('<name>'))
+    .option('--watch', 'show it again every second')
+    .option('--json', 'print the result as JSON')
+    .action((name: string, flags: ShowFlags) => show(name, flags, terminal));
+  const update = groups.command('update').description('change the settings of a consumer group').argument('<name>');
+  addServerFlags(addSettingsFlags(update)).action((name: string, flags: ServerFlags & SettingsFlags) =>
+    withClient(flags, terminal, async (client) => {
+      const settings = settingsOf(flags);
+      if (Object.keys(settings).length === 0) throw new CommandFailure('nothing to change: see --help', EXIT.usage);
+      await client.groups.update(name, settings, { signal: terminal.interrupted }).catch(throwWithFlag);
+      await write(terminal.stdout, `updated: ${name}\n`);
+    }),
+  );
+  addServerFlags(groups.command('delete').description('delete a consumer group').argument('<name>'))
+    .option('--yes', 'do not ask for confirmation')
+    .action((name: string, flags: ServerFlags & { yes?: boolean }) => remove(name, flags, terminal));
+  addParkedCommands(groups, terminal);
+}
+
+function newGroup(flags: CreateFlags): NewGroup {
+  const { stream, after, fromTime, fromEnd } = flags;
+  const starts = [after, fromTime, fromEnd].filter((flag) => flag !== undefined);
+  if (starts.length > 1) throw new CommandFailure('use only one of --after, --from-time and --from-end', EXIT.usage);
+  const fromEvent = fromEnd === true ? 'end' : after;
+  const begin = fromTime === undefined ? fromEvent : { createdAt: eventTimeOf('--from-time', fromTime) };
+  const filter = filterOf(flags, stream);
+  const includeSystem = flags.system === true;
+  return {
+    ...(stream === undefined ? { includeSystem, ...(filter === null ? {} : { filter }) } : { stream }),
+    ...(begin === undefined ? {} : { after: begin }),
+    settings: settingsOf(flags),
+  };
+}
+
+async function list(flags: ServerFlags & { json?: boolean }, terminal: Terminal): Promise<void> {
+  await withClient(flags, terminal, async (client) => {
+    const groups: ConsumerGroup[] = [];
+    for await (const group of client.groups.list({ signal: terminal.interrupted })) {
+      if (flags.json === true) await writeJson(terminal.stdout, group);
+      else groups.push(group);
+    }
+    if (flags.json === true) return;
+    if (groups.length === 0) terminal.stderr.write('no consumer groups\n');
+    else await write(terminal.stdout, `${groupsTable(groups)}\n`);
+  });
+}
+
+async function show(name: string, flags: ShowFlags, terminal: Terminal): Promise<void> {
+  const { stdout, clock, interrupted: signal } = terminal;
+  await withClient(flags, terminal, async (client) => {
+    for (;;) {
+      const group = await client.groups.get(name, { signal });
+      if (flags.json === true) {
+        await writeJson(stdout, group);
+      } else {
+        // Clears a terminal before each table.
+        if (flags.watch === true && stdout.isTTY === true) unguarded(stdout).write('\u001b[2J\u001b[H');
+        await write(stdout, `${groupText(group)}\n`);
+      }
+      if (flags.watch !== true) return;
+      await delay(clock, WATCH_MILLIS, signal).catch(() => undefined);
+      if (signal.aborted) return;
+    }
+  });
+}
+
+async function remove(name: string, flags: ServerFlags & { yes?: boolean }, terminal: Terminal): Promise<void> {
+  await withClient(flags, terminal, async (client) => {
+    const { parked } = await client.groups.get(name, { signal: terminal.interrupted });
+    await confirm(`Delete consumer group "${name}" with ${parked} parked events?`, flags, terminal);
+    await client.groups.delete(name, { signal: terminal.interrupted });
+    await write(terminal.stdout, `deleted: ${name}\n`);
+  });
+}

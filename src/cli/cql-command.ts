@@ -1,0 +1,83 @@
+/**
+ * `graveyar cql`: prepares and checks the CQL database of a store. The settings are those of
+ * `graveyar serve --storage cql`.
+ */
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import { loadSettings } from '../config/load-settings.ts';
+import { flagOf, variableOf } from '../config/setting.ts';
+import { SETTING_KEYS, settingOf } from '../config/settings.ts';
+import type { SettingKey, Settings } from '../config/settings.ts';
+import { countArgument } from './server-address.ts';
+import { write } from './terminal.ts';
+import type { Terminal } from './terminal.ts';
+
+type CqlFlags = Partial<Record<SettingKey, string | true>> & {
+  readonly createKeyspace?: number;
+  readonly resetConsistency?: true;
+};
+
+const HELP = `
+Examples:
+  graveyar cql init --cql-contact-points 10.0.0.1:9042 --cql-datacenter dc1 --cql-keyspace graveyar --create-keyspace 3
+  graveyar cql check --cql-contact-points 10.0.0.1:9042 --cql-datacenter dc1 --cql-keyspace graveyar`;
+
+/** Adds the command. */
+export function addCqlCommand(program: Command, terminal: Terminal): void {
+  const cql = program
+    .command('cql')
+    .description('prepare and check the ScyllaDB or Cassandra database of a store')
+    .addHelpText('after', HELP);
+  const init = cql.command('init').description('create the tables of a store in a keyspace; run it once');
+  addSettings(init);
+  init.option('--create-keyspace <replicas>', 'create the keyspace too, with this many replicas', countArgument);
+  init.option('--reset-consistency', 'let the next server choose --cql-consistency anew; stop all servers first');
+  init.action((flags: CqlFlags) => initialise(flags, terminal));
+  const check = cql.command('check').description('check that servers can use the database');
+  addSettings(check);
+  check.action((flags: CqlFlags) => checkTables(flags, terminal));
+}
+
+function addSettings(command: Command): void {
+  for (const key of SETTING_KEYS) {
+    const { description, placeholder, flagless } = settingOf(key);
+    if (!key.startsWith('cql') || flagless === true) continue;
+    command.addOption(new Option(`${flagOf(key)} ${placeholder}`, `${description} (${variableOf(key)})`));
+  }
+}
+
+function settingsOf(flags: CqlFlags, { environment }: Terminal): Settings {
+  const given = Object.fromEntries(SETTING_KEYS.map((key) => [key, flags[key]]));
+  return loadSettings({ flags: { ...given, storage: 'cql' }, environment, file: null });
+}
+
+async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
+  const settings = settingsOf(flags, terminal);
+  const { useDatabase } = await import('../server/connect-database.ts');
+  const { createKeyspace, createTables } = await import('../storage/cql/driver/schema.ts');
+  const { cqlKeyspace, cqlDatacenter } = settings;
+  const replicas = flags.createKeyspace;
+  if (replicas !== undefined) {
+    await useDatabase(settings, 'system', (system) => {
+      return createKeyspace(system, cqlKeyspace ?? '', cqlDatacenter ?? '', replicas);
+    });
+  }
+  const { forgetConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
+  await useDatabase(settings, undefined, async (session) => {
+    await createTables(session);
+    if (flags.resetConsistency === true) await forgetConsistency(session);
+  });
+  await write(terminal.stdout, `the keyspace ${cqlKeyspace ?? ''} has the tables of a store\n`);
+}
+
+async function checkTables(flags: CqlFlags, terminal: Terminal): Promise<void> {
+  const settings = settingsOf(flags, terminal);
+  const { useDatabase } = await import('../server/connect-database.ts');
+  const { checkDatabase } = await import('../storage/cql/driver/check-database.ts');
+  const { checkConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
+  await useDatabase(settings, undefined, async (session) => {
+    await checkDatabase(session);
+    await checkConsistency(session);
+  });
+  await write(terminal.stdout, `servers can use the keyspace ${settings.cqlKeyspace ?? ''}\n`);
+}

@@ -1,0 +1,102 @@
+/**
+ * `graveyar read`: prints events of a stream or of the whole store.
+ */
+import type { Command } from 'commander';
+import type { Consistency, ReadTime } from '../../client/index.ts';
+import { eventTimeOf } from './event-time.ts';
+import { createEventPrinter } from './event-printer.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { addFilterFlags, filterOf } from './filter-flags.ts';
+import type { FilterFlags } from './filter-flags.ts';
+import { addServerFlags, countArgument, withClient } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import type { Terminal } from '../terminal.ts';
+
+interface ReadFlags extends ServerFlags, FilterFlags {
+  readonly all?: boolean;
+  readonly from?: number;
+  readonly fromTime?: string;
+  readonly limit?: number;
+  readonly backwards?: boolean;
+  readonly local?: boolean;
+  readonly atLeast?: number;
+  readonly json?: boolean;
+}
+
+const HELP = `
+Examples:
+  graveyar read orders-1
+  graveyar read orders-1 --backwards --limit 1
+  graveyar read --all --from 1000 --limit 10
+  graveyar read orders-1 --at-least 41     # from any member that has position 41, which append printed
+  graveyar read --all --from-time 2026-01-01T00:00:00Z --type order-placed --tag vip
+  graveyar read --all --stream-prefix orders- --json | jq .data`;
+
+/** Adds the command. */
+export function addReadCommand(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('read')
+    .description('read events of a stream or of the whole store')
+    .argument('[stream]', 'stream to read')
+    .option('--all', 'read the whole store')
+    .option('--from <number>', 'first revision (of a stream) or position (of the whole store) to read', countArgument)
+    .option('--from-time <time>', 'with --all: start at this time (ISO 8601)')
+    .option('--limit <count>', 'maximum number of events', countArgument)
+    .option('--backwards', 'read from newest to oldest')
+    .option('--local', 'read the local state of this server, which may be stale')
+    .option(
+      '--at-least <position>',
+      'read the local state of this server once it includes this position',
+      countArgument,
+    )
+    .option('--json', 'print one JSON object per line, in the format of import')
+    .addHelpText('after', HELP);
+  addServerFlags(addFilterFlags(command)).action((stream: string | undefined, flags: ReadFlags) =>
+    read(stream, flags, terminal),
+  );
+}
+
+async function read(stream: string | undefined, flags: ReadFlags, terminal: Terminal): Promise<void> {
+  if ((stream === undefined) !== (flags.all === true)) {
+    throw new CommandFailure('give either a stream or --all', EXIT.usage);
+  }
+  if (stream !== undefined && flags.fromTime !== undefined) {
+    throw new CommandFailure('--from-time cannot be combined with a stream', EXIT.usage);
+  }
+  const filter = filterOf(flags, stream);
+  if (flags.limit === 0) return;
+  const shared = {
+    direction: flags.backwards === true ? ('backwards' as const) : ('forwards' as const),
+    consistency: consistencyOf(flags),
+    signal: terminal.interrupted,
+    ...(flags.limit === undefined ? {} : { limit: flags.limit }),
+    // --timeout limits the time without data, not the whole read.
+    ...(flags.timeout === undefined ? {} : { silenceMillis: flags.timeout }),
+  };
+  const printer = createEventPrinter(terminal, flags.json === true);
+  await withClient(flags, terminal, async (client) => {
+    const events =
+      stream === undefined
+        ? client.readAll({
+            ...shared,
+            ...startOf(flags),
+            ...(filter === null ? {} : { filter }),
+            includeSystem: flags.system === true,
+          })
+        : client.readStream(stream, { ...shared, ...(flags.from === undefined ? {} : { from: flags.from }) });
+    for await (const event of events) await printer.print(event);
+  });
+}
+
+function consistencyOf({ local, atLeast }: ReadFlags): Consistency {
+  if (atLeast === undefined) return local === true ? 'local' : 'linearizable';
+  if (local === true) throw new CommandFailure('--local and --at-least cannot be combined', EXIT.usage);
+  return { atLeastPosition: atLeast };
+}
+
+function startOf({ from, fromTime }: ReadFlags): { from?: number | ReadTime } {
+  if (fromTime === undefined) return from === undefined ? {} : { from };
+  if (from !== undefined) throw new CommandFailure('--from and --from-time cannot be combined', EXIT.usage);
+  return { from: { createdAt: eventTimeOf('--from-time', fromTime) } };
+}

@@ -1,0 +1,52 @@
+/**
+ * Transactions: appends to several streams that take effect together, and their messages.
+ */
+import type { Query } from '../../domain/query/query.ts';
+import type { AppendTransactionRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { asNumber, checkList, checkOptions, checkOptionalWhole } from '../arguments.ts';
+import type { CallOptions } from '../client-options.ts';
+import { appendMessage } from './new-event.ts';
+import type { Expected, NewEvent } from './new-event.ts';
+import { queryMessage } from '../read/read-requests.ts';
+import { deletionMessage } from '../stream-metadata.ts';
+import type { StreamDeletion } from '../stream-metadata.ts';
+
+/** One stream's part of a transaction. */
+export interface TransactionPart {
+  readonly streamId: string;
+  readonly events: readonly NewEvent[];
+  readonly expectedVersion?: Expected;
+}
+
+/** Options of `GraveyarClient.transaction`. */
+export interface TransactionOptions extends CallOptions {
+  /**
+   * Fails the transaction when an event after `afterPosition` matches `query`. Without
+   * `afterPosition`, any event counts.
+   */
+  readonly condition?: { readonly query: Query; readonly afterPosition?: number };
+  /** Streams to delete in the same transaction, other than those of the parts. */
+  readonly deletions?: readonly StreamDeletion[];
+}
+
+/** Throws {@link InvalidArgumentError}. */
+export function transactionMessage(
+  parts: readonly TransactionPart[],
+  { condition, deletions = [] }: TransactionOptions,
+): AppendTransactionRequest {
+  return {
+    appends: checkList(parts, 'parts', (part, field) => {
+      checkOptions(part, field);
+      const { streamId, events, expectedVersion } = part as TransactionPart;
+      return appendMessage(streamId, events, expectedVersion, `${field}.`);
+    }),
+    condition: condition && {
+      query: queryMessage(condition.query, 'condition.query'),
+      afterPosition: checkOptionalWhole(asNumber(condition.afterPosition), 'condition.afterPosition'),
+    },
+    deletions: checkList(deletions, 'deletions', (deletion, field) => {
+      checkOptions(deletion, field);
+      return deletionMessage(deletion as StreamDeletion, `${field}.`);
+    }),
+  };
+}

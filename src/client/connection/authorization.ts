@@ -1,0 +1,52 @@
+/**
+ * The header `authorization` of a client's calls. Sends credentials only over TLS, or within this
+ * machine, unless the application accepts the risk.
+ */
+import { defined } from '../../lib/assert.ts';
+import { parseHostPort } from '../../net/host-port.ts';
+import { isThisMachine } from '../../net/proxy.ts';
+import { checkSecret, checkText, invalid } from '../arguments.ts';
+import type { ClientOptions, Credentials } from '../client-options.ts';
+import { InvalidArgumentError } from '../errors.ts';
+
+export class Authorization {
+  /** The header, or the function that returns the credentials for it. */
+  readonly #source: string | (() => Credentials | Promise<Credentials>) | null;
+  readonly #isEverywhere: boolean;
+
+  /** Throws {@link InvalidArgumentError} for credentials that cannot be sent. */
+  constructor({ credentials, tls, insecure = false }: Pick<ClientOptions, 'credentials' | 'tls' | 'insecure'>) {
+    this.#source = typeof credentials === 'object' ? headerOf(credentials) : (credentials ?? null);
+    this.#isEverywhere = insecure || tls !== undefined;
+  }
+
+  /** The header of a call to this address, `host:port`; null: none. */
+  headerFor(address: string): string | null | Promise<string> {
+    if (this.#source === null) return null;
+    if (!this.#isEverywhere && !isThisMachine(hostOf(address))) {
+      const message = `credentials: would be sent to ${address} unencrypted; use TLS, or accept it with the option insecure`;
+      throw new InvalidArgumentError(message, 'credentials', 'connections with TLS, or within this machine');
+    }
+    const source = this.#source;
+    return typeof source === 'string' ? source : Promise.resolve().then(source).then(headerOf);
+  }
+}
+
+function hostOf(address: string): string {
+  return defined(parseHostPort(address), 'an address that was checked').host;
+}
+
+function headerOf(credentials: Credentials): string {
+  if ('token' in credentials) {
+    const token = checkSecret(credentials.token, 'credentials.token');
+    // Text with a line break would be rejected with a message that contains it.
+    if (/^[\x21-\x7e]+$/.test(token)) return `Bearer ${token}`;
+    throw invalid('credentials.token', 'is not a token', 'ASCII without spaces');
+  }
+  const username = checkText(credentials.username, 'credentials.username');
+  const password = checkSecret(credentials.password, 'credentials.password');
+  if (username.includes(':')) {
+    throw invalid('credentials.username', 'has a colon', 'text without a colon');
+  }
+  return `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
+}

@@ -1,0 +1,296 @@
+/**
+ * Makes calls to the endpoint that {@link Endpoints} chooses, with deadline and abort signal, and
+ * retries unary calls when that is safe. Messages are opaque bytes here.
+ *
+ * Invariant: a call is retried only after an error that allows it
+ * ({@link GraveyarError.retryable}), and never after its deadline.
+ */
+import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
+import { ClusterService, ListMembersResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
+import type { AppendResult } from '../../domain/append.ts';
+import type { CallOptions, ClientSettings } from '../client-options.ts';
+import type { Endpoints, Purpose } from './endpoints.ts';
+import { checkOptions } from '../arguments.ts';
+import { callMetadata } from './call-metadata.ts';
+import { connectFailure, deadlinePassed } from './connect-failure.ts';
+import { errorFromCall } from '../error-from-status.ts';
+import { DeadlineExceededError, GraveyarError } from '../errors.ts';
+import { waitFor } from './pause.ts';
+import { Retries } from './retries.ts';
+import { deadlineForGrpc } from '../../wire/call-deadline.ts';
+import { NotConnected } from '../../wire/connection.ts';
+import type { Connection } from '../../wire/connection.ts';
+import { asBuffer } from '../../wire/request-reader.ts';
+import { callOnce, identity } from '../../wire/unary-call.ts';
+import { SharedAppends } from '../append/shared-appends.ts';
+
+/** Timeout of the call that lists the members. */
+const LEARN_MILLIS = 5_000;
+
+/**
+ * How long a call waits for one connection while there are other addresses. Longer than connecting
+ * takes once the name is resolved; resolving has no time limit. The attempt continues for later
+ * calls.
+ */
+const PATIENCE_MILLIS = 5_000;
+const nothing = (): void => undefined;
+
+/** An open bidirectional call. */
+export type DuplexCall = ClientDuplexStream<Buffer, Buffer>;
+
+/** A bidirectional call, and a function that converts its error. */
+export interface OpenedCall {
+  readonly call: DuplexCall;
+  readonly failed: (error: unknown) => Error;
+}
+
+/** Makes the calls of one client. */
+export class Caller {
+  readonly settings: ClientSettings;
+  readonly #endpoints: Endpoints;
+  readonly #appends: SharedAppends;
+
+  constructor(endpoints: Endpoints, settings: ClientSettings) {
+    this.#endpoints = endpoints;
+    this.settings = settings;
+    this.#appends = new SharedAppends(settings.clock);
+  }
+
+  /**
+   * Makes a unary call and returns its answer. Rejects with a GraveyarError, with the signal's
+   * reason, or with what `encode` throws.
+   */
+  unary<T>(
+    path: string,
+    encode: () => Uint8Array,
+    decode: (answer: Uint8Array) => T,
+    options: CallOptions,
+    purpose: Purpose = 'read',
+  ): Promise<T> {
+    return this.#repeat(encode, options, purpose, async (client, request, deadline, authorization) => {
+      const metadata = callMetadata(purpose === 'append' && this.#endpoints.requiresLeader, authorization);
+      return decode(await callOnce(client, path, request, metadata, this.#forGrpc(deadline), options.signal));
+    });
+  }
+
+  /**
+   * Appends to one stream; `encode` returns an AppendEventRequest. Concurrent appends share a call.
+   * Otherwise like {@link unary}.
+   */
+  append(encode: () => Uint8Array, options: CallOptions): Promise<AppendResult> {
+    return this.#repeat(encode, options, 'append', (client, request, deadline, authorization) => {
+      const { requiresLeader } = this.#endpoints;
+      const { signal } = options;
+      return this.#appends.append(client, { request, requiresLeader, authorization, deadline, signal });
+    });
+  }
+
+  async #repeat<T>(
+    encode: () => Uint8Array,
+    options: CallOptions,
+    purpose: Purpose,
+    attempt: (client: Client, request: Uint8Array, deadline: number, authorization: string | null) => Promise<T>,
+  ): Promise<T> {
+    checkOptions(options, 'options');
+    const { signal, deadlineMillis = this.settings.deadlineMillis } = options;
+    const request = encode();
+    const deadline = this.#now() + deadlineMillis;
+    let retries: Retries | null = null;
+    for (;;) {
+      signal?.throwIfAborted();
+      const connection = this.#endpoints.next(purpose);
+      const given = this.#authorizationFor(connection, deadline, signal);
+      const authorization = given instanceof Promise ? await given : given;
+      try {
+        const client = connection.ready ?? (await this.#connected(connection, deadline, signal));
+        signal?.throwIfAborted();
+        const answer = await attempt(client, request, deadline, authorization);
+        this.#answered(connection, client);
+        return answer;
+      } catch (error) {
+        signal?.throwIfAborted();
+        const failure = this.#failed(connection, error);
+        retries ??= new Retries(this.settings, deadline);
+        if (purpose === 'append' && connectFailure(error) === null) retries.reached(failure);
+        await retries.after(failure, this.mayTryAgain(failure), signal);
+      }
+    }
+  }
+
+  /**
+   * Makes a server-streaming call once, without retries, and yields its messages. Pull-based: the
+   * server buffers what is not read yet, except for a few messages. Rejects like {@link unary};
+   * ending the iteration cancels the call. A signal whose reason is a DeadlineExceededError marks
+   * the member as too slow.
+   */
+  async *stream(path: string, request: Uint8Array, options: CallOptions): AsyncGenerator<Buffer, void, undefined> {
+    checkOptions(options, 'options');
+    const { signal, deadlineMillis } = options;
+    signal?.throwIfAborted();
+    const connection = this.#endpoints.next('read');
+    const deadline = deadlineMillis === undefined ? Infinity : this.#now() + deadlineMillis;
+    const authorization = await this.#authorizationFor(connection, deadline, signal);
+    const client = connection.ready ?? (await this.#connectedOrFailed(connection, deadline, signal));
+    const limit = { deadline: this.#forGrpc(deadline) };
+    const metadata = callMetadata(false, authorization);
+    signal?.throwIfAborted();
+    const call = client.makeServerStreamRequest(path, identity, identity, asBuffer(request), metadata, limit);
+    // A cancelled call emits one more error, after the iteration has stopped listening.
+    call.on('error', nothing);
+    const cancel = (): void => {
+      call.cancel();
+    };
+    signal?.addEventListener('abort', cancel, { once: true });
+    let isAnswered = false;
+    try {
+      for await (const message of call) {
+        isAnswered = true;
+        this.#answered(connection, client);
+        yield message as Buffer;
+      }
+    } catch (error) {
+      if (!isAnswered) this.#blame(connection, signal);
+      signal?.throwIfAborted();
+      throw this.#failed(connection, error);
+    } finally {
+      signal?.removeEventListener('abort', cancel);
+      call.cancel();
+    }
+  }
+
+  /**
+   * Opens a bidirectional call to the leader, once there is a connection. `failed` converts the
+   * call's error and chooses the next endpoint. Rejects when there is no connection.
+   */
+  async duplex(path: string): Promise<OpenedCall> {
+    const connection = this.#endpoints.next('append');
+    const authorization = await this.#authorizationFor(connection, Infinity, undefined);
+    const client = connection.ready ?? (await this.#connectedOrFailed(connection, Infinity, undefined));
+    const metadata = callMetadata(this.#endpoints.requiresLeader, authorization);
+    const call = client.makeBidiStreamRequest(path, identity, identity, metadata, {});
+    call.once('data', () => {
+      this.#answered(connection, client);
+    });
+    return { call, failed: (error) => this.#failed(connection, error) };
+  }
+
+  /** Whether the same call may be retried after this error, with a chance to succeed. */
+  mayTryAgain(error: unknown): boolean {
+    return error instanceof GraveyarError && error.retryable && !this.#endpoints.givenUp;
+  }
+
+  #answered(connection: Connection, client: Client): void {
+    this.#endpoints.answered(connection);
+    if (this.#endpoints.takeLearning()) void this.#learn(connection, client);
+  }
+
+  /**
+   * Asks a member for the list of members. Never rejects: without an answer, the client keeps the
+   * addresses it has.
+   */
+  async #learn(connection: Connection, client: Client): Promise<void> {
+    const { path } = ClusterService.listMembers;
+    const deadline = this.#now() + LEARN_MILLIS;
+    try {
+      const request = new Uint8Array(0);
+      const answer = await callOnce(
+        client,
+        path,
+        request,
+        callMetadata(false, await this.#authorizationFor(connection, deadline, undefined)),
+        this.#forGrpc(deadline),
+        undefined,
+      );
+      const { members } = ListMembersResponse.decode(answer);
+      const addresses = members.map(({ clientAddress }) => clientAddress);
+      this.#endpoints.learn(addresses, connection);
+    } catch {
+      // The client asks again later.
+    }
+  }
+
+  /** Converts a failure into the caller's error, and chooses the next endpoint. */
+  #failed(connection: Connection, error: unknown): Error {
+    const failure = errorFromCall(error);
+    const reason = connectFailure(error);
+    if (reason !== null) return this.#endpoints.unreachable(connection, reason, failure);
+    // Only our own deadline can pass without any answer. Every other error came over a connection.
+    if (failure instanceof DeadlineExceededError && deadlinePassed(error)) {
+      this.#endpoints.failed(connection, failure);
+      return new DeadlineExceededError(`no answer from ${connection.address} within the deadline`, false, {
+        cause: error,
+      });
+    }
+    this.#endpoints.answered(connection);
+    this.#endpoints.failed(connection, failure);
+    return failure;
+  }
+
+  /**
+   * The gRPC client of a connection, once it is connected. Rejects with NotConnected, with
+   * DeadlineExceededError or with the signal's reason.
+   */
+  #connected(connection: Connection, deadline: number, signal: AbortSignal | undefined): Promise<Client> {
+    const left = deadline - this.#now();
+    const isLast = left <= PATIENCE_MILLIS || this.#endpoints.isOnly(connection);
+    const late = (): Error => {
+      const cause = new NotConnected(connection.pendingReason);
+      return isLast ? new DeadlineExceededError('no connection within the deadline', false, { cause }) : cause;
+    };
+    const millis = isLast ? left : PATIENCE_MILLIS;
+    return waitFor(() => this.#open(connection), this.settings.clock, millis, signal, late);
+  }
+
+  /**
+   * Opens the connection, and chooses the next endpoint if that fails. The call may have ended by
+   * then, but the next one must not try the same address again.
+   */
+  async #open(connection: Connection): Promise<Client> {
+    try {
+      return await connection.open();
+    } catch (error) {
+      this.#failed(connection, error);
+      throw error;
+    }
+  }
+
+  async #connectedOrFailed(connection: Connection, deadline: number, signal: AbortSignal | undefined): Promise<Client> {
+    try {
+      return await this.#connected(connection, deadline, signal);
+    } catch (error) {
+      this.#blame(connection, signal);
+      signal?.throwIfAborted();
+      throw this.#failed(connection, error);
+    }
+  }
+
+  /** A caller ran out of time before this member answered: another one may be faster. */
+  #blame(connection: Connection, signal: AbortSignal | undefined): void {
+    const reason: unknown = signal?.reason;
+    if (reason instanceof DeadlineExceededError) this.#endpoints.failed(connection, reason);
+  }
+
+  /**
+   * The header `authorization` for a call over this connection; null: none. Get it before the gRPC
+   * client, which may be closed or replaced meanwhile. Rejects with what the application's function
+   * throws, with DeadlineExceededError or with the signal's reason.
+   */
+  #authorizationFor(
+    { address }: Connection,
+    deadline: number,
+    signal: AbortSignal | undefined,
+  ): string | null | Promise<string> {
+    const header = this.settings.authorization?.headerFor(address) ?? null;
+    if (!(header instanceof Promise)) return header;
+    const late = (): Error => new DeadlineExceededError('no credentials within the deadline');
+    return waitFor(() => header, this.settings.clock, deadline - this.#now(), signal, late);
+  }
+
+  #forGrpc(deadline: number): number {
+    return deadlineForGrpc(this.settings.clock, deadline);
+  }
+
+  #now(): number {
+    return this.settings.clock.monotonicMillis();
+  }
+}

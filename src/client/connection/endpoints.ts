@@ -1,0 +1,270 @@
+/**
+ * The addresses of a store's members, and which one to call next. Appends go to the current address
+ * until it fails, then to the next one, round-robin; a redirect changes the current address to the
+ * leader's. Reads use all addresses in turn, except those that failed recently. Each address has
+ * one connection, opened on first use.
+ */
+import type { ChannelOptions } from '@grpc/grpc-js';
+import { limits } from '../../domain/limits.ts';
+import { defined } from '../../lib/assert.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { parseHostPort } from '../../net/host-port.ts';
+import { isThisMachine, proxyFor } from '../../net/proxy.ts';
+import { Connection } from '../../wire/connection.ts';
+import { DeadlineExceededError, GraveyarError, NotLeaderError, UnavailableError } from '../errors.ts';
+import type { OpenTls } from './open-tls.ts';
+import { Reachability } from './reachability.ts';
+
+/** How many connections are kept to leaders that are not among the configured addresses. */
+const NAMED_LEADERS_MAX = 8;
+
+/** How many discovered members are remembered. */
+const DISCOVERED_MAX = 8;
+
+/**
+ * When the members are listed after the first answer, and how often after that. A client that makes
+ * a single call never lists them.
+ */
+const FIRST_LEARN_MILLIS = 1_000;
+const LEARN_MILLIS = 60_000;
+
+/** How long reads avoid a member that failed. */
+const AVOID_MILLIS = 2_000;
+
+/**
+ * How long members are asked to forward appends, after the leader that they named could not be
+ * reached.
+ */
+const DETOUR_MILLIS = 30_000;
+
+/**
+ * How many bytes of a response stream the server may send ahead of the reader. The HTTP/2 default
+ * of 64 KiB would be slow.
+ */
+const FLOW_CONTROL_WINDOW = 2 * 1024 * 1024;
+
+const CHANNEL_OPTIONS: ChannelOptions = {
+  'grpc.max_receive_message_length': limits.requestBytes,
+  'grpc.max_send_message_length': limits.requestBytes,
+  'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW,
+  // Together they detect a host that vanished silently, about when the others have elected a new
+  // leader.
+  'grpc.keepalive_time_ms': 1_000,
+  'grpc.keepalive_timeout_ms': 1_500,
+  // The caller decides about retries, because it knows which calls are safe to repeat.
+  'grpc.enable_retries': 0,
+  'grpc.enable_channelz': 0,
+  'grpc.service_config_disable_resolution': 1,
+  // Each client owns its connections and closes them.
+  'grpc.use_local_subchannel_pool': 1,
+};
+
+/** What a call needs: the leader for an append, any member for a read. */
+export type Purpose = 'append' | 'read';
+
+/** Options of all connections of a client. */
+export interface EndpointOptions {
+  /** Closed with the connections. Null: they are not encrypted. */
+  readonly tls: OpenTls | null;
+  readonly clock: Clock;
+  /** See {@link ClientOptions}. */
+  readonly connectMillis: number;
+  readonly discover: boolean;
+  readonly useProxy: boolean;
+}
+
+/** The connections of one client. */
+export class Endpoints {
+  readonly #addresses: readonly string[];
+  readonly #tls: OpenTls | null;
+  readonly #clock: Clock;
+  readonly #connections = new Map<string, Connection>();
+  readonly #reachability: Reachability;
+  /** Until when reads avoid an address. */
+  readonly #avoidedUntil = new Map<string, number>();
+  /** Discovered addresses of other members, tried when the configured ones fail. */
+  #learned: readonly string[] = [];
+  /** When to list the members next; null before the first answer. */
+  #learnAt: number | null = null;
+  readonly #discover: boolean;
+  readonly #useProxy: boolean;
+  #current: string;
+  #turn = 0;
+  #detourUntil = -Infinity;
+  #closed = false;
+
+  /** `addresses`: at least one, as `host:port`. */
+  constructor(addresses: readonly string[], { tls, clock, connectMillis, discover, useProxy }: EndpointOptions) {
+    this.#discover = discover;
+    this.#useProxy = useProxy;
+    this.#addresses = addresses;
+    this.#current = defined(addresses[0], 'an address');
+    this.#tls = tls;
+    this.#clock = clock;
+    this.#reachability = new Reachability(clock, connectMillis);
+  }
+
+  /** The connection for the next call. Throws CLOSED after {@link close}. */
+  next(purpose: Purpose): Connection {
+    if (this.#closed) throw new GraveyarError('CLOSED', 'the client is closed', false);
+    return this.#connection(purpose === 'append' ? this.#current : this.#reader());
+  }
+
+  /**
+   * Whether there is no other address to try. For a leader that was named in a redirect, there is:
+   * the configured one.
+   */
+  isOnly({ address }: Connection): boolean {
+    return [...this.#addresses, ...this.#learned].every((other) => other === address);
+  }
+
+  /**
+   * Whether a follower should refuse an append. False while the leader is unreachable from here:
+   * then followers should forward appends.
+   */
+  get requiresLeader(): boolean {
+    return this.#clock.monotonicMillis() >= this.#detourUntil;
+  }
+
+  /** Whether to stop retrying: no address was ever reached within the time limit for that. */
+  get givenUp(): boolean {
+    return this.#reachability.givenUp;
+  }
+
+  /** Records that the member answered. */
+  answered({ address }: Connection): void {
+    this.#reachability.reached(address);
+  }
+
+  /** Whether it is time to list the members. Returns true once for each time. */
+  takeLearning(): boolean {
+    if (!this.#discover) return false;
+    const now = this.#clock.monotonicMillis();
+    if (this.#learnAt !== null && now < this.#learnAt) return false;
+    const due = this.#learnAt !== null;
+    this.#learnAt = now + (due ? LEARN_MILLIS : FIRST_LEARN_MILLIS);
+    return due;
+  }
+
+  /**
+   * Stores the client addresses of the members, as the cluster reported them over this connection.
+   * Ignores addresses like `127.0.0.1:4000` and `[::]:4000`, unless the connection uses one of the
+   * addresses: behind a tunnel or on another machine, they lead to another store.
+   */
+  learn(addresses: readonly string[], { address: used }: Connection): void {
+    const isSameMachine = addresses.includes(used);
+    const others = addresses.filter(
+      (address) => isAddress(address) && (isSameMachine || !isLocal(address)) && !this.#addresses.includes(address),
+    );
+    this.#learned = others.slice(0, DISCOVERED_MAX);
+  }
+
+  /**
+   * Records that a connection failed for `reason`, and chooses the next address. Returns `failure`
+   * with a message that names the unreachable addresses.
+   */
+  unreachable(connection: Connection, reason: string, failure: Error): Error {
+    const { address } = connection;
+    const late = failure instanceof DeadlineExceededError;
+    if (late) {
+      this.#reachability.late(address, reason);
+      this.failed(connection, failure);
+    } else this.#reachability.failed(address, reason);
+    const message = this.#reachability.message;
+    const options = { cause: failure.cause };
+    if (late) {
+      return new DeadlineExceededError(`no answer within the deadline: ${message}`, false, options);
+    }
+    // It may be unreachable only from here. Forget it until the cluster names it again.
+    this.#learned = this.#learned.filter((other) => other !== address);
+    const unreachable = new UnavailableError('UNAVAILABLE', message, options);
+    this.failed(connection, unreachable);
+    return unreachable;
+  }
+
+  /**
+   * Records a failed call and chooses the next address, unless another call has chosen one already.
+   */
+  failed({ address }: Connection, error: Error): void {
+    const now = this.#clock.monotonicMillis();
+    if (isNoReader(error)) this.#avoidedUntil.set(address, now + AVOID_MILLIS);
+    if (!(error instanceof UnavailableError) || address !== this.#current) return;
+    const named = error instanceof NotLeaderError ? error.endpoint : null;
+    // A local address of another machine would lead to another store.
+    const leader = named !== null && isAddress(named) && (isLocal(address) || !isLocal(named)) ? named : null;
+    const isLeaderUnreachable = error.code === 'UNAVAILABLE' && !this.#addresses.includes(this.#current);
+    if (isLeaderUnreachable || leader !== named) this.#detourUntil = now + DETOUR_MILLIS;
+    this.#current = leader ?? this.#following();
+    this.#forgetNamedLeaders();
+  }
+
+  /** Closes the connections. Open calls fail. */
+  close(): void {
+    this.#closed = true;
+    for (const connection of this.#connections.values()) connection.close();
+    this.#connections.clear();
+    this.#tls?.close();
+  }
+
+  #connection(address: string): Connection {
+    let connection = this.#connections.get(address);
+    if (connection === undefined) {
+      const place = defined(parseHostPort(address), 'an address that was checked');
+      connection = new Connection(place, {
+        tls: this.#tls,
+        clock: this.#clock,
+        channel: CHANNEL_OPTIONS,
+        proxy: this.#useProxy ? proxyFor(place, process.env) : null,
+      });
+      this.#connections.set(address, connection);
+    }
+    return connection;
+  }
+
+  #reader(): string {
+    const now = this.#clock.monotonicMillis();
+    const isUsable = (address: string): boolean => (this.#avoidedUntil.get(address) ?? -Infinity) <= now;
+    for (let tried = 0; tried < this.#addresses.length; tried++) {
+      const address = this.#turnOf(this.#addresses);
+      if (isUsable(address)) return address;
+    }
+    // All configured addresses failed recently.
+    return this.#turnOf([...this.#learned.filter(isUsable), ...this.#addresses]);
+  }
+
+  #turnOf(addresses: readonly string[]): string {
+    return defined(addresses[this.#turn++ % addresses.length], 'an address');
+  }
+
+  #following(): string {
+    const all = [...this.#addresses, ...this.#learned];
+    return defined(all[(all.indexOf(this.#current) + 1) % all.length], 'an address');
+  }
+
+  #forgetNamedLeaders(): void {
+    for (const [address, connection] of this.#connections) {
+      if (this.#connections.size <= this.#addresses.length + NAMED_LEADERS_MAX) return;
+      if (address === this.#current || this.#addresses.includes(address)) continue;
+      connection.release();
+      this.#connections.delete(address);
+      this.#avoidedUntil.delete(address);
+    }
+  }
+}
+
+function isAddress(text: string): boolean {
+  return parseHostPort(text) !== null;
+}
+
+function isLocal(address: string): boolean {
+  return isThisMachine(parseHostPort(address)?.host ?? '');
+}
+
+/**
+ * Whether reads should avoid the member for a while: it did not answer (in time), or knows no
+ * leader.
+ */
+function isNoReader(error: Error): boolean {
+  if (error instanceof NotLeaderError) return error.leaderId === null;
+  return error instanceof UnavailableError || error instanceof DeadlineExceededError;
+}

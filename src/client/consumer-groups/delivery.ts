@@ -1,0 +1,129 @@
+/**
+ * An event that a consumer group has delivered, and the messages that deliver it.
+ */
+import { RequestReader } from '../../wire/request-reader.ts';
+import { GROUP_RANGES } from '../../domain/consumer-group.ts';
+import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { checkObject, checkWord, invalid } from '../arguments.ts';
+import { RecordedEvent, readEvent } from '../read/recorded-event.ts';
+
+/** What happens to an event that was not handled. */
+export type Refusal =
+  /** It is delivered again, after an hour at most. Default: the consumer group's growing delay. */
+  | { readonly action: 'retry'; readonly delayMillis?: number; readonly reason?: string }
+  /** It is set aside until it is replayed or discarded. */
+  | { readonly action: 'park'; readonly reason?: string }
+  /** It counts as handled. */
+  | { readonly action: 'skip'; readonly reason?: string };
+
+/** What settles deliveries: the connection that delivered them. */
+export interface Settler {
+  /** Aborted when the connection ends with unsettled deliveries. */
+  readonly signal: AbortSignal;
+  acknowledge(delivery: Delivery): void;
+  refuse(delivery: Delivery, refusal: Refusal): void;
+}
+
+/** An event to handle. Settle it once: acknowledge or refuse it. */
+export class Delivery {
+  readonly event: RecordedEvent;
+  /** How often the event was delivered, including this time. */
+  readonly attempt: number;
+  /** Identifies it in its connection. */
+  readonly id: number;
+  readonly #settler: Settler;
+
+  constructor(event: RecordedEvent, attempt: number, id: number, settler: Settler) {
+    this.event = event;
+    this.attempt = attempt;
+    this.id = id;
+    this.#settler = settler;
+  }
+
+  /**
+   * Aborted when this consumer has lost its connection, for example because the leader or the
+   * settings have changed. The event is then delivered again, and later events of its stream may
+   * follow. A slow handler should stop.
+   */
+  get signal(): AbortSignal {
+    return this.#settler.signal;
+  }
+
+  /**
+   * The event was handled. Has no effect when the connection is lost: another consumer may get the
+   * event again.
+   */
+  acknowledge(): void {
+    this.#settler.acknowledge(this);
+  }
+
+  /**
+   * The event was not handled. An invalid refusal throws InvalidArgumentError and settles nothing.
+   */
+  refuse(refusal: Refusal): void {
+    checkRefusal(refusal);
+    this.#settler.refuse(this, refusal);
+  }
+}
+
+/** Accepts any string as the reason and any number as the delay: both come from error handlers. */
+function checkRefusal(refusal: unknown): void {
+  checkObject(refusal, 'refusal');
+  const { action, reason = '', delayMillis = 0 } = refusal as Record<string, unknown>;
+  checkWord(action, ['retry', 'park', 'skip'], 'refusal.action');
+  if (typeof reason !== 'string') throw invalid('refusal.reason', 'is not text', 'text');
+  if (typeof delayMillis !== 'number') throw invalid('refusal.delayMillis', 'is not a number', 'milliseconds');
+}
+
+/** Field 2, length-delimited: the deliveries of a ConsumeResponse. */
+const DELIVERIES_TAG = 18;
+
+/** Decodes the deliveries of a ConsumeResponse; null for any other message. */
+export function decodeDeliveries(message: Uint8Array, settler: Settler): Delivery[] | null {
+  if (message[0] !== DELIVERIES_TAG) return null;
+  const reader = new RequestReader(message);
+  reader.uint32();
+  const end = reader.uint32() + reader.pos;
+  const deliveries: Delivery[] = [];
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 10) deliveries.push(readDelivery(reader, reader.uint32() + reader.pos, settler));
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
+    else reader.skip(tag & 7, tag >>> 3);
+  }
+  return deliveries;
+}
+
+function readDelivery(reader: RequestReader, end: number, settler: Settler): Delivery {
+  let event: RecordedEvent | null = null;
+  let id = 0;
+  let attempt = 0;
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 10) event = readEvent(reader, reader.uint32() + reader.pos);
+    else if (tag === 16) id = reader.safeInteger();
+    else if (tag === 24) attempt = reader.uint32();
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
+    else reader.skip(tag & 7, tag >>> 3);
+  }
+  return new Delivery(event ?? new RecordedEvent(), attempt, id, settler);
+}
+
+/** A reason has at most 1,024 bytes: a character takes up to three of them. */
+const REASON_LENGTH = 340;
+
+/** The message of a refusal. */
+export function refusalMessage(delivery: number, refusal: Refusal): RefusalMessage {
+  const reason = (refusal.reason ?? '').slice(0, REASON_LENGTH).toWellFormed();
+  return { delivery, action: actionOf(refusal), reason };
+}
+
+function actionOf(refusal: Refusal): RefusalMessage['action'] {
+  if (refusal.action === 'park') return { $case: 'park', park: {} };
+  if (refusal.action === 'skip') return { $case: 'skip', skip: {} };
+  const { delayMillis } = refusal;
+  if (delayMillis === undefined || Number.isNaN(delayMillis)) return undefined;
+  // Delays are computed, with jitter and powers. An error here would end the consumer.
+  const retryAfterMillis = Math.min(Math.max(0, Math.ceil(delayMillis)), GROUP_RANGES.longestRetryMillis.max);
+  return { $case: 'retryAfterMillis', retryAfterMillis };
+}

@@ -1,0 +1,137 @@
+/**
+ * Converts consumer groups to and from their messages.
+ */
+import { randomUUID } from 'node:crypto';
+import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
+import type { GroupNumbers, GroupSettings, GroupStats, StallReason } from '../../domain/consumer-group.ts';
+import type { Filter } from '../../domain/query/filter.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { CreateGroupRequest } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import type {
+  ConsumerGroup as GroupMessage,
+  GroupSettings as SettingsMessage,
+} from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import type { Filter as FilterMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { filterOf } from '../../wire/filter.ts';
+import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../wire/group-words.ts';
+import { checkKeys, checkOptionalWhole, checkText, checkWord, invalid } from '../arguments.ts';
+import { checkStore, filterMessage, timeMessage } from '../read/read-requests.ts';
+import type { ReadTime } from '../read/read-requests.ts';
+import { checkSource } from '../read/subscription-requests.ts';
+
+/** What a consumer group delivers: one stream, or the whole store with an optional filter. */
+export type GroupSource =
+  | { readonly stream: string }
+  | {
+      readonly filter?: Filter;
+      /** Also delivers events of system streams, whose ids begin with `$`. Default: false. */
+      readonly includeSystem?: boolean;
+    };
+
+/** What a consumer group delivers, and where it begins. */
+export type NewGroup = GroupSource & {
+  /**
+   * Begins after this position (of a stream: revision); `end`: with new events only; a time: with
+   * the first event created then or later. Default: the first event.
+   */
+  readonly after?: number | 'end' | ReadTime;
+  /** The store that `after` belongs to. Default: any. */
+  readonly store?: StoreIdentity;
+  /** Settings that differ from the defaults. */
+  readonly settings?: Partial<GroupSettings>;
+};
+
+/** A consumer group and its state. */
+export interface ConsumerGroup extends GroupStats {
+  readonly name: string;
+  readonly source: GroupSource;
+  readonly settings: GroupSettings;
+  /** In the order in which they joined. */
+  readonly consumers: readonly { readonly name: string; readonly inFlight: number }[];
+  /** Every event up to this position (of a stream: revision) is settled; null: none. */
+  readonly settledUntil: number | null;
+}
+
+/**
+ * Encodes a CreateGroupRequest. Every attempt sends the same id, so a retry creates nothing twice.
+ */
+export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
+  checkSource(group, ['after', 'store', 'settings'], 'group');
+  checkStore(group.store);
+  return CreateGroupRequest.encode({
+    name: checkText(name, 'name'),
+    source: sourceMessage(group),
+    start: startMessage(group.after),
+    store: group.store,
+    settings: settingsMessage(group.settings ?? {}),
+    id: randomUUID(),
+  }).finish();
+}
+
+/** The message of settings. Those that are missing are not set. Throws InvalidArgumentError. */
+export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessage {
+  checkKeys(settings, ['strategy', 'parkedPolicy', 'tagPrefix', ...GROUP_NUMBERS], 'settings');
+  const { strategy, parkedPolicy, tagPrefix } = settings;
+  const numbers = GROUP_NUMBERS.map((name) => [name, checkNumber(settings[name], name)] as const);
+  return {
+    ...Object.fromEntries(numbers),
+    strategy: strategy === undefined ? 0 : STRATEGIES[checkWord(strategy, wordsOf(STRATEGIES), 'settings.strategy')],
+    parkedPolicy:
+      parkedPolicy === undefined
+        ? 0
+        : PARKED_POLICIES[checkWord(parkedPolicy, wordsOf(PARKED_POLICIES), 'settings.parkedPolicy')],
+    tagPrefix: tagPrefix === undefined ? undefined : checkText(tagPrefix, 'settings.tagPrefix'),
+  };
+}
+
+/** Decodes a consumer group. */
+export function groupOf(message: GroupMessage): ConsumerGroup {
+  const { source, settings, settledUntil, consumers, stall, ...rest } = message;
+  const { kind } = source ?? {};
+  const { filter, includeSystem = false } = kind?.$case === 'all' ? kind.all : {};
+  const all = { includeSystem, ...(filter === undefined ? {} : { filter: knownFilter(filter) }) };
+  return {
+    ...rest,
+    source: kind?.$case === 'streamId' ? { stream: kind.streamId } : all,
+    settings: settingsOf(settings),
+    settledUntil: settledUntil ?? null,
+    consumers,
+    stall: stall === undefined ? null : { reason: stall.reason as StallReason, message: stall.message },
+  };
+}
+
+/** The server checks the range, but the message has only 32 bits for a number. */
+function checkNumber(value: unknown, name: keyof GroupNumbers): number | undefined {
+  const number = checkOptionalWhole(value, `settings.${name}`);
+  if (number === undefined || number < 2 ** 32) return number;
+  throw invalid(`settings.${name}`, `is ${number}`, `${GROUP_RANGES[name].min} to ${GROUP_RANGES[name].max}`);
+}
+
+function sourceMessage(group: GroupSource): CreateGroupRequest['source'] {
+  if ('stream' in group) return { kind: { $case: 'streamId', streamId: checkText(group.stream, 'stream') } };
+  const { filter, includeSystem = false } = group;
+  return { kind: { $case: 'all', all: { filter: filterMessage(filter), includeSystem } } };
+}
+
+function startMessage(after: NewGroup['after']): CreateGroupRequest['start'] {
+  if (after === undefined) return undefined;
+  if (after === 'end') return { $case: 'end', end: {} };
+  if (typeof after === 'object') return { $case: 'fromTime', fromTime: timeMessage(after, 'after') };
+  return { $case: 'after', after: checkOptionalWhole(after, 'after') ?? 0 };
+}
+
+function settingsOf(message: SettingsMessage | undefined): GroupSettings {
+  const { strategy, parkedPolicy, tagPrefix = '', ...numbers } = message ?? { strategy: 0, parkedPolicy: 0 };
+  return {
+    ...(numbers as Omit<GroupSettings, 'strategy' | 'parkedPolicy' | 'tagPrefix'>),
+    strategy: wordOf(STRATEGIES, strategy) ?? 'ordered',
+    parkedPolicy: wordOf(PARKED_POLICIES, parkedPolicy) ?? 'continue',
+    tagPrefix,
+  };
+}
+
+function knownFilter(message: FilterMessage): Filter {
+  const filter = filterOf(message);
+  if (filter === null) throw invalid('filter', 'is of a kind that this version does not know', 'a newer client');
+  return filter;
+}

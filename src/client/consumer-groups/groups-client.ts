@@ -1,0 +1,119 @@
+/**
+ * Creates, changes and observes consumer groups.
+ */
+import type { GroupSettings } from '../../domain/consumer-group.ts';
+import {
+  ConsumerGroupsService,
+  DeleteGroupRequest,
+  GetGroupRequest,
+  GetGroupResponse,
+  ListParkedRequest,
+  ListParkedResponse,
+  ReplayParkedRequest,
+  ReplayParkedResponse,
+  ListGroupsRequest,
+  ListGroupsResponse,
+  UpdateGroupRequest,
+} from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { checkText } from '../arguments.ts';
+import type { Caller } from '../connection/caller.ts';
+import type { CallOptions } from '../client-options.ts';
+import { GraveyarError } from '../errors.ts';
+import { timeLeft } from '../connection/time-left.ts';
+import { encodeCreateGroup, groupOf, settingsMessage } from './group-messages.ts';
+import type { ConsumerGroup, NewGroup } from './group-messages.ts';
+import { parkedEventOf, selectionMessage } from './parked-events.ts';
+import type { ParkedEvent, ParkedSelection } from './parked-events.ts';
+
+const nothing = (): void => undefined;
+
+export class GroupsClient {
+  readonly #caller: Caller;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  /** Creates a consumer group. Rejects with GroupExistsError when its name is taken. */
+  create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array => encodeCreateGroup(name, group);
+    return this.#caller.unary(ConsumerGroupsService.createGroup.path, request, nothing, options, 'append');
+  }
+
+  /** Changes the given settings. If any of them changes, consumers connect again by themselves. */
+  update(name: string, settings: Partial<GroupSettings>, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array =>
+      UpdateGroupRequest.encode({ name: checkText(name, 'name'), settings: settingsMessage(settings) }).finish();
+    return this.#caller.unary(ConsumerGroupsService.updateGroup.path, request, nothing, options, 'append');
+  }
+
+  /** Deletes a consumer group and its parked events. Succeeds when there is none. */
+  delete(name: string, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array => DeleteGroupRequest.encode({ name: checkText(name, 'name') }).finish();
+    return this.#caller.unary(ConsumerGroupsService.deleteGroup.path, request, nothing, options, 'append');
+  }
+
+  /** A consumer group with its consumers and its lag. Rejects with GroupNotFoundError. */
+  get(name: string, options: CallOptions = {}): Promise<ConsumerGroup> {
+    const request = (): Uint8Array => GetGroupRequest.encode({ name: checkText(name, 'name') }).finish();
+    const read = (answer: Uint8Array): ConsumerGroup => {
+      const { group } = GetGroupResponse.decode(answer);
+      if (group === undefined) throw new GraveyarError('INTERNAL', 'the answer has no consumer group', false);
+      return groupOf(group);
+    };
+    return this.#caller.unary(ConsumerGroupsService.getGroup.path, request, read, options, 'append');
+  }
+
+  /** All consumer groups, sorted by name. Fetches the next page when it is needed. */
+  async *list(options: CallOptions = {}): AsyncGenerator<ConsumerGroup, void, undefined> {
+    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
+    const { path } = ConsumerGroupsService.listGroups;
+    for (let after = '', more = true; more;) {
+      const request = (): Uint8Array => ListGroupsRequest.encode({ pageSize: 0, after }).finish();
+      const read = (answer: Uint8Array): ListGroupsResponse => ListGroupsResponse.decode(answer);
+      const page = await this.#caller.unary(path, request, read, { ...options, ...left() }, 'append');
+      yield* page.groups.map(groupOf);
+      after = page.groups.at(-1)?.name ?? '';
+      ({ more } = page);
+    }
+  }
+
+  /**
+   * Parked events, in the order in which they were parked. Fetches the next page when it is needed.
+   */
+  async *parked(group: string, options: CallOptions = {}): AsyncGenerator<ParkedEvent, void, undefined> {
+    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
+    const { path } = ConsumerGroupsService.listParked;
+    let after: number | undefined;
+    for (let more = true; more;) {
+      const request = (): Uint8Array =>
+        ListParkedRequest.encode({ group: checkText(group, 'group'), pageSize: 0, after }).finish();
+      const read = (answer: Uint8Array): ListParkedResponse => ListParkedResponse.decode(answer);
+      const page = await this.#caller.unary(path, request, read, { ...options, ...left() }, 'append');
+      yield* page.events.map(parkedEventOf);
+      after = page.events.at(-1)?.id;
+      ({ more } = page);
+    }
+  }
+
+  /** Delivers parked events again. Resolves to their number. */
+  replay(group: string, selection: ParkedSelection = {}, options: CallOptions = {}): Promise<number> {
+    return this.#unpark(ConsumerGroupsService.replayParked.path, group, selection, options);
+  }
+
+  /** Discards parked events: they count as handled. Resolves to their number. */
+  discard(group: string, selection: ParkedSelection = {}, options: CallOptions = {}): Promise<number> {
+    return this.#unpark(ConsumerGroupsService.discardParked.path, group, selection, options);
+  }
+
+  /** The requests to replay and to discard are alike. */
+  async #unpark(path: string, group: string, selection: ParkedSelection, options: CallOptions): Promise<number> {
+    const selected = selectionMessage(selection);
+    // The server cannot tell an empty list from a missing one, and would select all.
+    if (selection.ids?.length === 0) return 0;
+    const request = (): Uint8Array =>
+      ReplayParkedRequest.encode({ group: checkText(group, 'group'), selection: selected }).finish();
+    const read = (answer: Uint8Array): number => ReplayParkedResponse.decode(answer).count;
+    return this.#caller.unary(path, request, read, options, 'append');
+  }
+}

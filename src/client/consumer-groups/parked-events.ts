@@ -1,0 +1,58 @@
+/**
+ * Parked events of a consumer group, as the SDK shows them.
+ */
+import type {
+  ParkedEvent as ParkedMessage,
+  ParkedSelection as SelectionMessage,
+} from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { RecordedEvent as RecordedMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { RequestReader } from '../../wire/request-reader.ts';
+import { checkKeys, checkList, checkWhole, invalid } from '../arguments.ts';
+import { timeMessage } from '../read/read-requests.ts';
+import type { ReadTime } from '../read/read-requests.ts';
+import { readEvent } from '../read/recorded-event.ts';
+import type { RecordedEvent } from '../read/recorded-event.ts';
+
+/** A parked event. */
+export interface ParkedEvent {
+  /** Identifies it among the parked events of its consumer group. */
+  readonly id: number;
+  /** Null: it was deleted or truncated, or has expired. */
+  readonly event: RecordedEvent | null;
+  /** How often it was delivered. */
+  readonly attempts: number;
+  /** Why it was parked. */
+  readonly reason: string;
+  readonly parkedAt: Date;
+}
+
+/** Which parked events to replay or discard. Default: all. */
+export interface ParkedSelection {
+  /** An empty list selects none. */
+  readonly ids?: readonly number[];
+  /** Those that were parked before this time. */
+  readonly before?: ReadTime;
+}
+
+/** Decodes a parked event. */
+export function parkedEventOf({ event, parkedAt, ...rest }: ParkedMessage): ParkedEvent {
+  return { ...rest, event: event === undefined ? null : eventOf(event), parkedAt: new Date(parkedAt / 1000) };
+}
+
+/** The message of a selection. Throws InvalidArgumentError. */
+export function selectionMessage(selection: ParkedSelection): SelectionMessage {
+  checkKeys(selection, ['ids', 'before'], 'selection');
+  const [unset] = Object.entries(selection).find(([, value]) => value === undefined) ?? [];
+  // An undefined variable must not select all events by accident.
+  if (unset !== undefined) throw invalid(`selection.${unset}`, 'is undefined', 'a value, or omitting the key');
+  const { ids = [], before } = selection;
+  return {
+    ids: checkList(ids, 'selection.ids', (id, field) => checkWhole(id, field)),
+    before: before === undefined ? undefined : timeMessage(before, 'selection.before'),
+  };
+}
+
+function eventOf(message: RecordedMessage): RecordedEvent {
+  const bytes = RecordedMessage.encode(message).finish();
+  return readEvent(new RequestReader(bytes), bytes.length);
+}

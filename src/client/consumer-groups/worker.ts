@@ -1,0 +1,187 @@
+/**
+ * Handles the events of a consumer group with a function: acknowledges an event when the function
+ * returns, and refuses it when the function throws.
+ */
+import { inspect } from 'node:util';
+import { CREDITS_MAX } from '../../domain/consumer-group.ts';
+import { keepProcessAlive } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
+import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
+import type { Caller } from '../connection/caller.ts';
+import type { RecordedEvent } from '../read/recorded-event.ts';
+import { Deliveries } from './deliveries.ts';
+import type { DeliveriesOptions } from './deliveries.ts';
+import type { Delivery, Refusal } from './delivery.ts';
+
+/** Handles one event. `delivery` has the number of the attempt. */
+export type Handler = (event: RecordedEvent, delivery: Delivery) => unknown;
+
+/** Options of {@link GraveyarClient.consume}. */
+export interface ConsumeOptions extends Omit<DeliveriesOptions, 'window'> {
+  /**
+   * How many events are handled at the same time. With the strategy `ordered`, these are of
+   * different streams. Default: 10.
+   */
+  readonly concurrency?: number;
+  /**
+   * Aborting it stops the worker: it takes no more events, finishes those that it is handling, and
+   * leaves the consumer group.
+   */
+  readonly signal?: AbortSignal;
+  /**
+   * What happens to an event whose handler threw. By default, and if this function throws or
+   * returns nothing, the event is retried after a growing delay. An invalid refusal stops the
+   * worker with InvalidArgumentError.
+   */
+  readonly onError?: (error: unknown, delivery: Delivery) => Refusal | undefined | Promise<Refusal | undefined>;
+  /**
+   * How long a handler may run. After that, its event is refused as if it had thrown, and may be
+   * delivered again while it still runs. Default: no limit. Then no other consumer gets the event,
+   * even if the handler never returns.
+   */
+  readonly handlerMillisMax?: number;
+}
+
+/** Numbers since the start of a worker. */
+export interface WorkerMetrics {
+  /** Events whose handler returned. */
+  handled: number;
+  /** Events whose handler threw. */
+  failed: number;
+  /** Deliveries of events that were delivered before. */
+  repeated: number;
+  /** Events that are being handled now. */
+  running: number;
+}
+
+const CONCURRENCY = 10;
+
+export class Worker {
+  /**
+   * Resolves when the worker was stopped and has left the consumer group. Rejects with an error
+   * that a retry does not change, for example GroupNotFoundError.
+   */
+  readonly finished: Promise<void>;
+  readonly metrics: WorkerMetrics = { handled: 0, failed: 0, repeated: 0, running: 0 };
+  readonly #handler: Handler;
+  readonly #options: ConsumeOptions;
+  readonly #clock: Clock;
+  /** Null: an argument is invalid. */
+  #deliveries: Deliveries | null = null;
+  /** The error that stopped the worker, if any. */
+  #failure: Error | null = null;
+  /** Called when a handler has ended. */
+  #ended: (() => void) | null = null;
+
+  constructor(caller: Caller, group: string, handler: Handler, options: ConsumeOptions) {
+    this.#handler = handler;
+    this.#options = options;
+    this.#clock = caller.settings.clock;
+    this.finished = this.#run(caller, group);
+  }
+
+  /** Whether the worker belongs to the consumer group now. */
+  get isConnected(): boolean {
+    return this.#deliveries?.isConnected ?? false;
+  }
+
+  /** Stops the worker like its signal. Resolves when it has left the consumer group. */
+  async stop(): Promise<void> {
+    this.#deliveries?.stop();
+    await this.finished;
+  }
+
+  async #run(caller: Caller, group: string): Promise<void> {
+    checkArguments(this.#handler, this.#options);
+    const { signal, concurrency = CONCURRENCY } = this.#options;
+    // The next events arrive while the first ones are handled.
+    const deliveries = new Deliveries(caller, group, { ...this.#options, window: 2 * concurrency });
+    this.#deliveries = deliveries;
+    const release = keepProcessAlive();
+    const stop = (): void => {
+      deliveries.stop();
+    };
+    signal?.addEventListener('abort', stop, { once: true });
+    if (signal?.aborted === true) stop();
+    try {
+      for (;;) {
+        const next = deliveries.take() ?? (await deliveries.next());
+        if (next === null) break;
+        void this.#handle(next);
+        if (this.metrics.running >= concurrency) await this.#until(concurrency - 1);
+      }
+    } finally {
+      await this.#until(0);
+      await deliveries.close();
+      signal?.removeEventListener('abort', stop);
+      release();
+    }
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Never rejects. */
+  async #handle(delivery: Delivery): Promise<void> {
+    const { metrics } = this;
+    metrics.running += 1;
+    if (delivery.attempt > 1) metrics.repeated += 1;
+    try {
+      await this.#callHandler(delivery);
+      metrics.handled += 1;
+      delivery.acknowledge();
+    } catch (error) {
+      metrics.failed += 1;
+      await this.#refuse(delivery, error);
+    }
+    metrics.running -= 1;
+    this.#ended?.();
+  }
+
+  #callHandler(delivery: Delivery): unknown {
+    const { handlerMillisMax: limit } = this.#options;
+    if (limit === undefined) return this.#handler(delivery.event, delivery);
+    const late = (): Error => new Error(`the handler did not return within ${limit} ms`);
+    const never = new AbortController().signal;
+    return withDeadline(this.#clock, limit, never, late, async () => {
+      await this.#handler(delivery.event, delivery);
+    });
+  }
+
+  /** Never rejects. */
+  async #refuse(delivery: Delivery, error: unknown): Promise<void> {
+    const { onError } = this.#options;
+    const chosen = await (async () => onError?.(error, delivery))().catch(() => undefined);
+    const refusal = chosen ?? { action: 'retry' };
+    try {
+      delivery.refuse({ ...refusal, reason: refusal.reason ?? reasonOf(error) });
+    } catch (invalid) {
+      this.#failure ??= invalid as Error;
+      this.#deliveries?.stop();
+    }
+  }
+
+  /** Resolves when at most `count` events are being handled. */
+  async #until(count: number): Promise<void> {
+    while (this.metrics.running > count) {
+      await new Promise<void>((resolve) => {
+        this.#ended = resolve;
+      });
+    }
+    this.#ended = null;
+  }
+}
+
+function checkArguments(handler: Handler, options: ConsumeOptions): void {
+  checkFunction(handler, 'handler');
+  checkOptions(options, 'options');
+  const { concurrency = CONCURRENCY } = options;
+  checkWhole(concurrency, 'concurrency', 1, CREDITS_MAX / 2);
+  checkOptionalWhole(options.handlerMillisMax, 'handlerMillisMax', 1);
+  if (options.onError !== undefined) checkFunction(options.onError, 'onError');
+}
+
+/** A handler may throw anything, even an object that cannot be converted to text. */
+function reasonOf(thrown: unknown): string {
+  const message: unknown = thrown instanceof Error ? thrown.message : thrown;
+  return typeof message === 'string' ? message : inspect(message);
+}

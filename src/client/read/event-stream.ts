@@ -1,0 +1,88 @@
+/**
+ * A read as a stream: yields events one by one or in batches, and resumes after the last event when
+ * a member fails.
+ */
+import { Backoff } from '../../lib/flow/backoff.ts';
+import { checkMillis, checkOptions } from '../arguments.ts';
+import type { Caller } from '../connection/caller.ts';
+import { decodeEvents } from './recorded-event.ts';
+import type { RecordedEvent } from './recorded-event.ts';
+import { requestedPause } from '../connection/retries.ts';
+import { ReadTimer } from './read-limits.ts';
+import type { ReadLimits } from './read-limits.ts';
+import { pause } from '../connection/pause.ts';
+
+/** Progress of a read. */
+export interface ReadProgress {
+  /** The last event that was read; null before the first. */
+  readonly last: RecordedEvent | null;
+  readonly count: number;
+}
+
+/** Builds the request that continues a read from `progress`; null when the read is complete. */
+export type ReadRequest = (progress: ReadProgress) => Uint8Array | null;
+
+/** The events of a read. Iterate it once; ending the iteration ends the read. */
+export class EventStream implements AsyncIterable<RecordedEvent> {
+  readonly #caller: Caller;
+  readonly #path: string;
+  readonly #request: ReadRequest;
+  readonly #limits: ReadLimits;
+
+  constructor(caller: Caller, path: string, request: ReadRequest, limits: ReadLimits) {
+    this.#caller = caller;
+    this.#path = path;
+    this.#request = request;
+    this.#limits = limits;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<RecordedEvent, void, undefined> {
+    for await (const batch of this.batches()) yield* batch;
+  }
+
+  /**
+   * The events in the batches in which they arrive: faster than one by one for many events. Never
+   * yields an empty batch.
+   */
+  async *batches(): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
+    const { settings } = this.#caller;
+    checkOptions(this.#limits, 'options');
+    checkMillis(this.#limits.silenceMillis, 'silenceMillis');
+    const time = new ReadTimer(settings, this.#limits);
+    const { signal } = time;
+    const backoff = new Backoff(settings.backoff);
+    let last: RecordedEvent | null = null;
+    let count = 0;
+    try {
+      for (;;) {
+        const request = this.#request({ last, count });
+        if (request === null) return;
+        try {
+          for await (const message of this.#caller.stream(this.#path, request, { signal })) {
+            time.answered();
+            const events = decodeEvents(message);
+            last = events.at(-1) ?? last;
+            count += events.length;
+            backoff.reset();
+            yield events;
+            time.waitsAgain();
+          }
+          return;
+        } catch (error) {
+          const millis = Math.max(requestedPause(error), backoff.next());
+          if (!this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis)) throw error;
+          await pause(settings.clock, millis, signal);
+        }
+      }
+    } finally {
+      time.end();
+    }
+  }
+
+  /** Collects all events in memory. Only for small reads. */
+  async toArray(): Promise<RecordedEvent[]> {
+    const events: RecordedEvent[] = [];
+    for await (const batch of this.batches()) events.push(...batch);
+    return events;
+  }
+}

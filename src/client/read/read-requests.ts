@@ -1,0 +1,236 @@
+/**
+ * The options of reads, and their request messages. A request can continue an interrupted read.
+ */
+import type { Filter } from '../../domain/query/filter.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { Direction, ReadAllRequest, ReadStreamRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
+import type {
+  Filter as FilterMessage,
+  ReadConsistency as ConsistencyMessage,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
+import {
+  asArray,
+  asNumber,
+  checkBoolean,
+  checkList,
+  checkObject,
+  checkOptionalWhole,
+  checkSpelling,
+  checkText,
+  checkWhole,
+  checkWord,
+  invalid,
+} from '../arguments.ts';
+import type { ReadProgress, ReadRequest } from './event-stream.ts';
+import type { ReadLimits } from './read-limits.ts';
+
+/**
+ * How fresh a read must be. `linearizable` (default): it sees everything that was acknowledged
+ * before it. `atLeastPosition`: the member first applies the log up to that position. `local`:
+ * whatever the member has applied.
+ */
+export type Consistency = 'linearizable' | 'local' | { readonly atLeastPosition: number };
+
+/** Options of every read. The deadline covers the whole read, to its last event. */
+export interface ReadOptions extends ReadLimits {
+  /** Default: forwards, from oldest to newest. */
+  readonly direction?: 'forwards' | 'backwards';
+  /** Maximum number of events; 0 returns none. Default: no limit. */
+  readonly limit?: number;
+  readonly consistency?: Consistency;
+  /**
+   * The store in which `from` was recorded. Another store answers with StoreChangedError. Default:
+   * any.
+   */
+  readonly store?: StoreIdentity;
+}
+
+/** Options of reading one stream. */
+export interface ReadStreamOptions extends ReadOptions {
+  /**
+   * The first revision to read. Default: the stream's first event (forwards) or last one
+   * (backwards). Beyond the end, a forwards read is empty; with `store`, it fails with
+   * BeyondEndError.
+   */
+  readonly from?: number;
+}
+
+/** A point in time. `createdAt` has the precision of events: microseconds since the epoch. */
+export type ReadTime = Date | { readonly createdAt: number };
+
+/** Options of reading the whole store. */
+export interface ReadAllOptions extends ReadOptions {
+  /**
+   * The first position to read, or a point in time. Default: the store's first event (forwards) or
+   * last one (backwards).
+   */
+  readonly from?: number | ReadTime;
+  /** Default: every event. */
+  readonly filter?: Filter;
+  /** Also returns events of system streams, such as `$users`. Default: false. */
+  readonly includeSystem?: boolean;
+}
+
+/** Builds the ReadStreamRequest messages of a read. */
+export function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequest {
+  return (progress) => {
+    checkReadOptions(options);
+    const first = asNumber(options.from);
+    checkFrom(first, options);
+    const limit = remaining(options, progress);
+    const fromRevision = continued(options, progress.last?.revision) ?? first;
+    if (limit === null || isDone(fromRevision)) return null;
+    return ReadStreamRequest.encode({
+      streamId: checkText(streamId, 'streamId'),
+      direction: directionOf(options),
+      fromRevision,
+      limit,
+      consistency: consistencyMessage(options.consistency),
+      store: options.store,
+    }).finish();
+  };
+}
+
+/** Builds the ReadAllRequest messages of a read. */
+export function readAllRequests(options: ReadAllOptions): ReadRequest {
+  return (progress) => {
+    checkReadOptions(options);
+    if (typeof options.from === 'object') checkTime(options.from, 'from');
+    else checkFrom(options.from, options);
+    const limit = remaining(options, progress);
+    const from = continued(options, progress.last?.position) ?? options.from;
+    if (limit === null || isDone(from)) return null;
+    return ReadAllRequest.encode({
+      direction: directionOf(options),
+      from: fromMessage(from),
+      limit,
+      filter: filterMessage(options.filter),
+      consistency: consistencyMessage(options.consistency),
+      store: options.store,
+      includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
+    }).finish();
+  };
+}
+
+function checkReadOptions({ direction, limit, store }: ReadOptions): void {
+  checkWord(direction ?? 'forwards', ['forwards', 'backwards'], 'direction');
+  if (limit !== Infinity) checkOptionalWhole(asNumber(limit), 'limit');
+  checkStore(store);
+}
+
+/** Backwards, the page after the first event begins at -1. */
+function checkFrom(from: number | undefined, { direction }: ReadOptions): void {
+  if (direction !== 'backwards' || !isDone(from)) checkOptionalWhole(from, 'from');
+}
+
+function checkTime(time: ReadTime, field: string): void {
+  if (!(time instanceof Date)) {
+    checkObject(time, field);
+    checkWhole(time.createdAt, `${field}.createdAt`);
+  } else if (Number.isNaN(time.getTime())) {
+    throw invalid(field, 'is an invalid date', 'a position from 0 or a time');
+  }
+}
+
+/** Converts a time to its message. Throws InvalidArgumentError. */
+export function timeMessage(time: ReadTime, field: string): { seconds: number; nanos: number } {
+  checkTime(time, field);
+  const micros = time instanceof Date ? time.getTime() * 1000 : time.createdAt;
+  const seconds = Math.floor(micros / 1_000_000);
+  return { seconds, nanos: (micros - seconds * 1_000_000) * 1000 };
+}
+
+/** Validates a store identity; undefined is allowed. Throws InvalidArgumentError. */
+export function checkStore(store: StoreIdentity | undefined): void {
+  if (store === undefined) return;
+  checkObject(store, 'store');
+  checkText(store.clusterId, 'store.clusterId');
+  checkText(store.lineage, 'store.lineage');
+}
+
+/** A backwards read is complete after the first event. */
+function isDone(from: number | ReadTime | undefined): boolean {
+  return from === -1;
+}
+
+function continued({ direction }: ReadOptions, last: number | undefined): number | undefined {
+  if (last === undefined) return undefined;
+  return direction === 'backwards' ? last - 1 : last + 1;
+}
+
+/** The rest of the limit: 0 means no limit, null means that the read is complete. */
+function remaining({ limit }: ReadOptions, { count }: ReadProgress): number | null {
+  if (limit === undefined || limit === Infinity) return 0;
+  return limit > count ? limit - count : null;
+}
+
+function directionOf({ direction }: ReadOptions): Direction {
+  return direction === 'backwards' ? Direction.DIRECTION_BACKWARDS : Direction.DIRECTION_FORWARDS;
+}
+
+function fromMessage(from: number | ReadTime | undefined): ReadAllRequest['from'] {
+  if (from === undefined) return undefined;
+  if (typeof from === 'number') return { $case: 'fromPosition', fromPosition: from };
+  return { $case: 'fromTime', fromTime: timeMessage(from, 'from') };
+}
+
+const FILTER_KINDS = ['stream-prefix', 'type-prefix', 'type-regex', 'stream-regex', 'query'] as const;
+
+/**
+ * Converts a filter to its message. Throws InvalidArgumentError: an unknown filter must not match
+ * everything.
+ */
+export function filterMessage(filter: Filter | null | undefined): FilterMessage | undefined {
+  if (filter === undefined || filter === null) return undefined;
+  checkObject(filter, 'filter');
+  switch (checkWord(filter.kind, FILTER_KINDS, 'filter.kind')) {
+    case 'stream-prefix':
+      return { kind: { $case: 'streamPrefix', streamPrefix: textOf(filter, 'prefix') } };
+    case 'type-prefix':
+      return { kind: { $case: 'typePrefix', typePrefix: textOf(filter, 'prefix') } };
+    case 'type-regex':
+      return { kind: { $case: 'typeRegex', typeRegex: textOf(filter, 'pattern') } };
+    case 'stream-regex':
+      return { kind: { $case: 'streamRegex', streamRegex: textOf(filter, 'pattern') } };
+    case 'query':
+      return { kind: { $case: 'query', query: queryMessage((filter as { query?: unknown }).query, 'filter.query') } };
+  }
+}
+
+function textOf(filter: object, key: 'prefix' | 'pattern'): string {
+  return checkText((filter as Partial<Record<typeof key, unknown>>)[key], `filter.${key}`);
+}
+
+/** Converts a query to its message. `field` is its path in errors. Throws InvalidArgumentError. */
+export function queryMessage(query: unknown, field: string): { items: { types: string[]; tags: string[] }[] } {
+  checkObject(query, field);
+  const { items } = query as { items?: unknown };
+  return {
+    items: checkList(items, `${field}.items`, (item, path) => {
+      checkSpelling(item, { types: /type/iu, tags: /tag/iu }, path);
+      const { types = [], tags = [] } = item as { types?: unknown; tags?: unknown };
+      return {
+        types: checkList(asArray(types), `${path}.types`, checkText),
+        tags: checkList(asArray(tags), `${path}.tags`, checkText),
+      };
+    }),
+  };
+}
+
+/** Converts a consistency to its message. Throws InvalidArgumentError. */
+export function consistencyMessage(consistency: Consistency | undefined): ConsistencyMessage | undefined {
+  switch (consistency) {
+    case undefined:
+      return undefined;
+    case 'linearizable':
+      return { kind: { $case: 'linearizable', linearizable: {} } };
+    case 'local':
+      return { kind: { $case: 'local', local: {} } };
+    default: {
+      if (typeof consistency !== 'object') checkWord(consistency, ['linearizable', 'local'], 'consistency');
+      checkObject(consistency, 'consistency');
+      const atLeastPosition = checkWhole(asNumber(consistency.atLeastPosition), 'consistency.atLeastPosition');
+      return { kind: { $case: 'atLeastPosition', atLeastPosition } };
+    }
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Decodes stored events by hand. The generated code converts every number through a bigint and a
+ * string and copies all data, which would cost more than the rest of a read. A test compares both.
+ */
+import type { RecordedEvent as RecordedEventFields } from '../../domain/event.ts';
+import { RequestReader } from '../../wire/request-reader.ts';
+
+const noBytes = new Uint8Array(0);
+const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+/**
+ * An event that was read. `data` and `metadata` are views into the message that contained them:
+ * copy what you keep for long.
+ */
+export class RecordedEvent implements RecordedEventFields {
+  id = '';
+  type = '';
+  data: Uint8Array = noBytes;
+  contentType = '';
+  metadata: Uint8Array = noBytes;
+  tags: readonly string[] = [];
+  streamId = '';
+  /** Its place in its stream, from 0. */
+  revision = 0;
+  /** Its place in the whole store, from 0. */
+  position = 0;
+  /** Microseconds since the epoch, by the leader's clock. */
+  createdAt = 0;
+  /** The event was erased: it has no data, metadata, content type and tags. */
+  erased = false;
+
+  /** When the event was appended, to the millisecond. */
+  get created(): Date {
+    return new Date(this.createdAt / 1000);
+  }
+
+  /** The data as text. Throws TypeError when it is not valid UTF-8. */
+  text(): string {
+    return textDecoder.decode(this.data);
+  }
+
+  /**
+   * The data parsed as JSON; undefined when there is none. Throws SyntaxError when it is not JSON.
+   */
+  json(): unknown {
+    return this.data.length === 0 ? undefined : this.#parse(this.data, 'data');
+  }
+
+  /**
+   * The metadata parsed as JSON; undefined when there is none. Throws SyntaxError when it is not
+   * JSON.
+   */
+  metadataJson(): unknown {
+    return this.metadata.length === 0 ? undefined : this.#parse(this.metadata, 'metadata');
+  }
+
+  #parse(bytes: Uint8Array, what: string): unknown {
+    try {
+      return JSON.parse(textDecoder.decode(bytes));
+    } catch (error) {
+      const type = what === 'data' && this.contentType !== '' ? ` (${this.contentType})` : '';
+      const place = `event ${this.revision} of "${this.streamId}"`;
+      throw new SyntaxError(`the ${what} of ${place} is not JSON${type}`, { cause: error });
+    }
+  }
+}
+
+/** Decodes the events of a serialized ReadResponse (field 1, repeated). */
+export function decodeEvents(message: Uint8Array): RecordedEvent[] {
+  const reader = new RequestReader(message);
+  return readEvents(reader, reader.len);
+}
+
+/** Likewise for a nested message that ends at `end`. */
+export function readEvents(reader: RequestReader, end: number): RecordedEvent[] {
+  const events: RecordedEvent[] = [];
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 10) events.push(readEvent(reader, reader.uint32() + reader.pos));
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
+    else reader.skip(tag & 7, tag >>> 3);
+  }
+  return events;
+}
+
+/** Decodes one event that ends at `end`. */
+export function readEvent(reader: RequestReader, end: number): RecordedEvent {
+  const event = new RecordedEvent();
+  let tags: string[] | null = null;
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 10) event.id = reader.string();
+    else if (tag === 18) event.type = reader.name();
+    else if (tag === 26) event.data = reader.bytes();
+    else if (tag === 34) event.contentType = reader.name();
+    else if (tag === 42) event.metadata = reader.bytes();
+    else if (tag === 50) (tags ??= []).push(reader.name());
+    else if (tag === 58) event.streamId = reader.name();
+    else if (tag === 64) event.revision = reader.safeInteger();
+    else if (tag === 72) event.position = reader.safeInteger();
+    else if (tag === 80) event.createdAt = reader.safeInteger();
+    else if (tag === 88) event.erased = reader.bool();
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
+    else reader.skip(tag & 7, tag >>> 3);
+  }
+  if (tags !== null) event.tags = tags;
+  return event;
+}

@@ -1,0 +1,158 @@
+/**
+ * Subscriptions that resume by themselves when a member fails, without gap or duplicate.
+ *
+ * Invariant: `#target` always starts after what the consumer has received.
+ *
+ * The server's part of the guarantee is in src/pipeline/subscribe/subscription.ts.
+ */
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { backoffMillis } from '../../lib/flow/backoff.ts';
+import { randomFraction } from '../../lib/random.ts';
+import { checkObject, checkOptions } from '../arguments.ts';
+import type { Caller } from '../connection/caller.ts';
+import { OverloadedError } from '../errors.ts';
+import { pause } from '../connection/pause.ts';
+import { checkStore } from './read-requests.ts';
+import type { RecordedEvent } from './recorded-event.ts';
+import { requestedPause } from '../connection/retries.ts';
+import { decodeSubscriptionMessage, encodeSubscribe } from './subscription-requests.ts';
+import type { SubscriptionMessage, SubscriptionTarget } from './subscription-requests.ts';
+
+/**
+ * Multiplies the longest pause while the server is overloaded. A subscription may have to wait
+ * until another one ends, and thousands that keep asking would take the server's time.
+ */
+const OVERLOADED_FACTOR = 10;
+
+/** Options of a subscription. */
+export interface SubscribeOptions {
+  /** Aborting it ends the subscription: the iteration rejects with the signal's reason. */
+  readonly signal?: AbortSignal;
+  /**
+   * The store in which `after` was recorded. With another store, the subscription ends with
+   * StoreChangedError. Default: any.
+   */
+  readonly store?: StoreIdentity;
+}
+
+/** Finds the revision of a stream's last event at or before a position; null when there is none. */
+export type RevisionAt = (
+  streamId: string,
+  position: number,
+  signal: AbortSignal | undefined,
+) => Promise<number | null>;
+
+/** A subscription. Iterate it once, by events or by messages; ending the iteration ends it. */
+export class Subscription implements AsyncIterable<RecordedEvent> {
+  readonly #caller: Caller;
+  readonly #path: string;
+  readonly #revisionAt: RevisionAt;
+  readonly #options: SubscribeOptions;
+  #target: SubscriptionTarget;
+  /**
+   * The store in which the subscription began; null before it is known. It never resumes in another
+   * one.
+   */
+  #store: StoreIdentity | null;
+  /** The position in the last message that had one; undefined before the first. */
+  #position: number | null | undefined = undefined;
+
+  constructor(
+    caller: Caller,
+    path: string,
+    target: SubscriptionTarget,
+    revisionAt: RevisionAt,
+    options: SubscribeOptions,
+  ) {
+    this.#caller = caller;
+    this.#path = path;
+    this.#target = target;
+    this.#revisionAt = revisionAt;
+    this.#options = options;
+    // Invalid options are reported when iteration starts.
+    this.#store = (options as SubscribeOptions | null)?.store ?? null;
+  }
+
+  /**
+   * The store that the events belong to; null before the first answer. Save it with each position
+   * that must survive a restart.
+   */
+  get store(): StoreIdentity | null {
+    return this.#store;
+  }
+
+  /** Yields events only. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<RecordedEvent, void, undefined> {
+    for await (const message of this.messages()) {
+      if (message.kind === 'events') yield* message.events;
+    }
+  }
+
+  /** Yields every message of the subscription. */
+  async *messages(): AsyncGenerator<SubscriptionMessage, void, undefined> {
+    checkOptions(this.#options, 'options');
+    const { signal } = this.#options;
+    const options = signal === undefined ? {} : { signal };
+    checkObject(this.#target, 'target');
+    checkStore(this.#store ?? undefined);
+    const { clock, backoff: usual } = this.#caller.settings;
+    const overloaded = { ...usual, longest: usual.longest * OVERLOADED_FACTOR };
+    for (let failures = 1; ; failures++) {
+      let failure: unknown = null;
+      try {
+        await this.#resolveEnd();
+        const request = encodeSubscribe(this.#target, this.#store);
+        for await (const bytes of this.#caller.stream(this.#path, request, options)) {
+          const message = decodeSubscriptionMessage(bytes);
+          if (message === null) continue;
+          if (message.kind === 'confirmed') this.#store ??= message.store;
+          yield message;
+          this.#advance(message);
+          // An overloaded server may confirm a subscription and then fail it.
+          if (message.kind !== 'confirmed') failures = 1;
+        }
+      } catch (error) {
+        if (!this.#caller.mayTryAgain(error)) throw error;
+        failure = error;
+      }
+      const millis = backoffMillis(failure instanceof OverloadedError ? overloaded : usual, failures, randomFraction());
+      await pause(clock, Math.max(requestedPause(failure), millis), signal);
+    }
+  }
+
+  #advance(message: SubscriptionMessage): void {
+    if (message.kind === 'confirmed') {
+      const { nextPosition } = message;
+      if (nextPosition !== null) this.#position ??= nextPosition === 0 ? null : nextPosition - 1;
+      return;
+    }
+    if (message.kind === 'events') {
+      const last = message.events.at(-1);
+      if (last === undefined) return;
+      this.#target = { ...this.#target, after: 'stream' in this.#target ? last.revision : last.position };
+      return;
+    }
+    this.#position = message.position;
+    if ('stream' in this.#target || message.position === null) return;
+    this.#target = { ...this.#target, after: message.position };
+  }
+
+  /**
+   * Replaces the start `end` after an interruption: "new events" refers to the time when the
+   * subscription began, so it resumes from the position of that time.
+   */
+  async #resolveEnd(): Promise<void> {
+    const target = this.#target;
+    if (target.after !== 'end' || this.#position === undefined) return;
+    const position = this.#position;
+    let after = position;
+    if ('stream' in target && position !== null)
+      after = await this.#revisionAt(target.stream, position, this.#options.signal);
+    this.#target = startingAfter(target, after);
+  }
+}
+
+function startingAfter(target: SubscriptionTarget, after: number | null): SubscriptionTarget {
+  if (after !== null) return { ...target, after };
+  return Object.fromEntries(Object.entries(target).filter(([name]) => name !== 'after'));
+}

@@ -1,0 +1,34 @@
+/**
+ * Decides on the leader whether the members can take another erasure. A member keeps every erasure
+ * in memory until it has carried it out, so the slowest member limits the cluster.
+ *
+ * Only the leader refuses, before the erasure is in the log: members must apply every committed
+ * erasure, or their reads would differ. The limit is approximate, because erasures in flight, and
+ * those applied since the last report of a member, are not counted. Members that are down do not
+ * count, nor do quarantined ones: damage may keep them from erasing until they are replaced.
+ */
+import { StoreError } from '../../domain/errors.ts';
+import type { MemberReports } from '../membership/member-report.ts';
+import type { RaftDriver } from '../driver/raft-driver.ts';
+import { memberIds } from '../membership/configuration.ts';
+
+export interface ErasureAdmissionParts {
+  readonly driver: RaftDriver;
+  readonly reports: Pick<MemberReports, 'of'>;
+}
+
+/** Why this leader must not accept another erasure now; null: it may. */
+export function refuseErasure({ driver, reports }: ErasureAdmissionParts): StoreError<'OVERLOADED'> | null {
+  const { members, confState } = driver.configuration;
+  for (const id of memberIds(confState)) {
+    const report = reports.of(id);
+    const { bytes, limit } = report?.erasures ?? { bytes: 0, limit: 1 };
+    if (bytes < limit || report?.quarantine != null) continue;
+    if (id !== driver.id && !driver.isActive(id, driver.status().progress)) continue;
+    const name = members.find((member) => member.id === id)?.name ?? String(id);
+    const reason = `the erasures that member ${name} has not carried out yet take ${bytes} bytes of memory, and the limit is ${limit}`;
+    const details = { queue: `erasures that member ${name} has not carried out, in bytes`, limit };
+    return new StoreError('OVERLOADED', `${reason}; nothing was erased: try again later`, details);
+  }
+  return null;
+}

@@ -1,0 +1,84 @@
+/**
+ * Decides whether to delay committed entries and apply them as one batch, because a write to the
+ * state has a high fixed cost. Must not know what entries contain.
+ *
+ * Nothing is gathered while a read or subscription needs the current state. A leader also stops for
+ * a while after each read, because its clients often read what they have just appended.
+ */
+import type { Clock } from '../../../lib/clock.ts';
+import { StateType } from '../../../raft/ready.ts';
+
+/** How long a leader applies without delay after a reader. */
+export const AFTER_READER_MILLIS = 1_000;
+
+export class Gathering {
+  readonly #clock: Clock;
+  readonly #millis: number;
+  readonly #role: () => StateType;
+  #holders = 0;
+  #readAt = -Infinity;
+  #appliedAt = -Infinity;
+  /** Set during a wait. */
+  #stop: (() => void) | null = null;
+
+  /** `millis`: the longest wait; 0: entries never wait. */
+  constructor(clock: Clock, millis: number, role: () => StateType) {
+    this.#clock = clock;
+    this.#millis = millis;
+    this.#role = role;
+  }
+
+  /** Whether entries may wait now. A leader applies the first entry after a pause at once. */
+  get isAllowed(): boolean {
+    if (this.#millis === 0 || this.#holders > 0) return false;
+    if (!this.isLeading) return this.#role() === StateType.Follower;
+    const now = this.#clock.monotonicMillis();
+    return now - this.#appliedAt < this.#millis && now - this.#readAt >= AFTER_READER_MILLIS;
+  }
+
+  get isLeading(): boolean {
+    return this.#role() === StateType.Leader;
+  }
+
+  get isWaiting(): boolean {
+    return this.#stop !== null;
+  }
+
+  /** Resolves after the longest wait, or at {@link stop}. */
+  wait(): Promise<void> {
+    return new Promise((resolve) => {
+      const stop = (): void => {
+        cancel();
+        this.#stop = null;
+        resolve();
+      };
+      const cancel = this.#clock.setTimer(this.#millis, stop);
+      this.#stop = stop;
+    });
+  }
+
+  /** Ends the wait, if there is one. */
+  stop(): void {
+    this.#stop?.();
+  }
+
+  /** Forbids gathering until the returned function is called. Call that only once. */
+  hold(): () => void {
+    this.#holders += 1;
+    this.stop();
+    return () => {
+      this.#holders -= 1;
+    };
+  }
+
+  /** Records that a reader needs the state. */
+  recordRead(): void {
+    this.#readAt = this.#clock.monotonicMillis();
+    if (this.isLeading) this.stop();
+  }
+
+  /** Records that entries were applied. */
+  recordApply(): void {
+    this.#appliedAt = this.#clock.monotonicMillis();
+  }
+}

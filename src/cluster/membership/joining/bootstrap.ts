@@ -1,0 +1,104 @@
+/**
+ * Bootstraps a cluster. One member creates the first configuration as a snapshot at index 1 and
+ * installs it. It sends that to the other first members like any snapshot.
+ *
+ * Invariant: a member creates at most one cluster, however often it is asked.
+ */
+import { membershipRefused, StoreError } from '../../../domain/errors.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import { withDeadline } from '../../../lib/flow/deadline.ts';
+import type { Snapshot } from '../../../raft/messages.ts';
+import type { EventState } from '../../../storage/state/event-state.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
+import type { RaftDriver } from '../../driver/raft-driver.ts';
+import type { Leadership } from '../../leadership/leadership.ts';
+import type { Beginning } from '../../../ports/replicated-node.ts';
+import { encodeSnapshotFacts } from '../configuration.ts';
+import type { MemberInfo } from '../member.ts';
+
+/** Term of the first snapshot. The first leader of any cluster has a higher one. */
+const FIRST_TERM = 1;
+/** How long the first write of a cluster may take. */
+const CREATION_MILLIS = 30_000;
+
+export interface BootstrapParts {
+  readonly self: MemberInfo;
+  readonly beginning: Beginning;
+  readonly driver: RaftDriver;
+  readonly leadership: Leadership;
+  readonly state: EventState;
+  /** Returns a key that no cluster has. */
+  readonly newClusterKey: () => string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Ends all waits. */
+  readonly signal: AbortSignal;
+}
+
+export class Bootstrap {
+  readonly #parts: BootstrapParts;
+  #demanded: { readonly clusterId: string; readonly done: Promise<void> } | null = null;
+
+  constructor(parts: BootstrapParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Creates the cluster with these members, all voters. Resolves when that is durable here. Only
+   * one of the members may do this.
+   */
+  async create(clusterId: string, members: readonly MemberInfo[]): Promise<void> {
+    const { driver, leadership, state, newClusterKey, logger, signal } = this.#parts;
+    const byId = members.toSorted((a, b) => a.id - b.id);
+    driver.bootstrap(firstSnapshot(clusterId, newClusterKey(), byId, state.tail().nextPosition));
+    await leadership.until(() => (driver.configuration.clusterId === null ? null : true), signal);
+    logger.info('cluster created', { clusterId, members: byId.map(({ name }) => name) });
+  }
+
+  /**
+   * Creates a cluster with this member alone, as {@link ClusterAdmin.bootstrap} says. The request
+   * contains the member's id, so that it cannot apply to a replaced disk: an empty disk gets a new
+   * id, and refuses.
+   */
+  async createOnDemand(clusterId: string, memberId: number, signal: AbortSignal): Promise<void> {
+    const expired = (): StoreError => {
+      const reason = `the cluster was not created within ${CREATION_MILLIS} ms, and may be created later`;
+      return new StoreError('OUTCOME_UNKNOWN', reason, { reason });
+    };
+    const create = (): Promise<void> => this.#createOnce(clusterId, memberId);
+    await withDeadline(this.#parts.clock, CREATION_MILLIS, signal, expired, create);
+  }
+
+  async #createOnce(clusterId: string, memberId: number): Promise<void> {
+    const { self, beginning, driver } = this.#parts;
+    if (memberId !== self.id) throw membershipRefused(`this is member ${self.id}, not ${memberId}`);
+    const own = driver.configuration.clusterId ?? this.#demanded?.clusterId ?? null;
+    if (own !== null && own !== clusterId) throw membershipRefused(`this member belongs to another cluster, ${own}`);
+    if (own === null) {
+      if (beginning.kind !== 'wait')
+        throw membershipRefused('this member was not started to wait for a cluster (--wait-for-cluster)');
+      // A leader has contacted this member, and is about to send its configuration.
+      const isBeingAdded = driver.leaderId !== 0 || driver.term > FIRST_TERM;
+      if (isBeingAdded) throw membershipRefused('a cluster is about to add this member');
+      this.#demanded = { clusterId, done: this.create(clusterId, [self]) };
+    }
+    await this.#demanded?.done;
+  }
+}
+
+/** `members` are sorted by id; `nextPosition` is the position of the next event. */
+function firstSnapshot(clusterId: string, key: string, members: readonly MemberInfo[], nextPosition: number): Snapshot {
+  const voters = members.map(({ id }) => id);
+  return {
+    index: 1,
+    term: FIRST_TERM,
+    confState: { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
+    data: encodeSnapshotFacts({
+      clusterId,
+      lineage: clusterId,
+      secrets: { key, invitations: [] },
+      members,
+      nextPosition,
+    }),
+  };
+}

@@ -1,0 +1,152 @@
+/**
+ * Opens connections to other members and greets them. Offers the cluster's key to a member that
+ * does not have it yet. Must not know what is sent afterwards.
+ */
+import type { ClusterCredentials } from '../membership/cluster-secrets.ts';
+import type { Peer, TransportSelf } from '../transport.ts';
+import { isStoreError, StoreError } from '../../domain/errors.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { TlsSource } from '../../net/tls/tls-source.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
+import { dialTcp } from '../../net/dial.ts';
+import { parseHostPort } from '../../net/host-port.ts';
+import type { HostPort } from '../../net/host-port.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
+import type { GuestRequest, GuestResponse, Purpose } from '../../wire/gen/graveyar/raft/v1/peer.ts';
+import { FrameConnection } from './frames/frame-connection.ts';
+import { FIRST_RELEASE_ADVICE, FrameError, HttpError } from './frames/frame.ts';
+import { greet, WithoutCluster } from './handshake/greeting.ts';
+import { answerToGuest } from './guest-requests.ts';
+import { GUEST_PAYLOAD_MAX, HANDSHAKE_MILLIS } from './limits.ts';
+import { secureOutgoing } from './handshake/secure-socket.ts';
+
+export interface ConnectorOptions {
+  /** Null: connections are not encrypted. */
+  readonly tls: TlsSource | null;
+  /** Connects without TLS to members that do not use it yet. Default false. */
+  readonly tlsOptional?: boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+type Request = NonNullable<GuestRequest['request']>;
+type Response = NonNullable<GuestResponse['response']>;
+
+export class Connector {
+  readonly #options: ConnectorOptions;
+  /**
+   * Members that have proved that they know the key, and have stored it. They never lose it, so a
+   * process in their place that does not have it is another one.
+   */
+  readonly #proven = new Set<number>();
+  readonly #warnings: RepeatedWarnings;
+
+  constructor(options: ConnectorOptions) {
+    this.#options = options;
+    this.#warnings = new RepeatedWarnings(options.logger, options.clock);
+  }
+
+  /**
+   * Opens a connection for `purpose` to the member `peer`, which has accepted the greeting. The
+   * caller closes it. Rejects with a StoreError that says why the member refuses, with another
+   * error when it cannot be reached, and with the signal's reason.
+   */
+  async connect(self: TransportSelf, peer: Peer, purpose: Purpose, signal: AbortSignal): Promise<FrameConnection> {
+    try {
+      return await this.#greet(self, peer, purpose, signal);
+    } catch (error) {
+      // Offer the key only to members in the configuration, and only at the address that the
+      // cluster knows.
+      const { credentials, introduction } = self;
+      if (!(error instanceof WithoutCluster) || credentials === null) throw error;
+      if (!introduction.knownIds.includes(peer.id) || this.#proven.has(peer.id)) throw error;
+      await this.#adopt(credentials, peer, signal);
+      return this.#greet(self, peer, purpose, signal);
+    }
+  }
+
+  /** Sends one request to a process that may not be a member. Rejects like {@link connect}. */
+  async ask<K extends Response['$case']>(
+    address: string,
+    request: Extract<Request, { readonly $case: K }>,
+    signal: AbortSignal,
+  ): Promise<Extract<Response, { readonly $case: K }>> {
+    const connection = await this.#open(address, signal);
+    try {
+      const response = await answerToGuest(connection, request, this.#options.clock, signal);
+      if (response?.$case !== request.$case) throw refused(`the answer does not match the request (${request.$case})`);
+      return response as Extract<Response, { readonly $case: K }>;
+    } catch (error) {
+      throw explain(error);
+    } finally {
+      connection.close(new Error('the request is answered'));
+    }
+  }
+
+  async #greet(self: TransportSelf, peer: Peer, purpose: Purpose, signal: AbortSignal): Promise<FrameConnection> {
+    const connection = await this.#open(peer.address, signal);
+    try {
+      const expired = (): Error => new Error(`no answer to the greeting within ${HANDSHAKE_MILLIS} ms`);
+      const { keyIsProvisional } = await withDeadline(
+        this.#options.clock,
+        HANDSHAKE_MILLIS,
+        signal,
+        expired,
+        (either) => greet(connection, self, peer.id, purpose, either),
+      );
+      if (!keyIsProvisional) this.#proven.add(peer.id);
+      return connection;
+    } catch (error) {
+      const reason = explain(error);
+      connection.close(reason);
+      throw reason;
+    }
+  }
+
+  async #adopt({ clusterId, key }: ClusterCredentials, { id, address }: Peer, signal: AbortSignal): Promise<void> {
+    const adopt = { to: id, clusterId, clusterKey: Buffer.from(key) };
+    await this.ask(address, { $case: 'adopt', adopt }, signal);
+  }
+
+  async #open(address: string, signal: AbortSignal): Promise<FrameConnection> {
+    const place = parseHostPort(address);
+    if (place === null) throw refused(`${address} is not an address like 10.0.0.1:4002`);
+    const { clock, tls, tlsOptional = false } = this.#options;
+    if (tls !== null) {
+      try {
+        return await this.#openSecured(place, tls, signal);
+      } catch (error) {
+        if (!tlsOptional || !isStoreError(error)) throw error;
+        this.#warnings.warn(address, 'connecting to a member without TLS', { address, reason: error.message });
+      }
+    }
+    return new FrameConnection(await dialTcp(place, { clock, signal }), clock, GUEST_PAYLOAD_MAX);
+  }
+
+  async #openSecured(place: HostPort, tls: TlsSource, signal: AbortSignal): Promise<FrameConnection> {
+    const { clock } = this.#options;
+    const socket = await dialTcp(place, { clock, signal });
+    socket.on('error', () => undefined);
+    const expired = (): Error => new Error(`no TLS handshake within ${HANDSHAKE_MILLIS} ms`);
+    const secured = await withDeadline(clock, HANDSHAKE_MILLIS, signal, expired, (either) =>
+      secureOutgoing(socket, place.host, tls.current, either),
+    );
+    return new FrameConnection(secured, clock, GUEST_PAYLOAD_MAX);
+  }
+}
+
+/** A frame error means that something other than a member listens there. */
+function explain(error: unknown): Error {
+  if (error instanceof HttpError) {
+    return refused(
+      `the process there speaks gRPC: it is an old member, or this is its port for clients; ${FIRST_RELEASE_ADVICE}`,
+    );
+  }
+  if (error instanceof FrameError) return refused('this is not a peer port');
+  return error instanceof Error ? error : new Error(String(error));
+}
+
+function refused(reason: string): StoreError {
+  return new StoreError('MEMBERSHIP_REFUSED', reason, { reason });
+}

@@ -1,0 +1,148 @@
+/**
+ * Compiles regular expressions from callers safely. RE2 runs in linear time. The size is limited
+ * before and after compiling, because a short pattern with nested repeats can compile to a million
+ * instructions. Pure.
+ */
+import { RE2JS, RE2JSException } from 're2js';
+import { StoreError } from '../errors.ts';
+import { limits } from '../limits.ts';
+
+/** A compiled pattern. */
+export interface Pattern {
+  /** Instructions of the compiled program: the cost of a match for each character. */
+  readonly cost: number;
+  /** Whether the pattern matches anywhere in the text. */
+  test(text: string): boolean;
+}
+
+/**
+ * Compiles a pattern. Throws INVALID_ARGUMENT with `field` and the reason when the pattern is
+ * empty, longer than `limits.regexBytes`, not valid RE2 syntax, or compiles to more than
+ * `limits.regexInstructions`.
+ */
+export function compilePattern(text: string, field: string): Pattern {
+  const bytes = new TextEncoder().encode(text).length;
+  if (bytes === 0 || bytes > limits.regexBytes) {
+    throw invalid(field, `must have 1 to ${limits.regexBytes} bytes, but has ${bytes}`);
+  }
+  if (estimateInstructions(text) > limits.regexInstructions * ESTIMATE_SLACK) {
+    throw invalid(field, `is too large: its repeats expand to more than ${limits.regexInstructions} instructions`);
+  }
+  const parts = splitLookAhead(text);
+  const compiled = compile(parts === null ? text : `^(?:${parts.rest})`, field);
+  const rejected = parts === null ? null : compile(`^(?:${parts.rejected})`, field);
+  const cost = compiled.programSize() + (rejected?.programSize() ?? 0);
+  if (cost > limits.regexInstructions) {
+    throw invalid(
+      field,
+      `is too large: it compiles to ${cost} instructions, at most ${limits.regexInstructions} are allowed`,
+    );
+  }
+  if (rejected === null) return { cost, test: (input) => compiled.test(input) };
+  return { cost, test: (input) => compiled.test(input) && !rejected.test(input) };
+}
+
+const LOOK_AHEAD = '^(?!';
+
+/**
+ * The parts A and B of `^(?!A)B`, with which clients exclude names. RE2 has no look-ahead, but this
+ * one means that the text begins with B and not with A. Null: the pattern has another form.
+ */
+function splitLookAhead(pattern: string): { readonly rejected: string; readonly rest: string } | null {
+  if (!pattern.startsWith(LOOK_AHEAD)) return null;
+  let depth = 1;
+  let closed = -1;
+  for (let at = LOOK_AHEAD.length; at < pattern.length; at = atomEnd(pattern, at)) {
+    const character = pattern.charAt(at);
+    if (character === '(') depth += 1;
+    else if (character === ')') depth -= 1;
+    // Outside of groups, B would be only one of several alternatives.
+    else if (character === '|' && depth === 0) return null;
+    if (depth === 0 && closed < 0) closed = at;
+  }
+  if (depth !== 0) return null;
+  return { rejected: pattern.slice(LOOK_AHEAD.length, closed), rest: pattern.slice(closed + 1) };
+}
+
+/**
+ * The estimate can be too high (optional groups, classes), but hardly ever by more than this
+ * factor.
+ */
+const ESTIMATE_SLACK = 4;
+
+function compile(text: string, field: string): RE2JS {
+  try {
+    return RE2JS.compile(text);
+  } catch (error) {
+    if (error instanceof RE2JSException) throw invalid(field, `is not valid RE2 syntax: ${error.message}`, error);
+    throw error;
+  }
+}
+
+function invalid(field: string, rule: string, cause?: Error): StoreError<'INVALID_ARGUMENT'> {
+  return new StoreError('INVALID_ARGUMENT', `${field} ${rule}`, { field, limit: rule }, cause ? { cause } : undefined);
+}
+
+/**
+ * Estimates how many instructions a pattern compiles to: one for each atom, multiplied by the
+ * counted repeats around it. Ignores syntax errors, which the compiler reports. It only has to rule
+ * out patterns that are too large to compile.
+ */
+export function estimateInstructions(pattern: string): number {
+  const enclosing: number[] = [];
+  let total = 0;
+  let atom = 0;
+  let at = 0;
+  while (at < pattern.length) {
+    const character = pattern.charAt(at);
+    const repeat = character === '{' ? REPEAT.exec(pattern.slice(at, at + 16)) : null;
+    if (repeat) {
+      const times = Math.max(Number(repeat[1]), Number(repeat[2] ?? 0), 1);
+      total += atom * (times - 1);
+      atom *= times;
+      at += repeat[0].length;
+    } else if (character === '(') {
+      enclosing.push(total);
+      total = 0;
+      at += 1;
+    } else if (character === ')') {
+      atom = total + 1;
+      total = (enclosing.pop() ?? 0) + atom;
+      at += 1;
+    } else {
+      const end = atomEnd(pattern, at);
+      // A quoted run has one atom per character. Only the last one is repeated, but counting all of
+      // them is safe.
+      atom = pattern.startsWith('\\Q', at) ? end - at : 1;
+      total += atom;
+      at = end;
+    }
+  }
+  return enclosing.reduce((sum, size) => sum + size, total);
+}
+
+const REPEAT = /^\{(\d{1,4})(?:,(\d{1,4})?)?\}/;
+
+/**
+ * The end of the atom that begins at `at`: an escape, a quoted run, a character class or a single
+ * character.
+ */
+function atomEnd(pattern: string, at: number): number {
+  const character = pattern.charAt(at);
+  if (character === '\\') {
+    if (pattern.charAt(at + 1) !== 'Q') return at + 2;
+    const end = pattern.indexOf('\\E', at + 2);
+    return end < 0 ? pattern.length : end + 2;
+  }
+  if (character !== '[') return at + 1;
+  let end = at + 1;
+  if (pattern.charAt(end) === '^') end += 1;
+  if (pattern.charAt(end) === ']') end += 1;
+  while (end < pattern.length && pattern.charAt(end) !== ']') {
+    if (pattern.startsWith('[:', end)) {
+      const closed = pattern.indexOf(':]', end + 2);
+      end = closed < 0 ? end + 1 : closed + 2;
+    } else end += pattern.charAt(end) === '\\' ? 2 : 1;
+  }
+  return end + 1;
+}

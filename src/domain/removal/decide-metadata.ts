@@ -1,0 +1,59 @@
+/**
+ * Decides changes of metadata, deletions and tombstones. Each is one event in the metadata stream.
+ * The leader writes the resulting retention into that event's metadata. Pure.
+ */
+import { defined, unreachable } from '../../lib/assert.ts';
+import type { MetadataChange, StreamAppend } from '../append.ts';
+import type { DecisionView } from '../decision-view.ts';
+import type { ProposedEvent } from '../event.ts';
+import { changeRetention, encodeRetention, streamExists, tombstone } from './retention.ts';
+import type { Retention } from './retention.ts';
+import { subjectOf, withDeletion } from './stream-metadata.ts';
+
+/** The stream that a part affects: its own, or the one that it changes or erases. */
+export function subjectOfPart(part: StreamAppend): string {
+  if (part.erasure !== undefined) return part.erasure.streamId;
+  if (part.change === undefined) return part.streamId;
+  return defined(subjectOf(part.streamId), 'a metadata change to name a metadata stream');
+}
+
+/**
+ * Whether the part requests a deletion that has already happened. The caller has checked its
+ * expected version.
+ */
+export function isRedundantChange(part: StreamAppend, view: DecisionView): boolean {
+  if (part.change !== 'delete' && part.change !== 'tombstone') return false;
+  const subject = subjectOfPart(part);
+  const retention = view.retention(subject);
+  if (part.change === 'tombstone') return retention.state === 'tombstoned';
+  const head = view.stream(subject)?.head;
+  return head !== undefined && retention.state === 'deleted' && !streamExists(retention, head.lastRevision);
+}
+
+/**
+ * The event as it is stored. Its metadata contains the retention that applies from `createdAt` on
+ * (microseconds).
+ */
+export function resolveChange(
+  part: StreamAppend,
+  change: MetadataChange,
+  view: DecisionView,
+  createdAt: number,
+): ProposedEvent {
+  const event = defined(part.events[0], 'the event of a metadata change');
+  const subject = subjectOfPart(part);
+  const data = change === 'set' ? event.data : withDeletion(view.document(subject));
+  const lastRevision = view.stream(subject)?.head.lastRevision ?? null;
+  const resolve = (): Retention => {
+    switch (change) {
+      case 'set':
+      case 'delete':
+        return changeRetention(view.retention(subject), data, lastRevision, createdAt);
+      case 'tombstone':
+        return tombstone(lastRevision);
+      default:
+        return unreachable(change, 'metadata change');
+    }
+  };
+  return { ...event, data, metadata: encodeRetention(resolve()) };
+}

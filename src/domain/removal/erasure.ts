@@ -1,0 +1,70 @@
+/**
+ * Erasures: which events lose their content for good. Each is one `$erasure` event in the stream
+ * `$erasures`, so it is replicated, ordered and audited. This file knows its JSON. Pure.
+ *
+ * An erased event keeps its id, type, place and time. Its data, metadata, content type and tags are
+ * gone.
+ */
+import { parseObject } from '../../lib/raw-members.ts';
+
+/** The stream of all erasures. Only the calls that erase events append to it. */
+export const ERASURES_STREAM = '$erasures';
+export const ERASURE_EVENT_TYPE = '$erasure';
+
+/** Revisions of one stream, both inclusive. */
+export type RevisionRange = readonly [from: number, to: number];
+
+/** The data of an `$erasure` event. */
+export interface Erasure {
+  readonly streamId: string;
+  /**
+   * Ascending, disjoint and not adjacent; at least one. All revisions existed when it was decided.
+   */
+  readonly ranges: readonly RevisionRange[];
+  /** Why, for the audit. Never contains what was erased. */
+  readonly reason: string;
+}
+
+/** The events to erase, as requested. */
+export interface ErasureRequest extends Omit<Erasure, 'ranges'> {
+  /** Null: all events that the stream has when the erasure is decided. */
+  readonly ranges: Erasure['ranges'] | null;
+}
+
+/** Encodes the data of an `$erasure` event. */
+export function encodeErasure({ streamId, ranges, reason }: Erasure): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify({ streamId, ranges, reason }));
+}
+
+/**
+ * Decodes the data of an `$erasure` event. Total: invalid bytes erase nothing, on every replica.
+ */
+export function decodeErasure(bytes: Uint8Array): Erasure | null {
+  const { streamId, ranges, reason } = parseObject(new TextDecoder().decode(bytes)) ?? {};
+  if (typeof streamId !== 'string' || !Array.isArray(ranges)) return null;
+  const read: readonly (RevisionRange | null)[] = ranges.map(readRange);
+  const valid = read.filter((range) => range !== null);
+  if (valid.length === 0 || valid.length < read.length) return null;
+  return { streamId, ranges: mergeRanges(valid), reason: typeof reason === 'string' ? reason : '' };
+}
+
+/** The same revisions as ascending, disjoint ranges that are not adjacent. */
+export function mergeRanges(ranges: readonly RevisionRange[]): readonly RevisionRange[] {
+  const merged: [number, number][] = [];
+  for (const [from, to] of ranges.toSorted((a, b) => a[0] - b[0])) {
+    const last = merged.at(-1);
+    if (last !== undefined && from <= last[1] + 1) last[1] = Math.max(last[1], to);
+    else merged.push([from, to]);
+  }
+  return merged;
+}
+
+function readRange(value: unknown): RevisionRange | null {
+  if (!Array.isArray(value) || value.length !== 2) return null;
+  const [from, to] = value as readonly unknown[];
+  return isRevision(from) && isRevision(to) && from <= to ? [from, to] : null;
+}
+
+function isRevision(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}

@@ -1,0 +1,62 @@
+/**
+ * Counts calls, and decides whether there is a place for another. The number of places is bounded,
+ * and one connection never gets all of them. The rule is the one by which addresses share the
+ * places for connections (`src/net/connection-places.ts`). It does not apply to addresses here,
+ * because many clients may share one.
+ *
+ * A few connections could still take all places together, and streaming calls may keep them
+ * forever. So the last places are reserved for calls with a single response, and for connections
+ * that have hardly any calls.
+ */
+import { SHARE_OF_FREE } from '../../../net/connection-places.ts';
+
+/** Whose calls they are: the HTTP/2 session of a connection, or the address of a new one. */
+export type Caller = object | string;
+
+/** The share of all places that a call must leave free, by how many calls its connection has. */
+const RESERVED = { streaming: { many: 1 / 8, few: 1 / 16 }, single: { many: 1 / 32, few: 0 } };
+const MANY_CALLS = 4;
+
+/** Whether a call has one response or a stream of them. */
+export type CallKind = keyof typeof RESERVED;
+
+export class CallPlaces {
+  readonly max: number;
+  readonly #byCaller = new Map<Caller, number>();
+  #count = 0;
+
+  /** `max`: the maximum number of calls at once. */
+  constructor(max: number) {
+    this.max = max;
+  }
+
+  /** Calls that have a place. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Whether all free places are reserved for calls with a single response. */
+  get areShort(): boolean {
+    return this.#count >= this.max * (1 - RESERVED.streaming.few);
+  }
+
+  /** Whether this caller has no place for another call. Without `kind`, none is reserved. */
+  isFullFor(caller: Caller, kind?: CallKind): boolean {
+    const held = this.#byCaller.get(caller) ?? 0;
+    const reserved = kind === undefined ? 0 : RESERVED[kind][held < MANY_CALLS ? 'few' : 'many'];
+    return held >= SHARE_OF_FREE * (Math.ceil(this.max * (1 - reserved)) - this.#count);
+  }
+
+  /** Counts a call. Each needs one {@link leave}. */
+  enter(caller: Caller): void {
+    this.#count += 1;
+    this.#byCaller.set(caller, (this.#byCaller.get(caller) ?? 0) + 1);
+  }
+
+  leave(caller: Caller): void {
+    const left = (this.#byCaller.get(caller) ?? 0) - 1;
+    this.#count -= 1;
+    if (left > 0) this.#byCaller.set(caller, left);
+    else this.#byCaller.delete(caller);
+  }
+}

@@ -1,0 +1,397 @@
+/**
+ * One call from its arrival to its status: the part that all kinds of calls share. It uses the call
+ * interface that grpc-js gives to interceptors. The library's streams around it would cost more
+ * than the call's own work, and would read ahead without a configurable limit.
+ *
+ * Invariants: a call ends exactly once, with a status or because the caller went away; nothing is
+ * sent after the end; the observer and the context are notified once of the start and once of the
+ * end; `signal` is aborted when the call ends without success.
+ */
+import { constants } from 'node:http2';
+import { status as Code } from '@grpc/grpc-js';
+import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import { StoreError } from '../../domain/errors.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { forEachArriving } from '../../lib/flow/for-each-arriving.ts';
+import { deadlineFromGrpc } from '../../wire/call-deadline.ts';
+import { IdentifiedCall } from './identified-call.ts';
+import type { KeepingCall } from './limits/kept-requests.ts';
+import type { CallContext, LiveCall } from './call-context.ts';
+import { callerOf, decodeWith, dropStream, isCallerGone, isKeptOpen, streamOf, writeFramed } from './call-stream.ts';
+import type { MessageDecoder } from './call-stream.ts';
+import { COPIES } from './limits/request-intake.ts';
+import type { IntakeCall } from './limits/request-intake.ts';
+import { UNCOUNTED_RESPONSE_BYTES } from './limits/response-memory.ts';
+import type { ReadingCall } from './limits/response-memory.ts';
+import { asBuffer } from '../../wire/request-reader.ts';
+import { OK, sendable } from '../../wire/status.ts';
+
+/**
+ * Smaller requests are not counted; the limits of the queues that they enter bound their memory.
+ */
+const UNCOUNTED_BYTES = 64 * 1024;
+
+/** Shared, because thousands of calls may end at once, and a stack trace for each would be slow. */
+const CALLER_GONE = new StoreError('CANCELLED', 'the caller went away', {
+  reason: 'the caller cancelled or disconnected',
+});
+
+/** A call of one method. It is also the listener that gets the events of grpc-js. */
+export abstract class ServerCall extends IdentifiedCall implements LiveCall, IntakeCall, KeepingCall, ReadingCall {
+  readonly expiresAt: number | null = null;
+  readonly readAheadBytes: number = 0;
+  readonly deadline: number;
+  protected readonly context: CallContext;
+  protected readonly method: string;
+  readonly #base: ServerInterceptingCallInterface;
+  readonly #startedAt: number;
+  readonly #caller: object;
+  #controller: AbortController | null = null;
+  #ended = false;
+  #expired = false;
+  #release: (() => void) | null = null;
+  /** Bytes in the budget for requests that this call is processing. */
+  #held = 0;
+  /** Counted bytes of responses that the client has not received yet. */
+  #untaken = 0;
+  #closed = false;
+
+  /** `method` is the full name. */
+  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, startedAt: number) {
+    super();
+    this.#base = base;
+    this.context = context;
+    this.method = method;
+    this.#startedAt = startedAt;
+    this.deadline = deadlineFromGrpc(context.clock, base.getDeadline());
+    this.#caller = callerOf(base);
+    context.places.enter(this.#caller);
+    context.observer.callStarted(method);
+  }
+
+  /** A message has arrived. The next one arrives only after {@link readMore}. */
+  abstract onReceiveMessage(message: Uint8Array): void;
+
+  /** The caller has sent everything. */
+  abstract onReceiveHalfClose(): void;
+
+  /** See {@link LiveCall}. */
+  abstract drain(): void;
+
+  /** The headers have arrived. */
+  onReceiveMetadata(metadata: Metadata): void {
+    if (this.context.gate !== null && this.rule?.needs === 'nothing') this.context.expendable.add(streamOf(this.#base));
+    this.receive(metadata, this.context.gate, this.method, this.#base);
+  }
+
+  protected begin(): void {
+    this.readMore();
+  }
+
+  /**
+   * The library has finished the call: the client went away, the deadline passed, or the client
+   * received the status. Called exactly once for every call.
+   */
+  onCancel(): void {
+    this.#close();
+    if (!this.#ended)
+      this.context.turns.run(this.context, () => {
+        this.#cancel();
+      });
+  }
+
+  #cancel(): void {
+    if (this.#ended) return;
+    const error = this.#deadlinePassed()
+      ? new StoreError('DEADLINE_EXCEEDED', 'the deadline passed', { reason: 'the deadline of the call passed' })
+      : CALLER_GONE;
+    this.#end(error.code === 'CANCELLED' ? Code.CANCELLED : Code.DEADLINE_EXCEEDED);
+    this.#stopIntake();
+    this.#controller?.abort(error);
+  }
+
+  expire(): void {
+    const reason = `it took longer than the ${this.context.unaryMillisMax} ms that the server allows`;
+    const error = new StoreError('DEADLINE_EXCEEDED', `the call was aborted: ${reason}`, { reason });
+    if (this.#expired || this.#controller === null) {
+      this.fail(error);
+      return;
+    }
+    // The code that runs the call knows its outcome: either nothing was done, or the outcome is
+    // unknown. It answers when the signal is aborted.
+    this.#expired = true;
+    this.#controller.abort(error);
+  }
+
+  /** Whether the call has ended. */
+  get ended(): boolean {
+    return this.#ended;
+  }
+
+  decodeWith(decoder: MessageDecoder): void {
+    decodeWith(this.#base, decoder);
+  }
+
+  /** Ends the call with the error, on behalf of the server. */
+  refuse(error: StoreError): void {
+    this.fail(error);
+  }
+
+  /**
+   * Ends the call with RESOURCE_EXHAUSTED, and drops the part of the response that its client has
+   * not received.
+   */
+  cutOff(reason: string): void {
+    this.fail(new StoreError('OVERLOADED', reason, { queue: 'memory for responses', limit: 0 }));
+    streamOf(this.#base).close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  }
+
+  /** See `StalledCall`. */
+  giveWay(): void {
+    dropStream(streamOf(this.#base));
+    this.#close();
+  }
+
+  /**
+   * Counts the memory of a request until {@link letGo} or the end of the call. To be called with
+   * each received message.
+   */
+  protected hold(message: Uint8Array): void {
+    const { memory, stalled } = this.context;
+    if (!this.#ended) stalled.remove(this);
+    if (memory === null) return;
+    if (message.length > UNCOUNTED_BYTES && !this.#ended) {
+      const bytes = COPIES * message.length;
+      memory.requests.charge(bytes);
+      this.#held += bytes;
+    }
+    memory.intake.delivered(streamOf(this.#base));
+  }
+
+  /**
+   * Counts the memory of a message that the call keeps until its end. Unlike {@link hold}, this
+   * counts small messages too, because a call may keep thousands of them.
+   */
+  protected collect(message: Uint8Array): void {
+    if (message.length <= UNCOUNTED_BYTES) this.collectDecoded(message.length);
+    this.hold(message);
+  }
+
+  /** Counts objects that were decoded from a message, like a message of this length. */
+  protected collectDecoded(length: number): void {
+    if (this.#ended || this.context.memory === null) return;
+    this.context.memory.requests.charge(COPIES * length);
+    this.#held += COPIES * length;
+  }
+
+  /**
+   * Call this for each message if the client controls how long the call keeps its requests. A call
+   * with large requests is rejected if it is idle while others wait for memory.
+   */
+  protected keep(message: Uint8Array): void {
+    if (this.#keepsMuch) this.context.memory?.kept.keep(this, message.length);
+  }
+
+  /** Ends {@link keep}: the call no longer waits for its client. */
+  protected stopKeeping(): void {
+    this.context.memory?.kept.forget(this);
+  }
+
+  /**
+   * Throws OVERLOADED when requests exceed their memory and this call keeps large ones. The intake
+   * does not hold small messages back, and does not know how large decoded requests are.
+   */
+  protected checkMemory(): void {
+    const requests = this.context.memory?.requests;
+    if (requests === undefined || !this.#keepsMuch || requests.used <= requests.limit) return;
+    const details = { queue: 'memory for requests', limit: requests.limit };
+    throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
+  }
+
+  get #keepsMuch(): boolean {
+    return this.#held > UNCOUNTED_BYTES;
+  }
+
+  get isHeldBack(): boolean {
+    return this.context.memory?.intake.holdsBack(streamOf(this.#base)) === true;
+  }
+
+  /** Releases the memory of a request of this length, which was counted with {@link hold}. */
+  protected letGo(length: number): void {
+    if (length > UNCOUNTED_BYTES) this.letGoCollected(length);
+  }
+
+  /** Releases the memory of messages of this total length, counted with {@link collect}. */
+  protected letGoCollected(length: number): void {
+    if (this.#ended) return;
+    const bytes = COPIES * length;
+    this.#held -= bytes;
+    this.context.memory?.requests.release(bytes);
+  }
+
+  /** Aborted when the call ends without success. Created on first use. */
+  protected get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    return this.#controller.signal;
+  }
+
+  /** Aborts `signal` without ending the call. */
+  protected callOff(reason: unknown): void {
+    this.#controller?.abort(reason);
+  }
+
+  get host(): string {
+    return this.#base.getHost();
+  }
+
+  protected get peer(): string {
+    return this.#base.getPeer();
+  }
+
+  /**
+   * Ends a call that has no request. If the caller has gone away instead, {@link onCancel} follows.
+   */
+  protected failWithoutRequest(): void {
+    if (!this.isCallerGone) this.fail(invalidArgument('request', 'is missing'));
+  }
+
+  /**
+   * Whether the caller has gone away. The library also reports a half-close then, before
+   * {@link onCancel}.
+   */
+  protected get isCallerGone(): boolean {
+    return isCallerGone(streamOf(this.#base));
+  }
+
+  protected readMore(): void {
+    this.#awaitClient();
+    this.#base.startRead();
+  }
+
+  /**
+   * Sends a message without waiting for the transport. For calls that limit the number of their
+   * responses in another way. `framed`: it is several messages, each with its gRPC prefix.
+   */
+  protected send(message: Uint8Array, flushed: () => void, framed = false): void {
+    if (this.#ended) return;
+    const counted = this.#sent(message.length);
+    const taken = (): void => {
+      this.#taken(counted);
+      flushed();
+    };
+    if (framed) writeFramed(this.#base, message, taken);
+    else this.#base.sendMessage(asBuffer(message), taken);
+  }
+
+  /**
+   * Sends a message. Resolves when the transport has accepted it, which gives back-pressure, or
+   * when the call has ended.
+   */
+  protected sendFlushed(message: Uint8Array, framed = false): Promise<void> {
+    if (this.#ended) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#release = resolve;
+      this.send(message, resolve, framed);
+    });
+  }
+
+  /**
+   * Sends the messages, and ends the call with success. The next message is produced while the
+   * previous one is being sent. Rejects if `messages` throws or the call has ended.
+   */
+  protected async sendAll<Message>(
+    messages: AsyncIterable<Message>,
+    encode: (message: Message) => Uint8Array,
+    framed = false,
+  ): Promise<void> {
+    let flushed = Promise.resolve();
+    await forEachArriving(messages, async (message) => {
+      if (this.#ended) throw CALLER_GONE;
+      const bytes = encode(message);
+      // Counted however small it is: its source holds memory, so a stalled client must be cut off.
+      const waiting = this.#sent(Math.max(bytes.length, UNCOUNTED_RESPONSE_BYTES + 1));
+      await flushed;
+      flushed = this.sendFlushed(bytes, framed);
+      this.#taken(waiting);
+    });
+    await flushed;
+    this.succeed();
+  }
+
+  /** Ends the call with success. The client still receives the messages that were sent before. */
+  protected succeed(): void {
+    if (this.#ended) return;
+    this.#end(Code.OK);
+    this.#base.sendStatus(OK);
+    this.#stopIntake();
+  }
+
+  /**
+   * Ends the call with an error status for `error`, and aborts `signal`. If the call has ended
+   * already, only reports the error.
+   */
+  protected fail(error: unknown): void {
+    if (this.#ended) {
+      // Work that the signal has stopped rejects with the signal's reason, a StoreError. Any other
+      // error belongs in the log.
+      if (!(error instanceof StoreError)) this.context.failures.report(error, this.method, this.peer);
+      return;
+    }
+    const status = this.errorStatus(error, this.context.failures.report(error, this.method, this.peer));
+    this.#end(status.code);
+    this.#base.sendStatus(sendable(status));
+    this.#stopIntake();
+    this.#controller?.abort(error);
+  }
+
+  #end(code: number): void {
+    this.#ended = true;
+    this.admitted?.ended(code, this.target);
+    this.context.remove(this);
+    this.#awaitClient();
+    this.context.observer.callFinished(this.method, code, this.context.clock.monotonicMillis() - this.#startedAt);
+    this.#release?.();
+    this.stopKeeping();
+    if (this.#held > 0) this.context.memory?.requests.release(this.#held);
+    this.#held = 0;
+  }
+
+  #awaitClient(): void {
+    if (this.expiresAt !== null && !this.#closed) this.context.stalled.add(this);
+  }
+
+  /** Counts the memory of a response. Returns the bytes to release when the client has it. */
+  #sent(bytes: number): number {
+    if ((bytes <= UNCOUNTED_RESPONSE_BYTES && this.readAheadBytes === 0) || this.#closed) return 0;
+    this.#untaken += bytes;
+    this.context.memory?.responses.sent(this, bytes);
+    return bytes;
+  }
+
+  #taken(bytes: number): void {
+    // The end of the call has released everything.
+    if (bytes === 0 || this.#untaken === 0) return;
+    this.context.memory?.responses.taken(this, bytes);
+    this.#untaken -= bytes;
+  }
+
+  #close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.context.places.leave(this.#caller);
+    this.context.stalled.remove(this);
+    this.#taken(this.#untaken);
+    const stream = streamOf(this.#base);
+    if (isKeptOpen(stream)) this.context.expendable.add(stream);
+  }
+
+  /** Tells a client that is still sending requests to stop. */
+  #stopIntake(): void {
+    this.context.memory?.intake.ended(streamOf(this.#base));
+  }
+
+  #deadlinePassed(): boolean {
+    // The library's timer may fire a millisecond early.
+    return this.deadline - 1 <= this.context.clock.monotonicMillis();
+  }
+}

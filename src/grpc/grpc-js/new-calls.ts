@@ -1,0 +1,60 @@
+/**
+ * Receives the HTTP/2 streams of new calls before grpc-js does, because most of the cost of a new
+ * call is the library's own work. The library has no hook for this: its interceptors see a call
+ * only after that work. Must not know methods.
+ */
+import type { ServerHttp2Stream } from 'node:http2';
+import { status as Code } from '@grpc/grpc-js';
+import type { Server } from '@grpc/grpc-js';
+import type { CallStream } from '../calls/call-stream.ts';
+import type { CallTurns } from '../calls/limits/call-turns.ts';
+import { dropLongTimeout } from '../calls/long-timeouts.ts';
+import type { Headers } from '../calls/long-timeouts.ts';
+import { RefusedStreams } from '../calls/limits/refused-streams.ts';
+import { cleanHeaders, HEADER_BYTES_MAX } from '../calls/limits/request-headers.ts';
+import { streamBegun } from './session-streams.ts';
+import type { UploadWindows } from './upload-windows.ts';
+
+type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: Headers) => void;
+
+const HEADERS_TOO_LARGE = {
+  ':status': 200,
+  'content-type': 'application/grpc',
+  'grpc-status': Code.RESOURCE_EXHAUSTED,
+  'grpc-message': `the headers of the call exceed ${HEADER_BYTES_MAX} bytes`,
+};
+
+/**
+ * Makes callers take turns when their calls begin. Resets new calls of a connection on which too
+ * many already wait (RESOURCE_EXHAUSTED). To be called before the server gets its credentials.
+ */
+export function receiveCalls(server: Server, turns: CallTurns, windows: UploadWindows): void {
+  const handler = Reflect.get(server, '_streamHandler') as StreamHandler;
+  const refused = new RefusedStreams();
+  const receive: StreamHandler = function (this: Server, interceptors, stream, headers) {
+    // The library listens only to calls that begin. An error without a listener ends the process.
+    stream.on('error', () => undefined);
+    windows.follow(stream);
+    if (stream.session !== undefined) streamBegun(stream.session);
+    const begin = (): void => {
+      // The client has reset the call already. The library would never report its end.
+      if (stream.destroyed || stream.closed) return;
+      dropLongTimeout(headers);
+      handler.call(this, interceptors, stream, headers);
+    };
+    if (!cleanHeaders(headers)) {
+      if (!stream.destroyed && !stream.closed) stream.respond(HEADERS_TOO_LARGE, { endStream: true });
+    } else if (!beginInTurn(stream, turns, begin)) {
+      refused.refuse(stream);
+    }
+  };
+  Reflect.set(server, '_streamHandler', receive);
+}
+
+/** Runs `begin` in the turn of the stream's connection. False: too many calls are waiting. */
+export function beginInTurn(stream: CallStream, turns: CallTurns, begin: () => void): boolean {
+  const caller = stream.session ?? stream;
+  if (turns.isFullFor(caller)) return false;
+  turns.run(caller, begin);
+  return true;
+}

@@ -1,0 +1,101 @@
+/**
+ * Delete and Tombstone. Clients get an error where our own API succeeds: for a stream that is
+ * already tombstoned, and for a deleted one that was expected to exist. Deleting a stream that has
+ * only metadata succeeds, and changes nothing.
+ */
+import type { Append } from '../../../domain/append.ts';
+import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
+import { describeVersion } from '../../../domain/expected-version.ts';
+import { decodeRetention } from '../../../domain/removal/retention.ts';
+import { metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
+import { lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
+import type { ServedCall } from '../../calls/identified-call.ts';
+import { deletionOf } from '../../native/metadata-request.ts';
+import type { Deletion } from '../../native/metadata-request.ts';
+import { unary } from '../../calls/unary-call.ts';
+import type { CallFactory } from '../../calls/unary-call.ts';
+import { defined } from '../../../lib/assert.ts';
+import { DeleteReq, DeleteResp, TombstoneReq } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import { readExpectedVersion } from '../values/expected-version.ts';
+import type { StoreParts } from '../parts.ts';
+import { checkLeader } from '../parts.ts';
+import { wirePosition } from '../values/position.ts';
+import { readStreamName } from '../values/stream-name.ts';
+import { refuseSystemName } from './stream-part.ts';
+
+/** Creates the calls of Delete, or of Tombstone. */
+export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFactory {
+  return unary({
+    read: (message) => readDeletion(message, tombstone),
+    target: ({ streamId }) => streamId,
+    run: (deletion, signal, call) => runDeletion(parts, deletion, signal, call),
+    // The response of Tombstone has the same fields.
+    encode: (position) =>
+      DeleteResp.encode({ positionOption: { $case: 'position', position: wirePosition(position) } }).finish(),
+  });
+}
+
+/** The requests of both methods have the same fields. */
+function readDeletion(message: Uint8Array, tombstone: boolean): Deletion {
+  const { options } = decodeRequest(tombstone ? TombstoneReq : DeleteReq, message);
+  const streamId = readStreamName(options?.streamIdentifier);
+  refuseSystemName(streamId, 'stream_id');
+  return {
+    streamId,
+    expectedVersion: readExpectedVersion(options?.expectedStreamRevision),
+    tombstone,
+    id: '',
+  };
+}
+
+/** Resolves to the position of the deletion. */
+async function runDeletion(
+  parts: StoreParts,
+  deletion: Deletion,
+  signal: AbortSignal,
+  call: ServedCall,
+): Promise<number> {
+  checkLeader(parts, call);
+  const { streamId, tombstone } = deletion;
+  const append: Append = { streams: [deletionOf(deletion, '')], condition: null };
+  try {
+    const results = await parts.pipelineOf(call).append(append, signal);
+    const result = defined(results[0], 'a result for the deletion');
+    if (tombstone && result.duplicate) throw streamTombstoned(streamId);
+    return result.lastPosition;
+  } catch (error) {
+    if (!isStoreError(error)) throw error;
+    if (error.is('STREAM_NOT_FOUND') && ['any', 'no-stream'].includes(deletion.expectedVersion.kind)) {
+      const metadata = await lastEvent(parts.pipeline, metadataStreamOf(streamId), signal);
+      if (metadata !== null) return metadata.position;
+    }
+    if (deletion.expectedVersion.kind === 'revision' && error.is('WRONG_EXPECTED_VERSION')) {
+      throw await withLastRevision(parts, error, signal);
+    }
+    throw asExpected(error, deletion);
+  }
+}
+
+/** Clients tell a deleted stream from one that never existed by its last revision. */
+async function withLastRevision(
+  { pipeline }: StoreParts,
+  error: StoreError<'WRONG_EXPECTED_VERSION'>,
+  signal: AbortSignal,
+): Promise<StoreError> {
+  const { code, message, details } = error;
+  const change =
+    details.actualRevision === null ? await lastEvent(pipeline, metadataStreamOf(details.streamId), signal) : null;
+  const deleted = change === null ? 0 : decodeRetention(change.metadata).forgottenBelow;
+  return deleted === 0 ? error : new StoreError(code, message, { ...details, actualRevision: deleted - 1 });
+}
+
+function asExpected(error: StoreError, { streamId, expectedVersion, tombstone }: Deletion): StoreError {
+  if (error.is('STREAM_NOT_FOUND')) {
+    const expected = describeVersion(expectedVersion);
+    return new StoreError('WRONG_EXPECTED_VERSION', error.message, { streamId, expected, actualRevision: null });
+  }
+  // A stream that never existed is not found.
+  const isDeleted = !tombstone && error.is('WRONG_EXPECTED_VERSION') && error.details.actualRevision === null;
+  return isDeleted && expectedVersion.kind === 'stream-exists' ? streamTombstoned(streamId) : error;
+}

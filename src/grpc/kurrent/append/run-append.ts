@@ -1,0 +1,101 @@
+/**
+ * Runs appends, and turns their results into what clients of this protocol expect: a conflict is an
+ * answer, not an error, and a repeated append succeeds only with the expected version that it had.
+ */
+import type { AppendResult, StreamAppend, StreamCheck } from '../../../domain/append.ts';
+import { isStoreError, StoreError } from '../../../domain/errors.ts';
+import { holdsForReadable, isStrictRetry } from '../../../domain/expected-version.ts';
+import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
+import { validateStreamId } from '../../../domain/validate/validate-text.ts';
+import type { ServedCall } from '../../calls/identified-call.ts';
+import { defined } from '../../../lib/assert.ts';
+import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
+import type { StoreParts } from '../parts.ts';
+import { streamPart } from './stream-part.ts';
+
+/** Revision and position are those of the append's last event; null when it had none to store. */
+export type AppendOutcome =
+  | { readonly kind: 'appended'; readonly revision: number | null; readonly position: number | null }
+  /** Nothing was appended. `revision` is the stream's last one; null when it does not exist. */
+  | { readonly kind: 'conflict'; readonly revision: number | null };
+
+/** An append as it was requested, not validated. */
+export type RequestedAppend = Pick<StreamAppend, 'streamId' | 'expectedVersion' | 'events'>;
+
+/**
+ * Validates and runs an append. Calls the pipeline before it returns, so that appends keep their
+ * order. Rejects with StoreError.
+ */
+export async function runAppend(
+  parts: StoreParts,
+  { streamId, expectedVersion, events }: RequestedAppend,
+  signal: AbortSignal,
+  call: ServedCall,
+): Promise<AppendOutcome> {
+  const pipeline = parts.pipelineOf(call);
+  // Reading needs a permission that appending does not. What the caller learns here, it would also
+  // learn from a wrong expected version.
+  const last = (): Promise<number | null> => lastRevision(parts.pipeline, streamId, signal);
+  if (events.length === 0) {
+    validateStreamId(streamId, () => 'stream_identifier');
+    const revision = await lastRevision(pipeline, streamId, signal);
+    if (!holdsForReadable(expectedVersion, revision)) return { kind: 'conflict', revision };
+    return { kind: 'appended', revision, position: null };
+  }
+  try {
+    const part = streamPart(streamId, expectedVersion, events);
+    const results = await pipeline.append({ streams: [part], condition: null }, signal);
+    const result = defined(results[0], 'a result for the one stream of an append');
+    if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
+      return { kind: 'conflict', revision: await last() };
+    return { kind: 'appended', revision: result.lastRevision, position: result.lastPosition };
+  } catch (error) {
+    if (!isStoreError(error)) throw error;
+    if (error.is('WRONG_EXPECTED_VERSION')) return { kind: 'conflict', revision: error.details.actualRevision };
+    if (error.is('EVENT_ID_CONFLICT')) return { kind: 'conflict', revision: await last() };
+    if (!error.is('STREAM_TOMBSTONED') || subjectOf(streamId) === null) throw error;
+    // Clients may set the metadata of a tombstoned stream, but can never read it.
+    return { kind: 'appended', revision: null, position: null };
+  }
+}
+
+/**
+ * Whether events that exist already are not right after the expected version. Then this is not a
+ * retry of an append that succeeded.
+ */
+export async function isRepeatedElsewhere(
+  pipeline: CallerPipeline,
+  { streamId, expectedVersion }: StreamCheck,
+  { firstRevision }: AppendResult,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const isRetry = isStrictRetry(expectedVersion, firstRevision);
+  if (isRetry !== 'if-first') return !isRetry;
+  return (await lastBatch(pipeline, streamId, firstRevision - 1, signal)) !== null;
+}
+
+/** The last revision of a stream; null when it has no events. Rejects with STREAM_TOMBSTONED. */
+export async function lastRevision(
+  pipeline: CallerPipeline,
+  streamId: string,
+  signal: AbortSignal,
+): Promise<number | null> {
+  return (await lastBatch(pipeline, streamId, null, signal))?.lastRevision ?? null;
+}
+
+/** The last event up to a revision; null: up to the end. */
+export async function lastBatch(
+  pipeline: CallerPipeline,
+  streamId: string,
+  fromRevision: number | null,
+  signal: AbortSignal,
+): Promise<EventBatch | null> {
+  const consistency = { kind: 'linearizable' } as const;
+  const read = { streamId, direction: 'backwards', fromRevision, limit: 1, consistency } as const;
+  try {
+    for await (const batch of pipeline.readStream(read, signal)) return batch;
+  } catch (error) {
+    if (!(error instanceof StoreError && error.is('STREAM_NOT_FOUND'))) throw error;
+  }
+  return null;
+}

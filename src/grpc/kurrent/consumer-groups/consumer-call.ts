@@ -1,0 +1,264 @@
+/**
+ * Read of a persistent subscription: one consumer of a consumer group. The first request joins it;
+ * the others settle events, by their ids. The call is the consumer: when it ends, others get its
+ * events.
+ *
+ * Invariant: the client holds at most as many events as it has asked for.
+ */
+import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import { isStoreError, notServing } from '../../../domain/errors.ts';
+import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { Refusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
+import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
+import { CONSUMERS_QUEUE } from '../../../jobs/consumer-groups/group-runner.ts';
+import type { CallContext } from '../../calls/call-context.ts';
+import { admitConsumer } from '../../native/consumer-groups/admit-consumer.ts';
+import { checkDeliveries } from '../../native/consumer-groups/check-deliveries.ts';
+import { ServerCall } from '../../calls/server-call.ts';
+import type { CallFactory } from '../../calls/unary-call.ts';
+import { ReadReq, ReadReq_Nack_Action as Action } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import type {
+  ReadReq_Nack as Nack,
+  ReadReq_Options as Options,
+} from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import type { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import type { StoreParts } from '../parts.ts';
+import { derivedFilter } from '../read/derived-stream.ts';
+import type { EventForm } from '../read/links.ts';
+import { readUuid } from '../values/uuid.ts';
+import { confirmation, encodeDelivery } from './consumer-answers.ts';
+import { groupName } from './find-group.ts';
+import { subscriptionDropped, tooManySubscribers } from './group-failures.ts';
+import { settingsInEffect } from './group-settings.ts';
+import { nameOf, readTarget } from './group-target.ts';
+import type { GroupTarget } from './group-target.ts';
+import { HeldEvents } from './held-events.ts';
+
+const CONNECTION_NAME = 'connection-name';
+const NAME_LENGTH_MAX = 256;
+/** The most events that a client may ask for at once; a consumer group may give it fewer. */
+const BUFFER_MAX = 100_000;
+const REASON_LENGTH_MAX = 1_024;
+const SWEEP_MILLIS = 1_000;
+
+/** Creates the calls of Read. */
+export function consumerMethod(parts: StoreParts, groups: ConsumerGroups): CallFactory {
+  return (base, context, name) => new ConsumerCall(base, context, name, parts, groups);
+}
+
+/** The state of the call once it has joined. */
+interface Joined {
+  readonly consumer: GroupConsumer;
+  readonly target: GroupTarget;
+  readonly form: EventForm;
+}
+
+class ConsumerCall extends ServerCall {
+  readonly #parts: StoreParts;
+  readonly #groups: ConsumerGroups;
+  readonly #held = new HeldEvents();
+  #joined: Joined | null = null;
+  #hasOptions = false;
+  #halfClosed = false;
+  /** A request was handled, and the next one may come. */
+  #wantsMore = false;
+  #reading = false;
+  #sweeping = false;
+
+  constructor(
+    base: ServerInterceptingCallInterface,
+    context: CallContext,
+    method: string,
+    parts: StoreParts,
+    groups: ConsumerGroups,
+  ) {
+    super(base, context, method, context.clock.monotonicMillis());
+    this.#parts = parts;
+    this.#groups = groups;
+    context.add(this);
+  }
+
+  onReceiveMessage(message: Uint8Array): void {
+    this.hold(message);
+    if (this.ended) return;
+    try {
+      const { content } = decodeRequest(ReadReq, message);
+      this.letGo(message.length);
+      if (content?.$case === 'options' && !this.#hasOptions) {
+        this.#hasOptions = true;
+        void this.#join(content.options);
+        return;
+      }
+      const joined = this.#joined;
+      if (joined === null) throw invalidArgument('content', 'does not join a subscription', 'options, once and first');
+      if (content?.$case === 'ack') this.#acknowledge(joined.consumer, content.ack.ids);
+      else if (content?.$case === 'nack') this.#refuse(joined, content.nack);
+      this.#wantsMore = true;
+      this.#readOn();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** The client leaves the consumer group. */
+  onReceiveHalfClose(): void {
+    if (this.isCallerGone) return;
+    this.#halfClosed = true;
+    if (this.#joined !== null) this.#leave(this.#joined.consumer);
+    else if (!this.#hasOptions) this.failWithoutRequest();
+  }
+
+  drain(): void {
+    // The client has done nothing wrong, so its deliveries do not count as attempts.
+    this.#joined?.consumer.leave(true);
+    this.fail(notServing('the server is stopping'));
+  }
+
+  /** Never rejects. */
+  async #join(options: Options): Promise<void> {
+    try {
+      const { signal } = this;
+      const target = readTarget(options.streamOption, options.groupName);
+      const name = await groupName(this.#groups, target);
+      await admitConsumer(this, this.#groups, name, (error) => {
+        this.fail(error);
+      });
+      const consumer = await this.#joinGroup(name, target);
+      const { definition } = consumer;
+      if (signal.aborted) {
+        consumer.leave(true);
+        return;
+      }
+      const leave = (): void => {
+        consumer.leave(false);
+      };
+      signal.addEventListener('abort', leave, { once: true });
+      const structured = options.uuidOption?.content?.$case === 'structured';
+      const derived = definition.source.kind === 'all' && derivedFilter(target.stream) !== null ? target.stream : null;
+      const { resolveLinks } = settingsInEffect(definition);
+      const joined = { consumer, target, form: { structured, derived, resolveLinks } };
+      this.#joined = joined;
+      void this.#deliver(joined);
+      if (this.#halfClosed) {
+        this.#leave(consumer);
+        return;
+      }
+      consumer.request(Math.min(BUFFER_MAX, Math.max(1, options.bufferSize)));
+      this.#wantsMore = true;
+      this.#readOn();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  async #joinGroup(name: string, target: GroupTarget): Promise<GroupConsumer> {
+    try {
+      return await this.#groups.join(name, (this.header(CONNECTION_NAME) ?? '').slice(0, NAME_LENGTH_MAX));
+    } catch (error) {
+      const isFull = isStoreError(error) && error.is('OVERLOADED') && error.details.queue === CONSUMERS_QUEUE;
+      throw isFull ? tooManySubscribers(target) : error;
+    }
+  }
+
+  /** Sends what the consumer gets. Never rejects. */
+  async #deliver(joined: Joined): Promise<void> {
+    const { target } = joined;
+    try {
+      await this.sendFlushed(confirmation(nameOf(target)));
+      while (!this.ended) await this.#deliverNext(joined);
+    } catch (error) {
+      // A consumer that has left gets nothing more.
+      if (this.ended) return;
+      const isDropped = isStoreError(error) && error.is('NOT_SERVING');
+      this.fail(isDropped ? subscriptionDropped(target, error.message) : error);
+    }
+  }
+
+  /** A separate function, so that sent events are not retained while waiting for the next ones. */
+  async #deliverNext({ consumer, target, form }: Joined): Promise<void> {
+    const pipeline = this.#parts.pipelineOf(this);
+    const deliveries = await consumer.next();
+    await checkDeliveries(this, nameOf(target), consumer, deliveries);
+    // Otherwise the acknowledgement of a retry would settle the overdue delivery instead.
+    this.#expire(consumer);
+    for (const dispatched of deliveries) {
+      const { id, message } = await encodeDelivery(dispatched, form, pipeline, this.signal);
+      this.#held.add(id, dispatched.delivery, dispatched.dueAt);
+      await this.sendFlushed(message);
+    }
+    this.#sweepLater(consumer);
+  }
+
+  /** Ids of events that the client does not hold are ignored: they are late. */
+  #take(ids: readonly UUID[]): readonly number[] {
+    return ids.flatMap((id) => this.#held.take(readUuid(id, 'ids').toLowerCase()) ?? []);
+  }
+
+  #acknowledge(consumer: GroupConsumer, ids: readonly UUID[]): void {
+    const deliveries = this.#take(ids);
+    consumer.acknowledge(deliveries);
+    if (deliveries.length > 0) consumer.request(deliveries.length);
+  }
+
+  #refuse({ consumer, target }: Joined, { ids, action, reason }: Nack): void {
+    if (action === Action.Stop) {
+      // Others get everything that it holds.
+      consumer.leave(true);
+      this.fail(subscriptionDropped(target, 'the client has stopped it'));
+      return;
+    }
+    const deliveries = this.#take(ids);
+    const text = reason.slice(0, REASON_LENGTH_MAX).toWellFormed();
+    for (const delivery of deliveries) consumer.refuse(delivery, refusalOf(action), text);
+    if (deliveries.length > 0) consumer.request(deliveries.length);
+  }
+
+  #leave(consumer: GroupConsumer): void {
+    consumer.leave(true);
+    this.succeed();
+  }
+
+  /** The client need not settle events that it has held for too long, and gets others instead. */
+  #sweepLater(consumer: GroupConsumer): void {
+    if (this.#sweeping || this.#held.size === 0) return;
+    this.#sweeping = true;
+    this.context.clock.setTimer(SWEEP_MILLIS, () => {
+      this.#sweeping = false;
+      if (this.ended) return;
+      this.#expire(consumer);
+      this.#sweepLater(consumer);
+    });
+  }
+
+  /** Gives overdue events back before it asks for more, so that they come first. */
+  #expire(consumer: GroupConsumer): void {
+    const expired = this.#held.expire(this.context.clock.monotonicMillis());
+    for (const delivery of expired)
+      consumer.refuse(delivery, refusalOf(Action.Retry), 'the consumer did not settle it in time');
+    if (expired.length > 0) consumer.request(expired.length);
+  }
+
+  /** A loop, because the library delivers buffered messages synchronously. */
+  #readOn(): void {
+    if (this.#reading) return;
+    this.#reading = true;
+    while (this.#wantsMore && !this.ended) {
+      this.#wantsMore = false;
+      this.readMore();
+    }
+    this.#reading = false;
+  }
+}
+
+function refusalOf(action: Nack['action']): Refusal {
+  switch (action) {
+    case Action.Park:
+      return { kind: 'park' };
+    case Action.Skip:
+      return { kind: 'skip' };
+    default:
+      return { kind: 'retry', delayMillis: null };
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * What clients of this protocol see of a consumer group.
+ */
+import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
+import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
+import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import { writePosition } from '../values/position.ts';
+import { derivedFilter } from '../read/derived-stream.ts';
+import { annotatedStart, settingsInEffect } from './group-settings.ts';
+import { ALL, targetOf } from './group-target.ts';
+
+/** `lastPlace`: that of the last event of its source; null: there is none. */
+export function subscriptionInfo(status: GroupStatus, lastPlace: number | null): SubscriptionInfo {
+  const { definition, consumers, inFlight, delayed, parked, lagEvents, stall } = status;
+  const { stream, group } = targetOf(definition.name, definition.source);
+  const settings = settingsInEffect(definition);
+  const place = (at: number | null): string => (at === null ? '' : printPlace(stream, at));
+  return {
+    eventSource: stream,
+    groupName: group,
+    status: stall === null ? 'Live' : `Stalled (${stall.reason}): ${stall.message}`,
+    connections: consumers.map((consumer) => ({
+      from: '',
+      username: '',
+      averageItemsPerSecond: 0,
+      totalItems: 0n,
+      countSinceLastMeasurement: 0n,
+      observedMeasurements: [],
+      availableSlots: consumer.credits,
+      inFlightMessages: consumer.inFlight,
+      connectionName: consumer.name,
+    })),
+    averagePerSecond: 0,
+    totalItems: 0n,
+    countSinceLastMeasurement: 0n,
+    lastCheckpointedEventPosition: place(doneUntil(status, lastPlace)),
+    lastKnownEventPosition: place(lastPlace),
+    resolveLinkTos: settings.resolveLinks,
+    startFrom: startInEffect(definition),
+    messageTimeoutMilliseconds: settings.messageTimeoutMillis,
+    extraStatistics: settings.extraStatistics,
+    maxRetryCount: settings.maxRetryCount,
+    liveBufferSize: settings.liveBufferSize,
+    bufferSize: settings.historyBufferSize,
+    readBatchSize: settings.readBatchSize,
+    checkPointAfterMilliseconds: settings.checkpointAfterMillis,
+    minCheckPointCount: settings.minCheckpointCount,
+    maxCheckPointCount: settings.maxCheckpointCount,
+    readBufferCount: 0,
+    liveBufferCount: BigInt(Math.max(0, lagEvents - inFlight - delayed)),
+    retryBufferCount: delayed,
+    totalInFlightMessages: inFlight,
+    outstandingMessagesCount: inFlight,
+    namedConsumerStrategy: settings.strategy,
+    maxSubscriberCount: settings.maxSubscriberCount,
+    parkedMessageCount: BigInt(parked),
+  };
+}
+
+/**
+ * Clients take the distance from here to the last event for the lag. So it passes over events that
+ * were removed, or that the filter does not match.
+ */
+function doneUntil({ waiting, settledUntil }: GroupStatus, lastPlace: number | null): number | null {
+  const place = Math.max(settledUntil ?? -1, waiting === null ? (lastPlace ?? -1) : waiting.first - 1);
+  return place === -1 ? null : place;
+}
+
+/** Where the consumer group began, as clients read it. */
+export function startInEffect(definition: GroupDefinition): string {
+  const { name, source, startsAfter = null } = definition;
+  const first = startsAfter === null ? 'start' : startsAfter + 1;
+  return annotatedStart(definition) ?? printFirst(targetOf(name, source).stream, first);
+}
+
+/** Where a consumer group begins: with this revision or position, inclusive. */
+export type FirstPlace = number | 'start' | 'end';
+
+/** The numbers that stand for both ends. */
+const ENDS = { start: 0, end: -1 } as const;
+
+/** The beginning of a consumer group, as clients parse it. */
+export function printFirst(stream: string, first: FirstPlace): string {
+  if (typeof first === 'number') return printPlace(stream, first);
+  return printNumber(stream, ENDS[first]);
+}
+
+function printPlace(stream: string, place: number): string {
+  const isPosition = stream === ALL || derivedFilter(stream) !== null;
+  return printNumber(stream, isPosition ? Number(writePosition(place)) : place);
+}
+
+function printNumber(stream: string, number: number): string {
+  return stream === ALL ? `C:${number}/P:${number}` : String(number);
+}

@@ -1,0 +1,134 @@
+/**
+ * Decodes the requests that create and change persistent subscriptions. Clients name the source in
+ * two ways: in `stream_option`, or in fields from before there was one.
+ */
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
+import type { GroupSource } from '../../../domain/consumer-group.ts';
+import { invalidArgument, validateInteger } from '../../../domain/validate/validate-text.ts';
+import type { GroupStart, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { Redefinition } from '../../../jobs/consumer-groups/group-directory.ts';
+import { CreateReq, UpdateReq } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import type {
+  CreateReq_Options as CreateOptions,
+  UpdateReq_Options as UpdateOptions,
+} from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import { readPosition } from '../values/position.ts';
+import { derivedFilter } from '../read/derived-stream.ts';
+import { readFilter } from '../read/read-filter.ts';
+import { readStreamName } from '../values/stream-name.ts';
+import { printFirst, startInEffect } from './group-info.ts';
+import type { FirstPlace } from './group-info.ts';
+import { readSettings, settingsInEffect, toGroupSettings, writeAnnotation } from './group-settings.ts';
+import type { SubscriptionSettings } from './group-settings.ts';
+import { ALL, checkTarget, nameOf } from './group-target.ts';
+import type { GroupTarget } from './group-target.ts';
+
+type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'];
+
+/** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of invalid settings. */
+export function readCreate(message: Uint8Array): NewGroup {
+  const { options } = decodeRequest(CreateReq, message);
+  const { target, first, given } = readOptions(options);
+  const settings = toGroupSettings(given, null);
+  const annotation = writeAnnotation(given, printFirst(target.stream, first));
+  const source = sourceOf(target, options?.streamOption);
+  validateGroupSource(source, 'options');
+  return { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
+}
+
+function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']): GroupSource {
+  if (stream === ALL) return { kind: 'all', filter: filterOf(option), includeSystem: true };
+  const filter = derivedFilter(stream);
+  return filter === null ? { kind: 'stream', streamId: stream } : { kind: 'all', filter, includeSystem: false };
+}
+
+/** What a request to create or to update asks for. */
+export interface Asked {
+  readonly target: GroupTarget;
+  readonly first: FirstPlace;
+  readonly given: SubscriptionSettings;
+}
+
+/** Reads an UpdateReq message. Throws like {@link readCreate}. */
+export function readUpdate(message: Uint8Array): Asked {
+  return readOptions(decodeRequest(UpdateReq, message).options);
+}
+
+/**
+ * Decides an update. Another start takes effect until the consumer group has begun. After that it
+ * is refused, except for the end, which clients also send when their user names no start.
+ */
+export function redefinition({ target, first, given }: Asked, userAgent: string | null): Redefinition {
+  // The SDK for Go sends the beginning instead of the end, so it may mean either.
+  const isAmbiguous = first === 'start' && userAgent?.includes('grpc-go/') === true;
+  return (definition, hasBegun) => {
+    const [before, asked] = [startInEffect(definition), printFirst(target.stream, first)];
+    const beginning = [printFirst(target.stream, 'start'), printFirst(target.stream, 0)];
+    const isKept = asked === before || (beginning.includes(asked) && beginning.includes(before));
+    const moves = !isKept && !isAmbiguous && !(hasBegun && first === 'end');
+    if (moves && hasBegun) {
+      const problem = `cannot move the start from ${before} to ${asked}, because the subscription has begun`;
+      throw invalidArgument('options.stream_option', problem, 'the same start; or delete it, and create it again');
+    }
+    const settings = toGroupSettings(given, definition.settings);
+    validateGroupSettings(settings, 'options.settings');
+    const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };
+    if (moves) return { ...update, start: startAt(first, definition.source) };
+    const isSame = isDeepStrictEqual(settingsInEffect({ ...definition, ...update }), settingsInEffect(definition));
+    return isSame ? { settings } : update;
+  };
+}
+
+function readOptions(options: CreateOptions | UpdateOptions | undefined): Asked {
+  if (options?.settings === undefined) throw invalidArgument('options.settings', 'must be set');
+  // eslint-disable-next-line @typescript-eslint/no-deprecated -- clients still send it
+  const { streamOption, streamIdentifier, groupName } = options;
+  const stream =
+    streamOption?.$case === 'all'
+      ? ALL
+      : readStreamName(streamOption?.$case === 'stream' ? streamOption.stream.streamIdentifier : streamIdentifier);
+  const target = checkTarget({ stream, group: groupName });
+  // eslint-disable-next-line @typescript-eslint/no-deprecated -- likewise
+  const named = streamOption === undefined ? earlierFirst(options.settings.revision) : firstOf(streamOption);
+  const isPosition = typeof named === 'number' && derivedFilter(stream) !== null;
+  const first = isPosition ? placeOfLink(named) : named;
+  return { target, first, given: readSettings(options.settings) };
+}
+
+function firstOf(option: NonNullable<StreamOption>): FirstPlace {
+  if (option.$case === 'stream') {
+    const { revisionOption } = option.stream;
+    return revisionOption?.$case === 'revision' ? Number(revisionOption.revision) : (revisionOption?.$case ?? 'start');
+  }
+  const { allOption } = option.all;
+  return allOption?.$case === 'position'
+    ? Math.max(0, readPosition(allOption.position))
+    : (allOption?.$case ?? 'start');
+}
+
+/** Our position for a revision of a `$ce-` or `$et-` stream. */
+function placeOfLink(revision: number): FirstPlace {
+  return revision === 0 ? 'start' : revision - 1;
+}
+
+/** The largest number stands for the end. */
+function earlierFirst(revision: bigint): FirstPlace {
+  return revision >= BigInt(Number.MAX_SAFE_INTEGER) ? 'end' : Number(revision);
+}
+
+/** Clients may name a future revision. A future position belongs to another store, and fails. */
+function startAt(first: FirstPlace, source: GroupSource): GroupStart {
+  if (first === 'end') return { kind: 'end' };
+  if (first === 'start' || first === 0) return { kind: 'beginning' };
+  if (source.kind === 'all') return { kind: 'after', value: first - 1 };
+  validateInteger(first, 0, () => 'options.stream.revision');
+  return { kind: 'revision', revision: first };
+}
+
+function filterOf(option: CreateOptions['streamOption']): Extract<GroupSource, { kind: 'all' }>['filter'] {
+  const filter = option?.$case === 'all' ? option.all.filterOption : undefined;
+  return filter?.$case === 'filter' ? readFilter(filter.filter.filter) : null;
+}

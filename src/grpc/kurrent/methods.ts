@@ -1,0 +1,72 @@
+/**
+ * All methods of the compatible API. Names and paths come from the generated services, so a method
+ * without an entry here does not compile.
+ */
+import { bindMethods } from '../calls/bind-methods.ts';
+import type { MoreMethods } from '../native/methods.ts';
+import { pipelineForCalls } from '../native/methods.ts';
+import { unary } from '../calls/unary-call.ts';
+import { GossipService } from '../../wire/gen/bigint/kurrent/v1/gossip.ts';
+import { OperationsService } from '../../wire/gen/bigint/kurrent/v1/operations.ts';
+import { PersistentSubscriptionsService } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import { ServerFeaturesService } from '../../wire/gen/bigint/kurrent/v1/serverfeatures.ts';
+import { StreamsService } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { UsersService } from '../../wire/gen/bigint/kurrent/v1/users.ts';
+import { StreamsServiceService as SessionService } from '../../wire/gen/bigint/kurrent/v2/streams.ts';
+import { appendMethod } from './append/append-method.ts';
+import { batchAppendMethod } from './append/batch-append-call.ts';
+import { deletionMethod } from './append/deletion-methods.ts';
+import { errorStatus } from './error-status.ts';
+import { clusterInfo } from './gossip.ts';
+import { groupMethods } from './consumer-groups/group-methods.ts';
+import { operationMethods } from './operations.ts';
+import type { StoreParts } from './parts.ts';
+import { readMethod } from './read/read-call.ts';
+import { RULES } from './rules.ts';
+import { supportedMethods } from './server-features.ts';
+import { appendRecordsMethod } from './session/append-records.ts';
+import { appendSessionMethod } from './session/append-session.ts';
+import { sessionErrorStatus } from './session/session-errors.ts';
+import { userMethods } from './users.ts';
+import { leaderWrites, withLeaderStatus } from './write-relay.ts';
+
+const identity = (message: Uint8Array): Uint8Array => message;
+const nothing = (): null => null;
+
+/** The methods, for `createGrpcServer`. */
+export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster, access }, context) => {
+  const { clock } = context;
+  const admin = cluster?.admin ?? null;
+  const parts: StoreParts = { pipeline, pipelineOf: pipelineForCalls(pipeline, context), cluster: admin, clock };
+  const forwarder = cluster?.forwarder ?? null;
+  const streams = {
+    read: readMethod(parts),
+    append: leaderWrites(appendMethod(parts), StreamsService.append, forwarder),
+    batchAppend: leaderWrites(batchAppendMethod(parts), StreamsService.batchAppend, forwarder),
+    delete: leaderWrites(deletionMethod(parts, false), StreamsService.delete, forwarder),
+    tombstone: leaderWrites(deletionMethod(parts, true), StreamsService.tombstone, forwarder),
+  };
+  const getSupportedMethods = unary({ read: nothing, run: () => Promise.resolve(supportedMethods), encode: identity });
+  const gossip = unary({
+    read: nothing,
+    run: (_, __, { host }) => Promise.resolve(clusterInfo(admin, host, clock)),
+    encode: identity,
+  });
+  const ofGroups =
+    groups === null
+      ? []
+      : bindMethods(PersistentSubscriptionsService, groupMethods(parts, groups), RULES.groups, context, errorStatus);
+  const session = {
+    appendSession: leaderWrites(appendSessionMethod(parts), SessionService.appendSession, forwarder),
+    appendRecords: leaderWrites(appendRecordsMethod(parts), SessionService.appendRecords, forwarder),
+  };
+  return [
+    ...bindMethods(StreamsService, streams, RULES.streams, context, withLeaderStatus(errorStatus)),
+    ...ofGroups,
+    ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
+    ...bindMethods(OperationsService, operationMethods(admin), RULES.operations, context, errorStatus),
+    ...bindMethods(SessionService, session, RULES.sessions, context, withLeaderStatus(sessionErrorStatus)),
+    ...bindMethods(ServerFeaturesService, { getSupportedMethods }, RULES.serverFeatures, context, errorStatus),
+    ...bindMethods(GossipService, { read: gossip }, RULES.gossip, context, errorStatus),
+  ];
+};

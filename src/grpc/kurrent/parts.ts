@@ -1,0 +1,31 @@
+/**
+ * What the methods of this folder work with.
+ */
+import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
+import { notLeader } from '../../domain/errors.ts';
+import type { ServedCall } from '../calls/identified-call.ts';
+import type { PipelineOf } from '../native/methods.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+
+export interface StoreParts {
+  /** The pipeline as the caller of a call may use it. */
+  readonly pipelineOf: PipelineOf;
+  /** Without permissions: only for what the caller has learned or may learn anyway. */
+  readonly pipeline: EventPipeline;
+  /** Null: this server belongs to no cluster, and answers everything. */
+  readonly cluster: ClusterAdmin | null;
+  readonly clock: Clock;
+}
+
+/** Whether the client wants only the leader to answer. */
+export function requiresLeader(call: Pick<ServedCall, 'header'>): boolean {
+  return call.header('requires-leader')?.toLowerCase() === 'true';
+}
+
+/** Throws NOT_LEADER when the client wants the leader and this member does not lead. */
+export function checkLeader({ cluster }: StoreParts, call: ServedCall): void {
+  if (cluster === null || !requiresLeader(call)) return;
+  const leader = cluster.leader();
+  if (!leader.self) throw notLeader(leader);
+}

@@ -1,0 +1,117 @@
+/**
+ * Answers finite reads. Clients expect an empty answer where our own API refuses: beyond the end of
+ * a stream or of the store.
+ */
+import { isStoreError } from '../../../domain/errors.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { decodeRetention } from '../../../domain/removal/retention.ts';
+import { readMetadataRules, subjectOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
+import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
+import type { ServedCall } from '../../calls/identified-call.ts';
+import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
+import { lastRevision } from '../append/run-append.ts';
+import type { StoreParts } from '../parts.ts';
+import { writePosition } from '../values/position.ts';
+import { writeStreamName } from '../values/stream-name.ts';
+import { answer, EventAnswers } from './event-answers.ts';
+import type { Answers } from './event-answers.ts';
+import { resolvedEvent } from './links.ts';
+import type { ReadRequest } from './read-request.ts';
+
+type Request<Kind> = Extract<ReadRequest, { kind: Kind }>;
+
+/** The messages of a read. */
+export async function* readAnswers(
+  parts: StoreParts,
+  request: Request<'all' | 'stream' | 'derived'>,
+  signal: AbortSignal,
+  call: ServedCall,
+): Answers {
+  const pipeline = parts.pipelineOf(call);
+  const answers = new EventAnswers(pipeline, request, signal);
+  if (request.kind === 'all') {
+    if (request.read === null) return;
+    for await (const batch of untilEnd(pipeline.readAll(request.read, signal))) yield* answers.encode(batch);
+    return;
+  }
+  if (request.kind === 'derived') {
+    yield* derivedAnswers(pipeline, request, answers, signal);
+    return;
+  }
+  const { read, wantsLastRevision } = request;
+  const subject = subjectOf(read.streamId);
+  try {
+    if (subject === null) {
+      for await (const batch of pipeline.readStream(read, signal)) yield* answers.encode(batch);
+    } else {
+      // Checks the permission, and whether the stream is tombstoned.
+      const document = await pipeline.metadata(subject, read.consistency, signal);
+      yield* metadataAnswers(parts.pipeline, request, document?.deleted === false, signal);
+    }
+    const last = wantsLastRevision ? await lastRevision(parts.pipeline, read.streamId, signal) : null;
+    if (last !== null) yield answer({ $case: 'lastStreamPosition', lastStreamPosition: BigInt(last) });
+  } catch (error) {
+    if (!isStoreError(error) || !error.is('STREAM_NOT_FOUND')) throw error;
+    yield notFound(read.streamId);
+  }
+}
+
+/** `isLive`: the stream that the metadata describes is not deleted. */
+async function* metadataAnswers(
+  unguarded: CallerPipeline,
+  request: Request<'stream'>,
+  isLive: boolean,
+  signal: AbortSignal,
+): Answers {
+  const form = { ...request, resolveLinks: false };
+  for await (const { wire } of unguarded.readStream(request.read, signal)) {
+    for (const { event } of wireEvents(wire)) {
+      const shown = isLive ? withoutDeletion(event) : event;
+      yield answer({ $case: 'event', event: await resolvedEvent(shown, form, unguarded, signal) });
+    }
+  }
+}
+
+/** Clients change metadata by writing back what they read, which must not delete a stream again. */
+function withoutDeletion(event: RecordedEvent): RecordedEvent {
+  if (!readMetadataRules(event.data).deletes) return event;
+  return { ...event, data: withTruncation(event.data, String(decodeRetention(event.metadata).removedBelow)) };
+}
+
+/** Such a stream exists once the caller can see an event of it. */
+async function* derivedAnswers(
+  pipeline: CallerPipeline,
+  { read, filter, wantsLastRevision }: Request<'derived'>,
+  answers: EventAnswers,
+  signal: AbortSignal,
+): Answers {
+  const { direction, limit, consistency, fromRevision } = read;
+  const from = fromRevision === null ? null : ({ kind: 'position', position: Math.max(0, fromRevision - 1) } as const);
+  let exists = false;
+  if (direction === 'forwards' || fromRevision !== 0) {
+    for await (const batch of untilEnd(pipeline.readAll({ direction, from, limit, filter, consistency }, signal))) {
+      exists = true;
+      yield* answers.encode(batch);
+    }
+  }
+  if (exists && !wantsLastRevision) return;
+  const newest = { direction: 'backwards', from: null, limit: 1, filter, consistency } as const;
+  for await (const { lastPosition } of pipeline.readAll(newest, signal)) {
+    exists = true;
+    if (wantsLastRevision)
+      yield answer({ $case: 'lastStreamPosition', lastStreamPosition: writePosition(lastPosition) });
+  }
+  if (!exists) yield notFound(read.streamId);
+}
+
+async function* untilEnd(batches: AsyncIterable<EventBatch>): AsyncGenerator<EventBatch, void, undefined> {
+  try {
+    yield* batches;
+  } catch (error) {
+    if (!isStoreError(error) || !error.is('BEYOND_END')) throw error;
+  }
+}
+
+function notFound(streamId: string): Uint8Array {
+  return answer({ $case: 'streamNotFound', streamNotFound: { streamIdentifier: writeStreamName(streamId) } });
+}

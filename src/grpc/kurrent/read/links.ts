@@ -1,0 +1,91 @@
+/**
+ * Links: events that point to another event.
+ */
+import { isStoreError } from '../../../domain/errors.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { limits } from '../../../domain/limits.ts';
+import { validateStreamId } from '../../../domain/validate/validate-text.ts';
+import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
+import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
+import type { ReadResp_ReadEvent as ReadEvent } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { writePosition } from '../values/position.ts';
+import { eventMessage } from './recorded-event.ts';
+
+/** The type of a link. Its data is `revision@stream`. */
+const LINK_TYPE = '$>';
+
+/** After other errors, the event may exist, and a consumer must not skip it. */
+const UNREACHABLE = new Set([
+  'STREAM_NOT_FOUND',
+  'STREAM_TOMBSTONED',
+  'BEYOND_END',
+  'PERMISSION_DENIED',
+  'INVALID_ARGUMENT',
+]);
+const NO_BYTES = new Uint8Array(0);
+
+/** How a client wants events. */
+export interface EventForm {
+  /** Ids as numbers instead of text. */
+  readonly structured: boolean;
+  /** Whether to replace links with the events that they point to. */
+  readonly resolveLinks: boolean;
+  /** The `$ce-` or `$et-` stream that the client reads. Null: it reads stored events. */
+  readonly derived: string | null;
+}
+
+/**
+ * What a client gets for an event. A link whose event is gone comes alone. `pipeline`: as the
+ * caller may use it.
+ */
+export async function resolvedEvent(
+  stored: RecordedEvent,
+  { structured, resolveLinks, derived }: EventForm,
+  pipeline: CallerPipeline,
+  signal: AbortSignal,
+): Promise<ReadEvent> {
+  const position = { $case: 'commitPosition', commitPosition: writePosition(stored.position) } as const;
+  const listed = derived === null ? stored : linkTo(stored, derived);
+  const message = eventMessage(listed, structured);
+  if (!resolveLinks || !isLink(listed)) return { event: message, link: undefined, position };
+  const target = isLink(stored) ? await linkedEvent(pipeline, stored, signal) : stored;
+  return { event: target === null ? undefined : eventMessage(target, structured), link: message, position };
+}
+
+/** It has the id of its event, so that consumers may acknowledge either. */
+function linkTo(event: RecordedEvent, streamId: string): RecordedEvent {
+  const data = isLink(event) ? event.data : Buffer.from(`${event.revision}@${event.streamId}`);
+  const revision = Number(writePosition(event.position));
+  return { ...event, streamId, revision, type: LINK_TYPE, contentType: '', data, metadata: NO_BYTES };
+}
+
+/** Whether the event points to another one. */
+function isLink({ type }: RecordedEvent): boolean {
+  return type === LINK_TYPE;
+}
+
+/**
+ * The event that a link points to. Null: it does not exist, or the caller of `pipeline` may not
+ * read it.
+ */
+async function linkedEvent(
+  pipeline: CallerPipeline,
+  { data }: RecordedEvent,
+  signal: AbortSignal,
+): Promise<RecordedEvent | null> {
+  if (data.length > 2 * limits.streamIdBytes) return null;
+  const [, revision, streamId] = /^(\d{1,16})@(.+)$/su.exec(Buffer.from(data).toString()) ?? [];
+  const fromRevision = Number(revision);
+  if (streamId === undefined || !Number.isSafeInteger(fromRevision)) return null;
+  const consistency = { kind: 'local' } as const;
+  const read = { streamId, direction: 'forwards', fromRevision, limit: 1, consistency } as const;
+  try {
+    validateStreamId(streamId, () => 'link');
+    for await (const { wire } of pipeline.readStream(read, signal)) {
+      for (const { event } of wireEvents(wire)) return event.revision === fromRevision ? event : null;
+    }
+  } catch (error) {
+    if (!isStoreError(error) || !UNREACHABLE.has(error.code)) throw error;
+  }
+  return null;
+}

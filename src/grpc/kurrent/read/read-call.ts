@@ -1,0 +1,60 @@
+/**
+ * Read: a stream of messages with one event each. The events of a batch are sent together, and the
+ * next batch is read while the client receives them. So a slow client uses bounded memory.
+ */
+import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import { notServing } from '../../../domain/errors.ts';
+import type { CallContext } from '../../calls/call-context.ts';
+import { ServerCall } from '../../calls/server-call.ts';
+import type { CallFactory } from '../../calls/unary-call.ts';
+import { checkLeader } from '../parts.ts';
+import type { StoreParts } from '../parts.ts';
+import { readAnswers } from './finite-read.ts';
+import { readReadRequest } from './read-request.ts';
+import { subscriptionAnswers } from './subscription.ts';
+
+/** Creates the calls of Read. */
+export function readMethod(parts: StoreParts): CallFactory {
+  return (base, context, name) => new ReadCall(base, context, name, parts);
+}
+
+class ReadCall extends ServerCall {
+  readonly #parts: StoreParts;
+  #isSubscription = false;
+
+  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, parts: StoreParts) {
+    super(base, context, method, context.clock.monotonicMillis());
+    this.#parts = parts;
+    context.add(this);
+  }
+
+  onReceiveMessage(message: Uint8Array): void {
+    this.hold(message);
+    this.keep(message);
+    void this.#answer(message);
+  }
+
+  onReceiveHalfClose(): void {
+    this.failWithoutRequest();
+  }
+
+  drain(): void {
+    if (this.#isSubscription) this.fail(notServing('the server is stopping'));
+  }
+
+  /** Never rejects. */
+  async #answer(message: Uint8Array): Promise<void> {
+    try {
+      const request = readReadRequest(message);
+      this.#isSubscription = request.kind === 'subscription';
+      checkLeader(this.#parts, this);
+      const answers =
+        request.kind === 'subscription'
+          ? subscriptionAnswers(this.#parts, request, this.signal, this)
+          : readAnswers(this.#parts, request, this.signal, this);
+      await this.sendAll(answers, (messages) => messages, true);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Decodes the requests of Read: finite reads and subscriptions, of a stream or of the whole store.
+ */
+import type { Filter } from '../../../domain/query/filter.ts';
+import { invalidArgument, validateStreamId } from '../../../domain/validate/validate-text.ts';
+import type { AllRead, StreamRead, SubscriptionStart, SubscriptionTarget } from '../../../pipeline/event-pipeline.ts';
+import { ReadReq, ReadReq_Options_ReadDirection } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import type { ReadReq_Options as Options } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import { readPosition } from '../values/position.ts';
+import { readStreamName } from '../values/stream-name.ts';
+import { readFilter } from './read-filter.ts';
+import { readDerivedFilter } from './derived-stream.ts';
+import type { EventForm } from './links.ts';
+
+/** How the client wants the events. */
+interface ReadForm extends EventForm {
+  /** Whether the client understands the last revision of a stream at the end of a read. */
+  readonly wantsLastRevision: boolean;
+}
+
+export type ReadRequest = ReadForm &
+  (
+    | { readonly kind: 'stream'; readonly read: StreamRead }
+    | { readonly kind: 'derived'; readonly read: StreamRead; readonly filter: Filter }
+    /** Null: there is nothing to read. */
+    | { readonly kind: 'all'; readonly read: AllRead | null }
+    | { readonly kind: 'subscription'; readonly target: SubscriptionTarget }
+  );
+
+/** Acknowledged events are visible everywhere. */
+const consistency = { kind: 'linearizable' } as const;
+/** The events for each interval when the client leaves it to the server. */
+const DEFAULT_WINDOW = 32;
+/** The largest uint64, as the decoder reads it. As a revision or a position, it means the end. */
+const END = BigInt(Number.MAX_SAFE_INTEGER);
+
+/** Reads a ReadReq message. Throws INVALID_ARGUMENT. */
+export function readReadRequest(message: Uint8Array): ReadRequest {
+  const { options } = decodeRequest(ReadReq, message);
+  if (options?.streamOption === undefined) throw invalidArgument('options.stream_option', 'has no field set');
+  const { countOption, streamOption } = options;
+  const stream = streamOption.$case === 'stream' ? streamOf(streamOption.stream).streamId : '';
+  const derived = readDerivedFilter(stream);
+  const form: ReadForm = {
+    derived: derived === null ? null : stream,
+    structured: options.uuidOption?.content?.$case === 'structured',
+    resolveLinks: options.resolveLinks,
+    // eslint-disable-next-line @typescript-eslint/no-deprecated -- clients still send it
+    wantsLastRevision: (options.controlOption?.compatibility ?? 0) >= 1,
+  };
+  if (countOption === undefined) throw invalidArgument('options.count_option', 'has no field set');
+  if (streamOption.$case === 'stream' && options.filterOption?.$case === 'filter') {
+    throw invalidArgument('options.filter', 'applies only to $all, not to one stream');
+  }
+  const direction = directionOf(options);
+  if (countOption.$case === 'subscription') {
+    if (direction === 'backwards')
+      throw invalidArgument('options.read_direction', 'a subscription cannot go backwards');
+    return { ...form, kind: 'subscription', target: toTarget(options, derived) };
+  }
+  const limit = Number(countOption.count);
+  if (streamOption.$case === 'stream') {
+    const { streamId, revision } = streamOf(streamOption.stream);
+    const read = { streamId, direction, fromRevision: fromRevision(revision, direction), limit, consistency } as const;
+    return derived === null ? { ...form, kind: 'stream', read } : { ...form, kind: 'derived', read, filter: derived };
+  }
+  const filter = filterOf(options);
+  const read = { direction, limit, filter, includeSystem: true, consistency } as const;
+  const from = fromPosition(positionOf(streamOption.all), direction);
+  return { ...form, kind: 'all', read: from === 'nothing' ? null : { ...read, from } };
+}
+
+function directionOf({ readDirection }: Options): StreamRead['direction'] {
+  if (readDirection === ReadReq_Options_ReadDirection.Forwards) return 'forwards';
+  if (readDirection === ReadReq_Options_ReadDirection.Backwards) return 'backwards';
+  throw invalidArgument('options.read_direction', 'is not a known direction', 'Forwards, Backwards');
+}
+
+/** Forwards from the end, there is nothing. The stream must exist all the same. */
+function fromRevision(revision: number | 'start' | 'end', direction: StreamRead['direction']): number | null {
+  if (revision === 'end') return direction === 'forwards' ? Number.MAX_SAFE_INTEGER : null;
+  return revision === 'start' ? 0 : revision;
+}
+
+type StreamOption = Extract<Options['streamOption'], { $case: 'stream' }>['stream'];
+type AllOption = Extract<Options['streamOption'], { $case: 'all' }>['all'];
+
+function streamOf({ streamIdentifier, revisionOption }: StreamOption): {
+  readonly streamId: string;
+  readonly revision: number | 'start' | 'end';
+} {
+  const streamId = readStreamName(streamIdentifier);
+  validateStreamId(streamId, () => 'options.stream.stream_identifier');
+  if (revisionOption === undefined) throw invalidArgument('options.stream.revision_option', 'has no field set');
+  if (revisionOption.$case !== 'revision') return { streamId, revision: revisionOption.$case };
+  const { revision } = revisionOption;
+  return { streamId, revision: revision === END ? 'end' : Number(revision) };
+}
+
+function positionOf({ allOption }: AllOption): number | 'start' | 'end' {
+  if (allOption === undefined) throw invalidArgument('options.all.all_option', 'has no field set');
+  if (allOption.$case !== 'position') return allOption.$case;
+  const { commitPosition, preparePosition } = allOption.position;
+  // Applications that store only the commit position send 0 for the other.
+  if (preparePosition !== commitPosition && preparePosition !== 0n) {
+    const problem = 'is not a position of this store, whose commit and prepare positions are equal';
+    throw invalidArgument('options.all.position', problem);
+  }
+  return commitPosition === END ? 'end' : readPosition(allOption.position);
+}
+
+/** Forwards reads include the event at the position, backwards reads begin before it. */
+function fromPosition(
+  position: number | 'start' | 'end',
+  direction: AllRead['direction'],
+): AllRead['from'] | 'nothing' {
+  const isBackwards = direction === 'backwards';
+  if (position === 'start') return isBackwards ? 'nothing' : null;
+  if (position === 'end') return isBackwards ? null : 'nothing';
+  if (!isBackwards) return { kind: 'position', position: Math.max(0, position) };
+  return position < 1 ? 'nothing' : { kind: 'position', position: position - 1 };
+}
+
+/** Subscriptions begin after the given revision or position. */
+function toTarget(options: Options, derived: Filter | null): SubscriptionTarget {
+  const { streamOption } = options;
+  if (streamOption?.$case === 'stream') {
+    const { streamId, revision } = streamOf(streamOption.stream);
+    if (derived === null) return { kind: 'stream', streamId, start: startAfter(revision), endsAtTombstone: true };
+    return { kind: 'all', filter: derived, start: startAfter(typeof revision === 'number' ? revision - 1 : revision) };
+  }
+  const all = streamOption?.$case === 'all' ? positionOf(streamOption.all) : 'start';
+  const checkpointEvery = intervalOf(options);
+  return { kind: 'all', filter: filterOf(options), includeSystem: true, start: startAfter(all), checkpointEvery };
+}
+
+function startAfter(place: number | 'start' | 'end'): SubscriptionStart {
+  if (place === 'end') return { kind: 'end' };
+  return place === 'start' || place < 0 ? { kind: 'beginning' } : { kind: 'after', value: place };
+}
+
+function filterOf({ filterOption }: Options): Filter | null {
+  return filterOption?.$case === 'filter' ? { ...readFilter(filterOption.filter.filter), showsTombstones: true } : null;
+}
+
+/** Undefined without a filter: each event has its position. A number that is 0 was not set. */
+function intervalOf({ filterOption }: Options): number | undefined {
+  if (filterOption?.$case !== 'filter') return undefined;
+  const { window, checkpointIntervalMultiplier } = filterOption.filter;
+  const events = window?.$case === 'max' && window.max > 0 ? window.max : DEFAULT_WINDOW;
+  return events * Math.max(1, checkpointIntervalMultiplier);
+}

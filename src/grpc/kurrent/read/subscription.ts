@@ -1,0 +1,132 @@
+/**
+ * Answers subscriptions: a confirmation, the events that exist, a message that these are complete,
+ * then new events. Clients with a filter also get checkpoints, from which they can resume.
+ */
+import type { ServedCall } from '../../calls/identified-call.ts';
+import type { SubscriptionMessage } from '../../../pipeline/event-pipeline.ts';
+import type { ReadResp, ReadResp_CaughtUp as CaughtUp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { lastBatch } from '../append/run-append.ts';
+import type { StoreParts } from '../parts.ts';
+import { wirePosition, writePosition } from '../values/position.ts';
+import { answer, EventAnswers } from './event-answers.ts';
+import type { Answers } from './event-answers.ts';
+import type { ReadRequest } from './read-request.ts';
+
+type SubscriptionRequest = Extract<ReadRequest, { kind: 'subscription' }>;
+
+/** More intervals than this at once were skipped rather than searched, and get one checkpoint. */
+const CHECKPOINTS_MAX = 1024;
+
+/** The messages of a subscription, those of a batch together. Ends only with an error. */
+export async function* subscriptionAnswers(
+  parts: StoreParts,
+  request: SubscriptionRequest,
+  signal: AbortSignal,
+  call: ServedCall,
+): Answers {
+  const pipeline = parts.pipelineOf(call);
+  const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
+  // Clients expect to receive their own appends before the caught-up message.
+  const target = { ...request.target, linearizable: true };
+  for await (const message of pipeline.subscribe(target, signal)) yield* answers.encode(message);
+}
+
+/** What the client of one subscription knows. */
+class SubscriptionAnswers {
+  readonly #parts: StoreParts;
+  readonly #request: SubscriptionRequest;
+  readonly #events: EventAnswers;
+  readonly #signal: AbortSignal;
+  /** The position of the last checkpoint, or the one before the start. */
+  #reported = -1;
+  /** The last revision that was sent. */
+  #revision: number | null = null;
+  #isLive = false;
+
+  constructor(parts: StoreParts, request: SubscriptionRequest, events: EventAnswers, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#events = events;
+    this.#signal = signal;
+  }
+
+  async *encode(message: SubscriptionMessage): Answers {
+    switch (message.kind) {
+      case 'confirmed':
+        this.#reported = message.nextPosition - 1;
+        yield answer({ $case: 'confirmation', confirmation: { subscriptionId: message.subscriptionId } });
+        return;
+      case 'events': {
+        const { batch } = message;
+        this.#revision =
+          this.#request.derived === null ? batch.lastRevision : Number(writePosition(batch.lastPosition));
+        const preceding = (position: number): ReadResp['content'][] => this.#checkpointsUpTo(position - 1);
+        yield* this.#events.encode(batch, this.#interval === undefined ? undefined : preceding);
+        yield* this.#checkpoint(batch.lastPosition);
+        return;
+      }
+      case 'checkpoint':
+        yield* this.#checkpoint(message.position);
+        return;
+      case 'caught-up':
+        yield* this.#checkpoint(message.position);
+        yield* await this.#caughtUp(message.position);
+        return;
+      case 'fell-behind':
+        // Clients are told only once that they have caught up, and need not know about this.
+        return;
+    }
+  }
+
+  get #interval(): number | undefined {
+    const { target } = this.#request;
+    return target.kind === 'all' ? target.checkpointEvery : undefined;
+  }
+
+  #checkpoint(position: number | null): Uint8Array[] {
+    const contents = position === null ? [] : this.#checkpointsUpTo(position);
+    return contents.length === 0 ? [] : [Buffer.concat(contents.map(answer))];
+  }
+
+  /** A checkpoint for each interval that ends at or before `position`, which was examined. */
+  #checkpointsUpTo(position: number): ReadResp['content'][] {
+    const every = this.#interval;
+    if (every === undefined || position - this.#reported < every) return [];
+    const due = Math.floor((position - this.#reported) / every);
+    if (due > CHECKPOINTS_MAX) this.#reported += (due - 1) * every;
+    const timestamp = this.#now;
+    const contents: ReadResp['content'][] = [];
+    while (position - this.#reported >= every) {
+      this.#reported += every;
+      contents.push({ $case: 'checkpoint', checkpoint: { ...wirePosition(this.#reported), timestamp } });
+    }
+    return contents;
+  }
+
+  async #caughtUp(position: number | null): Promise<Uint8Array[]> {
+    if (this.#isLive) return [];
+    this.#isLive = true;
+    const caughtUp: CaughtUp = { timestamp: this.#now, streamRevision: undefined, position: undefined };
+    const { target, derived } = this.#request;
+    if (derived !== null) {
+      caughtUp.streamRevision = this.#revision === null ? undefined : BigInt(this.#revision);
+    } else if (target.kind === 'all') {
+      caughtUp.position = position === null ? undefined : wirePosition(position);
+    } else {
+      const revision = this.#revision ?? (await this.#revisionAt(target.streamId, position));
+      caughtUp.streamRevision = revision === null ? undefined : BigInt(revision);
+    }
+    return [answer({ $case: 'caughtUp', caughtUp })];
+  }
+
+  /** Null if the stream has grown since: a client that resumed from its end would lose events. */
+  async #revisionAt(streamId: string, position: number | null): Promise<number | null> {
+    const last = await lastBatch(this.#parts.pipeline, streamId, null, this.#signal);
+    return last !== null && last.lastPosition <= (position ?? -1) ? last.lastRevision : null;
+  }
+
+  get #now(): NonNullable<CaughtUp['timestamp']> {
+    const micros = this.#parts.clock.nowMicros();
+    return { seconds: BigInt(Math.floor(micros / 1_000_000)), nanos: (micros % 1_000_000) * 1000 };
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * AppendRecords: one atomic append to several streams, in the order of its records, with checks of
+ * any streams.
+ */
+import type { Append, AppendResult, StreamAppend, StreamCheck } from '../../../domain/append.ts';
+import type { ProposedEvent } from '../../../domain/event.ts';
+import { limits } from '../../../domain/limits.ts';
+import { ChecksFailed } from '../../../domain/stream-checks.ts';
+import type { FailedCheck } from '../../../domain/stream-checks.ts';
+import { validateExpectedVersion, validateTransaction } from '../../../domain/validate/validate-append.ts';
+import { invalidArgument, validateCount, validateUserStreamId } from '../../../domain/validate/validate-text.ts';
+import { refuseSystemName } from '../append/stream-part.ts';
+import { wholeStreams } from '../../../domain/whole-streams.ts';
+import { unary } from '../../calls/unary-call.ts';
+import type { CallFactory } from '../../calls/unary-call.ts';
+import { defined } from '../../../lib/assert.ts';
+import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
+import { AppendRecordsRequest, AppendRecordsResponse } from '../../../wire/gen/bigint/kurrent/v2/streams.ts';
+import type { AppendRecord, ConsistencyCheck } from '../../../wire/gen/bigint/kurrent/v2/streams.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import type { StoreParts } from '../parts.ts';
+import { writePosition } from '../values/position.ts';
+import { recordConverter, toExpectedVersion } from './record.ts';
+import { repetitionConflict } from './repetition.ts';
+
+const ANY = { kind: 'any' } as const;
+
+/** Creates the calls of AppendRecords. */
+export function appendRecordsMethod({ pipeline, pipelineOf }: StoreParts): CallFactory {
+  return unary({
+    read: readAppend,
+    run: async (append, signal, call) => {
+      const results = await pipelineOf(call).append(append, signal);
+      const isRepeated = results[0]?.duplicate === true;
+      const answered = isRepeated ? wholeStreams(append.streams) : append.streams;
+      // The last result of each stream.
+      const byStream = new Map(results.map((result, at) => [answered[at]?.streamId ?? '', result]));
+      if (isRepeated) await checkRepetition(pipeline, append, byStream, signal);
+      return responseOf(append, byStream);
+    },
+    encode: (response) => AppendRecordsResponse.encode(response).finish(),
+  });
+}
+
+function readAppend(message: Uint8Array): Append {
+  const { records, checks } = decodeRequest(AppendRecordsRequest, message);
+  validateCount(records.length, 1, limits.eventsPerAppend, 'events', () => 'records');
+  validateCount(checks.length, 0, limits.streamsPerTransaction, 'checks', () => 'checks');
+  const toEvent = recordConverter();
+  const byStream = [...Map.groupBy(records, ({ stream }) => stream)];
+  for (const [at, [streamId]] of byStream.entries()) refuseSystemName(streamId, `appends[${at}].stream_id`);
+  const parts = byStream.map(([streamId, own]) => ({ streamId, events: own.map(toEvent), expectedVersion: ANY }));
+  const { streams } = validateTransaction({ streams: parts, condition: null });
+  return { streams: inOrderOf(records, streams), condition: null, checks: checks.map(toCheck) };
+}
+
+/** Splits the events of each stream into a part for each run of its records. */
+function inOrderOf(records: readonly AppendRecord[], streams: readonly StreamAppend[]): StreamAppend[] {
+  const remaining = new Map(streams.map(({ streamId, events }) => [streamId, events.values()]));
+  const parts: (StreamAppend & { readonly events: ProposedEvent[] })[] = [];
+  for (const { stream } of records) {
+    const event = defined(remaining.get(stream)?.next().value, 'an event for each record');
+    const last = parts.at(-1);
+    if (last?.streamId === stream) last.events.push(event);
+    else parts.push({ streamId: stream, events: [event], expectedVersion: ANY });
+  }
+  return parts;
+}
+
+function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
+  if (type === undefined) throw invalidArgument(`checks[${index}]`, 'has no field set', 'stream_state');
+  const { stream, expectedState } = type.streamState;
+  const expectedVersion = toExpectedVersion(expectedState);
+  refuseSystemName(stream, `checks[${index}].stream`);
+  validateUserStreamId(stream, () => `checks[${index}].stream`);
+  validateExpectedVersion(expectedVersion, () => `checks[${index}].expected_state`);
+  return { streamId: stream, expectedVersion };
+}
+
+/** Ignores checks on streams that the append does not write: they may have changed since. */
+async function checkRepetition(
+  pipeline: CallerPipeline,
+  { checks = [] }: Append,
+  results: ReadonlyMap<string, AppendResult>,
+  signal: AbortSignal,
+): Promise<void> {
+  const failed: FailedCheck[] = [];
+  for (const [index, check] of checks.entries()) {
+    const error = await repetitionConflict(pipeline, check, results.get(check.streamId), signal);
+    if (error !== null) failed.push({ index, error, actual: error.details.actualRevision ?? 'missing' });
+  }
+  if (failed[0] !== undefined) throw new ChecksFailed(failed[0], failed);
+}
+
+function responseOf({ streams }: Append, results: ReadonlyMap<string, AppendResult>): AppendRecordsResponse {
+  const resultOf = (stream: string): AppendResult => defined(results.get(stream), 'a result for each stream');
+  // In the order of the request, also for a repetition.
+  const written = [...new Set(streams.map(({ streamId }) => streamId))];
+  return {
+    revisions: written.map((stream) => ({ stream, revision: BigInt(resultOf(stream).lastRevision) })),
+    position: writePosition(resultOf(defined(streams.at(-1), 'a part').streamId).lastPosition),
+  };
+}

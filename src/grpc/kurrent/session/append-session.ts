@@ -1,0 +1,68 @@
+/**
+ * AppendSession: one atomic append to several streams, which arrive one per message.
+ */
+import type { Append, AppendResult, StreamAppend } from '../../../domain/append.ts';
+import { limits } from '../../../domain/limits.ts';
+import { validateTransaction } from '../../../domain/validate/validate-append.ts';
+import { validateCount, validateUserStreamId } from '../../../domain/validate/validate-text.ts';
+import { refuseSystemName } from '../append/stream-part.ts';
+import type { ServedCall } from '../../calls/identified-call.ts';
+import type { CallFactory } from '../../calls/unary-call.ts';
+import { AppendRequest, AppendSessionResponse } from '../../../wire/gen/bigint/kurrent/v2/streams.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import { collecting } from '../collecting-call.ts';
+import type { Collector } from '../collecting-call.ts';
+import type { StoreParts } from '../parts.ts';
+import { writePosition } from '../values/position.ts';
+import { recordConverter, toExpectedVersion } from './record.ts';
+import { repetitionConflict } from './repetition.ts';
+import { streamRepeated } from './session-errors.ts';
+
+/** Creates the calls of AppendSession. */
+export function appendSessionMethod(parts: StoreParts): CallFactory {
+  return collecting(() => new SessionCollector(parts));
+}
+
+class SessionCollector implements Collector {
+  readonly #parts: StoreParts;
+  readonly #streams = new Map<string, StreamAppend>();
+  readonly #toEvent = recordConverter();
+  #records = 0;
+
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+  }
+
+  add(message: Uint8Array): number {
+    const { stream, records, expectedRevision } = decodeRequest(AppendRequest, message);
+    this.#records += records.length;
+    validateCount(this.#records, 0, limits.eventsPerAppend, 'events in total', () => 'records');
+    validateCount(this.#streams.size + 1, 1, limits.streamsPerTransaction, 'streams', () => 'stream');
+    refuseSystemName(stream, 'stream');
+    validateUserStreamId(stream, () => 'stream');
+    if (this.#streams.has(stream)) throw streamRepeated(stream);
+    const expectedVersion = toExpectedVersion(expectedRevision);
+    this.#streams.set(stream, { streamId: stream, events: records.map(this.#toEvent), expectedVersion });
+    return records.length;
+  }
+
+  async run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array> {
+    const append: Append = validateTransaction({ streams: [...this.#streams.values()], condition: null });
+    const results = await this.#parts.pipelineOf(call).append(append, signal);
+    for (const [at, part] of append.streams.entries()) {
+      const conflict = await repetitionConflict(this.#parts.pipeline, part, results[at], signal);
+      if (conflict !== null) throw conflict;
+    }
+    return encodeResults(append, results);
+  }
+}
+
+function encodeResults({ streams }: Append, results: readonly AppendResult[]): Uint8Array {
+  const output = results.map(({ lastRevision, lastPosition }, at) => ({
+    stream: streams[at]?.streamId ?? '',
+    streamRevision: BigInt(lastRevision),
+    position: writePosition(lastPosition),
+  }));
+  const position = writePosition(Math.max(...results.map(({ lastPosition }) => lastPosition)));
+  return AppendSessionResponse.encode({ output, position }).finish();
+}

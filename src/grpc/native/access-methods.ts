@@ -1,0 +1,170 @@
+/**
+ * The methods of the Access service: their requests, actions and responses. The leader answers all
+ * of them.
+ */
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { AccessControl } from '../../security/access-control.ts';
+import { checkTokenId } from '../../security/accounts/accounts.ts';
+import type { Accounts } from '../../security/accounts/accounts.ts';
+import type { Token } from '../../security/access-events.ts';
+import { changePassword } from '../../security/accounts/change-password.ts';
+import { isBuiltIn } from '../../security/directory.ts';
+import {
+  AccessService,
+  ChangePasswordRequest,
+  CreateTokenRequest,
+  CreateTokenResponse,
+  ListRolesResponse,
+  ListTokensResponse,
+  ListUsersResponse,
+  RemoveRoleRequest,
+  RemoveUserRequest,
+  RevokeTokenRequest,
+  SetRoleRequest,
+  SetUserRequest,
+} from '../../wire/gen/graveyar/v1/access.ts';
+import type { Token as TokenMessage } from '../../wire/gen/graveyar/v1/access.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
+import { leaderCalls } from '../calls/forwarded-method.ts';
+import type { Forwarder } from '../calls/forwarder.ts';
+import type { ServedCall } from '../calls/identified-call.ts';
+import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+
+const DAY_MILLIS = 24 * 3600 * 1000;
+/** How long a token is valid: the default and the maximum. */
+const TOKEN_MILLIS = 90 * DAY_MILLIS;
+const TOKEN_MAX_MILLIS = 3650 * DAY_MILLIS;
+
+const nothing = (): Uint8Array => new Uint8Array(0);
+
+/** Creates the calls of each method. */
+export function accessMethods(
+  access: AccessControl,
+  forwarder: Forwarder | null,
+): Record<keyof typeof AccessService, CallFactory> {
+  const { accounts } = access;
+  const method: Define = (key, definition, repeatable = true) =>
+    leaderCalls(definition, AccessService[key].path, forwarder, repeatable);
+  return {
+    ...users(accounts, method),
+    // After it has succeeded, a repetition would be refused for its password.
+    changePassword: method(
+      'changePassword',
+      {
+        read: (message) => decodeRequest(ChangePasswordRequest, message),
+        target: ({ name }) => name,
+        run: ({ name, currentPassword: current, newPassword: next }, signal, call) =>
+          changePassword(access, { name, current, next }, call.admitted?.caller ?? null, signal),
+        encode: nothing,
+      },
+      false,
+    ),
+    ...roles(accounts, method),
+    ...tokens(accounts, method),
+  };
+}
+
+/** `repeatable`: a call whose outcome is unknown may be sent again. Default: true. */
+type Define = <Request, Response>(
+  key: keyof typeof AccessService,
+  definition: UnaryMethod<Request, Response>,
+  repeatable?: boolean,
+) => CallFactory;
+type Some<Key extends keyof typeof AccessService> = Record<Key, CallFactory>;
+
+function users(accounts: Accounts, method: Define): Some<'setUser' | 'removeUser' | 'listUsers'> {
+  return {
+    setUser: method('setUser', {
+      read: (message) => decodeRequest(SetUserRequest, message),
+      target: ({ name }) => name,
+      run: ({ name, password, roles: names }, signal, call) =>
+        accounts.setUser({ name, password, roles: names?.names, rolesMustExist: true }, userOf(call), signal),
+      encode: nothing,
+    }),
+    removeUser: method('removeUser', {
+      read: (message) => decodeRequest(RemoveUserRequest, message).name,
+      target: String,
+      run: (name, signal, call) => accounts.removeUser(name, userOf(call), signal),
+      encode: nothing,
+    }),
+    listUsers: method('listUsers', {
+      read: () => null,
+      run: (_, signal) => accounts.current(signal),
+      encode: ({ users: all }) => {
+        const found = all.map(({ name, roles: names, password }) => {
+          return { name, roles: [...names], hasPassword: password !== null };
+        });
+        return ListUsersResponse.encode({ users: found.sort((a, b) => (a.name < b.name ? -1 : 1)) }).finish();
+      },
+    }),
+  };
+}
+
+function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole' | 'listRoles'> {
+  return {
+    setRole: method('setRole', {
+      read: (message) => decodeRequest(SetRoleRequest, message),
+      target: ({ name }) => name,
+      run: (role, signal, call) => accounts.setRole(role, userOf(call), signal),
+      encode: nothing,
+    }),
+    removeRole: method('removeRole', {
+      read: (message) => decodeRequest(RemoveRoleRequest, message).name,
+      target: String,
+      run: (name, signal, call) => accounts.removeRole(name, userOf(call), signal),
+      encode: nothing,
+    }),
+    listRoles: method('listRoles', {
+      read: () => null,
+      run: (_, signal) => accounts.current(signal),
+      encode: ({ roles: all }) => {
+        const found = all.map(({ name, grants }) => ({
+          name,
+          grants: grants.map(({ actions, streams }) => ({ actions: [...actions], streams })),
+          builtIn: isBuiltIn(name),
+        }));
+        return ListRolesResponse.encode({ roles: found }).finish();
+      },
+    }),
+  };
+}
+
+function tokens(accounts: Accounts, method: Define): Some<'createToken' | 'revokeToken' | 'listTokens'> {
+  return {
+    // Repeating it would create a second token.
+    createToken: method(
+      'createToken',
+      {
+        read: (message) => {
+          const request = decodeRequest(CreateTokenRequest, message);
+          const { validMillis } = request;
+          if (validMillis <= TOKEN_MAX_MILLIS) return { ...request, validMillis: validMillis || TOKEN_MILLIS };
+          throw invalidArgument('valid_millis', `is ${validMillis}`, `at most ${TOKEN_MAX_MILLIS}, ten years`);
+        },
+        target: ({ user }) => user,
+        run: (request, signal, call) => accounts.createToken(request, userOf(call), signal),
+        encode: ({ secret, token }) => CreateTokenResponse.encode({ secret, token: tokenMessage(token) }).finish(),
+      },
+      false,
+    ),
+    revokeToken: method('revokeToken', {
+      read: (message) => checkTokenId(decodeRequest(RevokeTokenRequest, message).id),
+      target: String,
+      run: (id, signal, call) => accounts.revokeToken(id, userOf(call), signal),
+      encode: nothing,
+    }),
+    listTokens: method('listTokens', {
+      read: () => null,
+      run: (_, signal) => accounts.validTokens(signal),
+      encode: (valid) => ListTokensResponse.encode({ tokens: valid.map(tokenMessage) }).finish(),
+    }),
+  };
+}
+
+function tokenMessage({ id, user, description, expiresAt }: Token): TokenMessage {
+  return { id, user, description, expiresAt };
+}
+
+function userOf({ admitted }: ServedCall): string | null {
+  return admitted?.caller?.user ?? null;
+}

@@ -1,0 +1,121 @@
+/**
+ * Decodes append requests directly to domain objects. No other decoding runs as often, so it is
+ * written by hand on the library's reader and creates no intermediate objects. It knows the field
+ * numbers of AppendEventRequest and AppendTransactionRequest (event_store.proto); a test checks
+ * that it agrees with the generated code. Data and metadata are views into the message. The
+ * requests of sessions: `session-request.ts`. Most requests take the fast path in `canonical/`.
+ */
+import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
+import type { ProposedEvent } from '../../../domain/event.ts';
+import { validateStreamAppend, validateTransaction } from '../../../domain/validate/validate-append.ts';
+import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import { AppendCondition as ConditionMessage, DeleteStreamRequest } from '../../../wire/gen/graveyar/v1/event_store.ts';
+import { toQuery } from '../filter-request.ts';
+import { isCanonicalAppend } from './canonical/check-append.ts';
+import { isChecked } from './canonical/checked-messages.ts';
+import { readCanonicalAppend, VERSIONS } from './canonical/read-append.ts';
+import { asBuffer, decodeRequest, skip } from '../../../wire/request-reader.ts';
+import type { RequestReader } from '../../../wire/request-reader.ts';
+import { deletionPart } from '../metadata-request.ts';
+import { readEvent } from './event-reader.ts';
+import { EVENT_PATHS, NOTHING_PREPARED, prepareEvents } from './prepared-events.ts';
+import type { PreparedEvents } from './prepared-events.ts';
+
+const { any, noStream, streamExists } = VERSIONS;
+
+/** The append of an AppendEventRequest message, validated. Throws INVALID_ARGUMENT. */
+export function readAppendEvent(message: Uint8Array): Append {
+  return readIfCanonical(message) ?? decodeAppendEvent(message);
+}
+
+/** The same for a large message, without holding up the event loop. */
+export async function readLargeAppendEvent(message: Uint8Array): Promise<Append> {
+  return readIfCanonical(message) ?? decodeAppendEvent(message, await prepareEvents(message, EVENT_PATHS.append));
+}
+
+function readIfCanonical(message: Uint8Array): Append | null {
+  const isCanonical = isChecked(message) || isCanonicalAppend(message, 0, message.length);
+  return isCanonical ? readCanonicalAppend(asBuffer(message), 0, message.length) : null;
+}
+
+/** Like {@link readAppendEvent}, but decodes every field, even of a canonical message. */
+export function decodeAppendEvent(message: Uint8Array, prepared = NOTHING_PREPARED): Append {
+  const append = decodeRequest({ decode: (reader) => readStreamAppend(reader, reader.len, '', prepared) }, message);
+  return { streams: [validateStreamAppend(append, '', prepared.checked)], condition: null };
+}
+
+/** The append of an AppendTransactionRequest message, validated. Throws INVALID_ARGUMENT. */
+export function readAppendTransaction(message: Uint8Array, prepared = NOTHING_PREPARED): Append {
+  const append = decodeRequest({ decode: (reader) => readTransaction(reader, prepared) }, message);
+  return validateTransaction(append, prepared.checked);
+}
+
+/**
+ * Reads the fields of an AppendEventRequest up to `end`. `prefix` precedes the paths of fields in
+ * errors. Throws what the reader throws, or INVALID_ARGUMENT; the append is not validated yet.
+ */
+export function readStreamAppend(
+  reader: RequestReader,
+  end: number,
+  prefix: string,
+  prepared: PreparedEvents,
+): StreamAppend {
+  let streamId = '';
+  let expectedVersion: ExpectedVersion = any;
+  let createdAt: number | undefined;
+  const events: ProposedEvent[] = [];
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 10) streamId = reader.name();
+    else if (tag === 18) events.push(prepared.take(reader) ?? readEvent(reader, reader.nestedEnd(end)));
+    else if (tag === 26) expectedVersion = readExpectedVersion(reader, reader.nestedEnd(end), prefix);
+    else if (tag === 32) createdAt = reader.safeInteger();
+    else skip(reader, tag);
+  }
+  reader.expectEnd(end);
+  return { streamId, events, expectedVersion, ...(createdAt === undefined ? {} : { createdAt }) };
+}
+
+function readExpectedVersion(reader: RequestReader, end: number, prefix: string): ExpectedVersion {
+  let version: ExpectedVersion | null = null;
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 10) version = readEmpty(reader, end, any);
+    else if (tag === 18) version = readEmpty(reader, end, noStream);
+    else if (tag === 26) version = readEmpty(reader, end, streamExists);
+    else if (tag === 32) version = { kind: 'revision', revision: reader.safeInteger() };
+    else skip(reader, tag);
+  }
+  reader.expectEnd(end);
+  if (version !== null) return version;
+  throw invalidArgument(`${prefix}expected_version`, 'has no field set', 'any, no_stream, stream_exists or revision');
+}
+
+function readEmpty(reader: RequestReader, end: number, meaning: ExpectedVersion): ExpectedVersion {
+  const nested = reader.nestedEnd(end);
+  while (reader.pos < nested) skip(reader, reader.uint32());
+  reader.expectEnd(nested);
+  return meaning;
+}
+
+function readTransaction(reader: RequestReader, prepared: PreparedEvents): Append {
+  const streams: StreamAppend[] = [];
+  const deletions: StreamAppend[] = [];
+  let condition: AppendCondition | null = null;
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag === 10) {
+      streams.push(readStreamAppend(reader, reader.nestedEnd(reader.len), `appends[${streams.length}].`, prepared));
+    } else if (tag === 18) condition = toCondition(ConditionMessage.decode(reader, reader.uint32()));
+    else if (tag === 162) {
+      const message = DeleteStreamRequest.decode(reader, reader.uint32());
+      deletions.push(deletionPart(message, `deletions[${deletions.length}].`));
+    } else skip(reader, tag);
+  }
+  return { streams: [...streams, ...deletions], condition };
+}
+
+function toCondition(message: ConditionMessage): AppendCondition {
+  if (message.query === undefined) throw invalidArgument('condition.query', 'must be set');
+  return { query: toQuery(message.query), afterPosition: message.afterPosition ?? null };
+}

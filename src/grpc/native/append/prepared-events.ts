@@ -1,0 +1,90 @@
+/**
+ * Decodes and validates the events of a large append request ahead, in slices of the event loop, so
+ * that appends of others proceed meanwhile. The request is then read as usual and takes its events
+ * from here. Small requests are not prepared.
+ *
+ * Invariant: preparing changes no result. Events that cannot be prepared are left to the usual
+ * reading, which reports what is wrong and where.
+ */
+import type { ProposedEvent } from '../../../domain/event.ts';
+import type { CheckedEvents } from '../../../domain/validate/validate-append.ts';
+import { validateEvent } from '../../../domain/validate/validate-append.ts';
+import { systemClock } from '../../../lib/clock.ts';
+import { WorkSlices } from '../../../lib/flow/work-slices.ts';
+import { RequestReader, skip } from '../../../wire/request-reader.ts';
+import { readEvent } from './event-reader.ts';
+
+/** Requests from this length on are prepared. Reading a smaller one takes less than a slice. */
+export const LARGE_REQUEST_BYTES = 64 * 1024;
+
+/** The fields that lead to the events of each kind of request, as tags on the wire. */
+export const EVENT_PATHS = {
+  append: [18],
+  transaction: [10, 18],
+  session: [18, 18],
+} as const satisfies Readonly<Record<string, readonly number[]>>;
+
+/** Shared by all large requests, and by nothing else: searches of others cannot hold them up. */
+const slices = new WorkSlices(systemClock);
+
+export class PreparedEvents {
+  /** The events with their sizes, for the validation of the append. */
+  readonly checked: CheckedEvents;
+  readonly #events: ReadonlyMap<number, PreparedEvent>;
+
+  /** `events` by the offset in the message at which their length begins. */
+  constructor(events: ReadonlyMap<number, PreparedEvent>) {
+    this.#events = events;
+    this.checked = new Map([...events.values()].map(({ event, bytes }) => [event, bytes]));
+  }
+
+  /** The event whose length is read next, and moves the reader behind it. Null: not prepared. */
+  take(reader: RequestReader): ProposedEvent | null {
+    if (this.#events.size === 0) return null;
+    const found = this.#events.get(reader.pos);
+    if (found === undefined) return null;
+    reader.pos = found.end;
+    return found.event;
+  }
+}
+
+interface PreparedEvent {
+  readonly event: ProposedEvent;
+  /** See {@link validateEvent}. */
+  readonly bytes: number;
+  /** Offset after the event. */
+  readonly end: number;
+}
+
+export const NOTHING_PREPARED = new PreparedEvents(new Map());
+
+/** Prepares the events that `path` leads to. Never rejects. */
+export async function prepareEvents(message: Uint8Array, path: readonly number[]): Promise<PreparedEvents> {
+  const events = new Map<number, PreparedEvent>();
+  const reader = new RequestReader(message);
+  try {
+    for (const { at, end } of eventPlaces(reader, reader.len, path)) {
+      const event = readEvent(reader, end);
+      events.set(at, { event, bytes: validateEvent(event, '', 0), end });
+      if (slices.over) await slices.next();
+    }
+  } catch {
+    // The usual reading finds the same error.
+  }
+  return new PreparedEvents(events);
+}
+
+/** Finds the events one after the other. The caller reads each before it asks for the next. */
+function* eventPlaces(
+  reader: RequestReader,
+  end: number,
+  [wanted, ...inner]: readonly number[],
+): Generator<{ readonly at: number; readonly end: number }> {
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    const at = reader.pos;
+    if (tag !== wanted) skip(reader, tag);
+    else if (inner.length > 0) yield* eventPlaces(reader, reader.nestedEnd(end), inner);
+    else yield { at, end: reader.nestedEnd(end) };
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * The messages of consumers. Requests are validated completely. Events are sent as their stored
+ * bytes, so deliveries are encoded by hand; a test compares them with the generated code.
+ */
+import { CREDITS_MAX, validateGroupName } from '../../../domain/consumer-group.ts';
+import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
+import type { Dispatched, Refusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
+import { varintLength, writeVarint } from '../../../lib/varint.ts';
+import { ConsumeRequest } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
+import type { Refusal as RefusalMessage } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+
+const NAME_BYTES_MAX = 256;
+const REASON_BYTES_MAX = 1024;
+const RETRY_MILLIS_MAX = 3_600_000;
+/** A consumer holds at most 1,000 events, and a refusal has eight tags, lengths and numbers. */
+const VALUES_MAX = 100_000;
+
+/** An event that was refused. */
+export interface RefusedDelivery {
+  readonly delivery: number;
+  readonly refusal: Refusal;
+  readonly reason: string;
+}
+
+/** A request of a consumer. */
+export interface ConsumerRequest extends Pick<ConsumeRequest, 'group' | 'consumer' | 'credits'> {
+  readonly acknowledged: readonly number[];
+  readonly extended: readonly number[];
+  readonly refused: readonly RefusedDelivery[];
+}
+
+/** Reads a ConsumeRequest message. Throws INVALID_ARGUMENT. */
+export function readConsume(message: Uint8Array, isFirst: boolean): ConsumerRequest {
+  const request = decodeRequest(ConsumeRequest, message, VALUES_MAX);
+  const { group, consumer, credits, refused } = request;
+  if (isFirst) validateGroupName(group, 'group');
+  else if (group !== '') throw invalidArgument('group', 'is set again', 'only in the first request');
+  validateText(consumer, 0, NAME_BYTES_MAX, () => 'consumer');
+  if (credits > CREDITS_MAX) throw invalidArgument('credits', `is ${credits}`, `at most ${CREDITS_MAX}`);
+  return { ...request, refused: refused.map(toRefused) };
+}
+
+function toRefused({ delivery, action, reason }: RefusalMessage, index: number): RefusedDelivery {
+  validateText(reason, 0, REASON_BYTES_MAX, () => `refused[${index}].reason`);
+  switch (action?.$case) {
+    case undefined:
+      return { delivery, refusal: { kind: 'retry', delayMillis: null }, reason };
+    case 'retryAfterMillis': {
+      const { retryAfterMillis: delayMillis } = action;
+      if (delayMillis <= RETRY_MILLIS_MAX) return { delivery, refusal: { kind: 'retry', delayMillis }, reason };
+      const field = `refused[${index}].retry_after_millis`;
+      throw invalidArgument(field, `is ${delayMillis}`, `at most ${RETRY_MILLIS_MAX}, an hour`);
+    }
+    case 'park':
+    case 'skip':
+      return { delivery, refusal: { kind: action.$case }, reason };
+  }
+}
+
+/** Tags of ConsumeResponse.deliveries, Deliveries.deliveries and the fields of Delivery. */
+const TAG = { deliveries: 0x12, delivery: 0x0a, event: 0x0a, id: 0x10, attempt: 0x18, deadline: 0x20 } as const;
+
+/**
+ * The ConsumeResponse message with these deliveries. `now` in milliseconds of the monotonic clock.
+ */
+export function encodeDeliveries(dispatched: readonly Dispatched[], now: number): Uint8Array {
+  const parts = dispatched.map((one) => {
+    const deadline = Math.max(0, Math.round(one.dueAt - now));
+    const { content, delivery, attempt } = one;
+    const numbers = 3 + varintLength(delivery) + varintLength(attempt) + varintLength(deadline);
+    return {
+      content,
+      delivery,
+      attempt,
+      deadline,
+      length: 1 + varintLength(content.length) + content.length + numbers,
+    };
+  });
+  const body = parts.reduce((sum, { length }) => sum + 1 + varintLength(length) + length, 0);
+  const bytes = Buffer.allocUnsafe(1 + varintLength(body) + body);
+  let at = put(bytes, 0, TAG.deliveries, body);
+  for (const { content, delivery, attempt, deadline, length } of parts) {
+    at = put(bytes, at, TAG.delivery, length);
+    at = put(bytes, at, TAG.event, content.length);
+    bytes.set(content, at);
+    at = put(bytes, at + content.length, TAG.id, delivery);
+    at = put(bytes, at, TAG.attempt, attempt);
+    at = put(bytes, at, TAG.deadline, deadline);
+  }
+  return bytes;
+}
+
+/** Writes a tag and a varint. Returns the offset after them. */
+function put(bytes: Buffer, at: number, tag: number, value: number): number {
+  bytes[at] = tag;
+  return writeVarint(bytes, at + 1, value);
+}

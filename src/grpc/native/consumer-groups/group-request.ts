@@ -1,0 +1,129 @@
+/**
+ * Decodes requests about consumer groups. Requests are validated completely, except that the
+ * pipeline compiles regular expressions.
+ */
+import { randomUUID } from 'node:crypto';
+import {
+  DEFAULT_GROUP_SETTINGS,
+  GROUP_NUMBERS,
+  validateGroupName,
+  validateGroupSettings,
+  validateGroupSource,
+} from '../../../domain/consumer-group.ts';
+import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
+import { limits } from '../../../domain/limits.ts';
+import { invalidArgument, validateEventId, validateText } from '../../../domain/validate/validate-text.ts';
+import type { GroupStart, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import {
+  CreateGroupRequest,
+  ListGroupsRequest,
+  UpdateGroupRequest,
+} from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
+import type {
+  GroupSettings as SettingsMessage,
+  GroupSource as SourceMessage,
+} from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../../wire/group-words.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import type { MessageDecoder } from '../../../wire/request-reader.ts';
+import { toFilter } from '../filter-request.ts';
+import { toPageSize } from '../list-streams-request.ts';
+import { toMicros } from '../read-request.ts';
+import { toStoreIdentity } from '../store-identity.ts';
+
+/** A page of consumer groups to list. */
+export interface GroupListing {
+  readonly after: string | null;
+  readonly limit: number;
+}
+
+/** New settings, computed from those before. Throws INVALID_ARGUMENT. */
+export type SettingsChange = (before: GroupSettings) => GroupSettings;
+
+/** Reads a CreateGroupRequest message. Throws INVALID_ARGUMENT. */
+export function readCreateGroup(message: Uint8Array): NewGroup {
+  const { name, source, start, store, settings, id } = decodeRequest(CreateGroupRequest, message);
+  validateGroupName(name, 'name');
+  return {
+    name,
+    source: toSource(source),
+    start: toStart(start),
+    store: toStoreIdentity(store, 'store'),
+    settings: changedSettings(settings)(DEFAULT_GROUP_SETTINGS),
+    id: id === '' ? randomUUID() : validateEventId(id, () => 'id'),
+  };
+}
+
+/** Reads an UpdateGroupRequest message. Throws INVALID_ARGUMENT. */
+export function readUpdateGroup(message: Uint8Array): { readonly name: string; readonly change: SettingsChange } {
+  const { name, settings } = decodeRequest(UpdateGroupRequest, message);
+  validateGroupName(name, 'name');
+  return { name, change: changedSettings(settings) };
+}
+
+/** Reads a message that has only the name of a consumer group. Throws INVALID_ARGUMENT. */
+export function readGroupName(decoder: MessageDecoder<{ readonly name: string }>, message: Uint8Array): string {
+  const { name } = decodeRequest(decoder, message);
+  validateGroupName(name, 'name');
+  return name;
+}
+
+/** Reads a ListGroupsRequest message. Throws INVALID_ARGUMENT. */
+export function readListGroups(message: Uint8Array): GroupListing {
+  const { pageSize, after } = decodeRequest(ListGroupsRequest, message);
+  const limit = toPageSize(pageSize);
+  validateText(after, 0, limits.streamIdBytes, () => 'after');
+  return { after: after === '' ? null : after, limit };
+}
+
+function toSource(message: SourceMessage | undefined): GroupSource {
+  const { kind } = message ?? {};
+  if (kind === undefined) throw invalidArgument('source', 'must be set', 'stream_id or all');
+  const source: GroupSource =
+    kind.$case === 'streamId'
+      ? { kind: 'stream', streamId: kind.streamId }
+      : { kind: 'all', filter: toFilter(kind.all.filter, 'source.all.filter'), includeSystem: kind.all.includeSystem };
+  validateGroupSource(source, 'source');
+  return source;
+}
+
+function toStart(start: CreateGroupRequest['start']): GroupStart {
+  switch (start?.$case) {
+    case undefined:
+      return { kind: 'beginning' };
+    case 'after':
+      return { kind: 'after', value: start.after };
+    case 'end':
+      return { kind: 'end' };
+    case 'fromTime':
+      return { kind: 'time', micros: toMicros(start.fromTime.seconds, start.fromTime.nanos) };
+  }
+}
+
+/** Fields that are not set leave the settings as they are. */
+function changedSettings(message: SettingsMessage | undefined): SettingsChange {
+  return (before) => {
+    if (message === undefined) return before;
+    const numbers = GROUP_NUMBERS.map((name) => [name, message[name] ?? before[name]] as const);
+    const settings: GroupSettings = {
+      ...(Object.fromEntries(numbers) as unknown as GroupNumbers),
+      strategy: named(STRATEGIES, message.strategy, 'settings.strategy') ?? before.strategy,
+      parkedPolicy: named(PARKED_POLICIES, message.parkedPolicy, 'settings.parked_policy') ?? before.parkedPolicy,
+      tagPrefix: message.tagPrefix ?? before.tagPrefix,
+    };
+    validateGroupSettings(settings, 'settings');
+    if (settings.strategy !== 'by-tag' && settings.tagPrefix !== '' && settings.tagPrefix !== before.tagPrefix) {
+      const problem = `has no effect with the strategy ${settings.strategy}`;
+      throw invalidArgument('settings.tag_prefix', problem, 'a prefix only with by-tag');
+    }
+    return settings;
+  };
+}
+
+/** The word for a number of an enumeration; null for 0, which means that it is not set. */
+function named<Word extends string>(words: Readonly<Record<Word, number>>, value: number, field: string): Word | null {
+  if (value === 0) return null;
+  const word = wordOf(words, value);
+  if (word === null) throw invalidArgument(field, `is ${value}`, wordsOf(words).join(', '));
+  return word;
+}

@@ -1,0 +1,70 @@
+/**
+ * Encodes what clients see of consumer groups.
+ */
+import { GROUP_NUMBERS } from '../../../domain/consumer-group.ts';
+import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
+import type { Filter } from '../../../domain/query/filter.ts';
+import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
+import { GetGroupResponse, ListGroupsResponse } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
+import type {
+  ConsumerGroup,
+  GroupSettings as SettingsMessage,
+  GroupSource as SourceMessage,
+} from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
+import type { Filter as FilterMessage } from '../../../wire/gen/graveyar/v1/event_store.ts';
+import { PARKED_POLICIES, STRATEGIES } from '../../../wire/group-words.ts';
+
+/** The GetGroupResponse message. */
+export function encodeGroup(status: GroupStatus): Uint8Array {
+  return GetGroupResponse.encode({ group: groupMessage(status) }).finish();
+}
+
+/** The ListGroupsResponse message. */
+export function encodeGroups({ groups, more }: { groups: readonly GroupStatus[]; more: boolean }): Uint8Array {
+  return ListGroupsResponse.encode({ groups: groups.map(groupMessage), more }).finish();
+}
+
+function groupMessage({ definition, consumers, settledUntil, stall, ...counts }: GroupStatus): ConsumerGroup {
+  return {
+    ...counts,
+    name: definition.name,
+    source: sourceMessage(definition.source),
+    settings: settingsMessage(definition.settings),
+    consumers: consumers.map((consumer) => ({ ...consumer })),
+    settledUntil: settledUntil ?? undefined,
+    stall: stall ?? undefined,
+  };
+}
+
+function settingsMessage(settings: GroupSettings): SettingsMessage {
+  return {
+    ...(Object.fromEntries(GROUP_NUMBERS.map((name) => [name, settings[name]])) as unknown as GroupNumbers),
+    strategy: STRATEGIES[settings.strategy],
+    parkedPolicy: PARKED_POLICIES[settings.parkedPolicy],
+    tagPrefix: settings.tagPrefix,
+  };
+}
+
+function sourceMessage(source: GroupSource): SourceMessage {
+  if (source.kind === 'stream') return { kind: { $case: 'streamId', streamId: source.streamId } };
+  const { filter, includeSystem } = source;
+  const all = { filter: filter === null ? undefined : filterMessage(filter), includeSystem };
+  return { kind: { $case: 'all', all } };
+}
+
+function filterMessage(filter: Filter): FilterMessage {
+  switch (filter.kind) {
+    case 'stream-prefix':
+      return { kind: { $case: 'streamPrefix', streamPrefix: filter.prefix } };
+    case 'type-prefix':
+      return { kind: { $case: 'typePrefix', typePrefix: filter.prefix } };
+    case 'stream-regex':
+      return { kind: { $case: 'streamRegex', streamRegex: filter.pattern } };
+    case 'type-regex':
+      return { kind: { $case: 'typeRegex', typeRegex: filter.pattern } };
+    case 'query': {
+      const items = filter.query.items.map(({ types, tags }) => ({ types: [...types], tags: [...tags] }));
+      return { kind: { $case: 'query', query: { items } } };
+    }
+  }
+}

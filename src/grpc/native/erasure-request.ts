@@ -1,0 +1,82 @@
+/**
+ * Decodes requests to erase events, and encodes their responses. Requests are validated completely.
+ * An erasure becomes an append to the stream `$erasures`.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
+import { ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
+import type { ErasureRequest, RevisionRange } from '../../domain/removal/erasure.ts';
+import { limits } from '../../domain/limits.ts';
+import {
+  invalidArgument,
+  validateCount,
+  validateEventId,
+  validateInteger,
+  validateText,
+  validateUserStreamId,
+} from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
+import { EraseEventsRequest, EraseEventsResponse, EraseStreamRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
+import type { RevisionRange as RangeMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
+import { deletionPart, toVersion } from './metadata-request.ts';
+
+/** The append of an EraseEventsRequest message. Throws INVALID_ARGUMENT. */
+export function readEraseEvents(message: Uint8Array): Append {
+  const request = decodeRequest(EraseEventsRequest, message);
+  const { ranges, all, expectedVersion } = request;
+  if (all === ranges.length > 0) {
+    throw invalidArgument('ranges', all ? 'are set together with `all`' : 'are missing', 'either `ranges` or `all`');
+  }
+  const erased = all ? null : toRanges(ranges);
+  const part = { ...erasurePart(request, erased), expectedVersion: toVersion(expectedVersion, 'expected_version') };
+  return { streams: [part], condition: null };
+}
+
+/**
+ * The append of an EraseStreamRequest message: a deletion and an erasure. Throws INVALID_ARGUMENT.
+ */
+export function readEraseStream(message: Uint8Array): Append {
+  const request = decodeRequest(EraseStreamRequest, message);
+  // The same id for both events, in two streams, makes the whole call safe to repeat.
+  const id = request.id === '' ? randomUUID() : request.id;
+  const erasure = erasurePart({ ...request, id }, null);
+  return { streams: [deletionPart({ ...request, id }, ''), erasure], condition: null };
+}
+
+/** The EraseEventsResponse or EraseStreamResponse message, which are alike. */
+export function encodeErased(results: readonly AppendResult[]): Uint8Array {
+  const { lastPosition } = defined(results.at(-1), 'a result for the erasure');
+  return EraseEventsResponse.encode({ position: lastPosition }).finish();
+}
+
+type RequestFields = Pick<EraseEventsRequest, 'streamId' | 'reason' | 'requestedBy' | 'id'>;
+
+function erasurePart(
+  { streamId, reason, requestedBy, id }: RequestFields,
+  ranges: ErasureRequest['ranges'],
+): StreamAppend {
+  validateUserStreamId(streamId, () => 'stream_id');
+  validateText(reason, 1, limits.erasureReasonBytes, () => 'reason');
+  validateText(requestedBy, 0, limits.erasureRequesterBytes, () => 'requested_by');
+  const event = {
+    id: id === '' ? randomUUID() : validateEventId(id, () => 'id'),
+    type: ERASURE_EVENT_TYPE,
+    data: new Uint8Array(0),
+    contentType: 'application/json',
+    metadata: new TextEncoder().encode(JSON.stringify({ requestedBy })),
+    tags: [],
+  };
+  const erasure = { streamId, ranges, reason };
+  return { streamId: ERASURES_STREAM, events: [event], expectedVersion: { kind: 'any' }, erasure };
+}
+
+function toRanges(messages: readonly RangeMessage[]): readonly RevisionRange[] {
+  validateCount(messages.length, 1, limits.erasureRanges, 'ranges', () => 'ranges');
+  const ranges = messages.map(({ from, to }, i): RevisionRange => {
+    validateInteger(from, 0, () => `ranges[${i}].from`);
+    validateInteger(to, from, () => `ranges[${i}].to`);
+    return [from, to];
+  });
+  return mergeRanges(ranges);
+}

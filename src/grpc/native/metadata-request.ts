@@ -1,0 +1,177 @@
+/**
+ * Decodes requests for the metadata and the deletion of streams, and encodes their responses.
+ * Requests are validated completely. Changes become appends to the metadata stream.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Append, AppendResult, ExpectedVersion, StreamAppend } from '../../domain/append.ts';
+import { readDocument, writeDocument } from '../../domain/removal/metadata-document.ts';
+import type { StreamMetadata } from '../../domain/removal/metadata-document.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { validateExpectedVersion } from '../../domain/validate/validate-append.ts';
+import { invalidArgument, validateEventId, validateUserStreamId } from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
+import type { ReadConsistency, StreamDocument } from '../../pipeline/event-pipeline.ts';
+import {
+  DeleteStreamRequest,
+  DeleteStreamResponse,
+  GetStreamMetadataRequest,
+  GetStreamMetadataResponse,
+  SetStreamMetadataRequest,
+  SetStreamMetadataResponse,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
+import type {
+  ExpectedVersion as VersionMessage,
+  StreamAcl as AclMessage,
+  StreamMetadata as MetadataMessage,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
+import { toConsistency } from './filter-request.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
+
+const NO_BYTES = new Uint8Array(0);
+
+/** Reads a GetStreamMetadataRequest message. Throws INVALID_ARGUMENT. */
+export function readGetMetadata(message: Uint8Array): { streamId: string; consistency: ReadConsistency } {
+  const { streamId, consistency } = decodeRequest(GetStreamMetadataRequest, message);
+  validateUserStreamId(streamId, () => 'stream_id');
+  return { streamId, consistency: toConsistency(consistency) };
+}
+
+/** The GetStreamMetadataResponse message; `found` is null for a stream without metadata. */
+export function encodeGetMetadata(found: StreamDocument | null): Uint8Array {
+  const metadata = readDocument(found?.data ?? NO_BYTES);
+  // Clients write back what they have read. A truncation beyond the end would then remove the
+  // events that were appended since.
+  const { truncateBefore: asked } = metadata;
+  const truncateBefore = asked === null ? null : Math.min(asked, found?.removedBelow ?? 0);
+  return GetStreamMetadataResponse.encode({
+    metadata: toMessage({ ...metadata, truncateBefore }),
+    revision: found?.revision,
+    deleted: found?.deleted ?? false,
+  }).finish();
+}
+
+/** The append of a SetStreamMetadataRequest message. Throws INVALID_ARGUMENT. */
+export function readSetMetadata(message: Uint8Array): Append {
+  const request = decodeRequest(SetStreamMetadataRequest, message);
+  const { streamId, metadata, expectedVersion, id } = request;
+  validateUserStreamId(streamId, () => 'stream_id');
+  if (metadata === undefined) throw invalidArgument('metadata', 'must be set');
+  const document = writeDocument({
+    maxCount: metadata.maxCount ?? null,
+    maxAgeSeconds: metadata.maxAgeSeconds ?? null,
+    truncateBefore: metadata.truncateBefore ?? null,
+    acl: metadata.acl === undefined ? null : fromAcl(metadata.acl),
+    custom: metadata.custom,
+  });
+  const part = changePart(streamId, id, 'id', toVersion(expectedVersion, 'expected_version'), document);
+  return { streams: [{ ...part, change: 'set' }], condition: null };
+}
+
+/** The SetStreamMetadataResponse message. */
+export function encodeSetMetadata(results: readonly AppendResult[]): Uint8Array {
+  const { lastRevision, lastPosition } = defined(results[0], 'a result for the metadata');
+  return SetStreamMetadataResponse.encode({ revision: lastRevision, position: lastPosition }).finish();
+}
+
+/** The append of a DeleteStreamRequest message. Throws INVALID_ARGUMENT. */
+export function readDeleteStream(message: Uint8Array): Append {
+  return { streams: [deletionPart(decodeRequest(DeleteStreamRequest, message), '')], condition: null };
+}
+
+/** The DeleteStreamResponse message. */
+export function encodeDeleteStream(results: readonly AppendResult[]): Uint8Array {
+  const { lastPosition } = defined(results[0], 'a result for the deletion');
+  return DeleteStreamResponse.encode({ position: lastPosition }).finish();
+}
+
+/** A deletion as a part of an append. In errors, field paths begin with `prefix`. */
+export function deletionPart(request: DeleteStreamRequest, prefix: string): StreamAppend {
+  const expectedVersion = toVersion(request.expectedVersion, `${prefix}expected_version`);
+  return deletionOf({ ...request, expectedVersion }, prefix);
+}
+
+/** The deletion of a stream. */
+export interface Deletion {
+  readonly streamId: string;
+  readonly expectedVersion: ExpectedVersion;
+  /** Whether the stream can never be written again. */
+  readonly tombstone: boolean;
+  /** Identifies the deletion when it is sent again. Empty: a random one. */
+  readonly id: string;
+}
+
+/** The same for a deletion that has no message. */
+export function deletionOf({ streamId, expectedVersion, tombstone, id }: Deletion, prefix: string): StreamAppend {
+  validateUserStreamId(streamId, () => `${prefix}stream_id`);
+  const part = changePart(streamId, id, `${prefix}id`, expectedVersion, NO_BYTES);
+  return { ...part, change: tombstone ? 'tombstone' : 'delete' };
+}
+
+function changePart(
+  streamId: string,
+  id: string,
+  field: string,
+  expectedVersion: ExpectedVersion,
+  data: Uint8Array,
+): StreamAppend {
+  const event = {
+    id: id === '' ? randomUUID() : validateEventId(id, () => field),
+    type: METADATA_EVENT_TYPE,
+    data,
+    contentType: 'application/json',
+    metadata: NO_BYTES,
+    tags: [],
+  };
+  return { streamId: metadataStreamOf(streamId), events: [event], expectedVersion };
+}
+
+/** An expected version. Throws INVALID_ARGUMENT; `field` is its path. */
+export function toVersion(message: VersionMessage | undefined, field: string): ExpectedVersion {
+  if (message === undefined) return { kind: 'any' };
+  switch (message.kind?.$case) {
+    case 'any':
+      return { kind: 'any' };
+    case 'noStream':
+      return { kind: 'no-stream' };
+    case 'streamExists':
+      return { kind: 'stream-exists' };
+    case 'revision': {
+      const version = { kind: 'revision', revision: message.kind.revision } as const;
+      validateExpectedVersion(version, () => `${field}.revision`);
+      return version;
+    }
+    default:
+      throw invalidArgument(field, 'has no field set', 'any, no_stream, stream_exists or revision');
+  }
+}
+
+function toMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: StreamMetadata): MetadataMessage {
+  const roles = (names: readonly string[] | null): AclMessage['read'] =>
+    names === null ? undefined : { names: [...names] };
+  return {
+    maxCount: maxCount ?? undefined,
+    maxAgeSeconds: maxAgeSeconds ?? undefined,
+    truncateBefore: truncateBefore ?? undefined,
+    acl:
+      acl === null
+        ? undefined
+        : {
+            read: roles(acl.read),
+            write: roles(acl.write),
+            delete: roles(acl.delete),
+            metadataRead: roles(acl.metadataRead),
+            metadataWrite: roles(acl.metadataWrite),
+          },
+    custom,
+  };
+}
+
+function fromAcl(acl: AclMessage): StreamMetadata['acl'] {
+  return {
+    read: acl.read?.names ?? null,
+    write: acl.write?.names ?? null,
+    delete: acl.delete?.names ?? null,
+    metadataRead: acl.metadataRead?.names ?? null,
+    metadataWrite: acl.metadataWrite?.names ?? null,
+  };
+}

@@ -1,0 +1,248 @@
+/**
+ * All methods of the server: which function of the pipeline each one calls, and how its messages
+ * are decoded and encoded. Names and paths come from the generated services, so a method without an
+ * entry here does not compile.
+ */
+import type { Append, AppendResult } from '../../domain/append.ts';
+import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
+import { limits } from '../../domain/limits.ts';
+import type { CallerPipeline, EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { AccessControl } from '../../security/access-control.ts';
+import { accessMethods } from './access-methods.ts';
+import { METHOD_RULES } from '../access/method-rules.ts';
+import { encodeAppendResponse, encodeTransactionResponse } from './append/append-response.ts';
+import { readAppendEvent, readAppendTransaction, readLargeAppendEvent } from './append/append-request.ts';
+import { bindMethods as bind } from '../calls/bind-methods.ts';
+import type { CallContext } from '../calls/call-context.ts';
+import { clusterMethods } from './cluster-methods.ts';
+import type { ServedCluster } from './cluster-methods.ts';
+import type { DirectMethod } from '../calls/start-call.ts';
+import { leaderCalls } from '../calls/forwarded-method.ts';
+import type { Forwarder } from '../calls/forwarder.ts';
+import { defined } from '../../lib/assert.ts';
+import { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
+import { ClusterService } from '../../wire/gen/graveyar/v1/cluster.ts';
+import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { descriptorSet } from '../../wire/gen/descriptor-set.ts';
+import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { HealthService } from '../../wire/gen/grpc/health/v1/health.ts';
+import { ServerReflectionService } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
+import type { ConsumerGroups } from '../../jobs/consumer-groups/consumer-groups.ts';
+import { groupMethods } from './consumer-groups/group-methods.ts';
+import { encodeErased, readEraseEvents, readEraseStream } from './erasure-request.ts';
+import { encodeHealth, readHealthRequest } from '../health.ts';
+import type { Health } from '../health.ts';
+import { encodeStreamPage, readListStreamsRequest } from './list-streams-request.ts';
+import {
+  encodeDeleteStream,
+  encodeGetMetadata,
+  encodeSetMetadata,
+  readDeleteStream,
+  readGetMetadata,
+  readSetMetadata,
+} from './metadata-request.ts';
+import { EVENT_PATHS, prepareEvents } from './append/prepared-events.ts';
+import { readAllRequest, readStreamRequest } from './read-request.ts';
+import { DescriptorIndex } from '../reflection/descriptor-index.ts';
+import { ReflectionCall } from '../reflection/reflection-call.ts';
+import type { ServedCall } from '../calls/identified-call.ts';
+import { SessionCall } from './append/session-call.ts';
+import type { SessionBounds } from './append/session-call.ts';
+import { SessionRelay } from './append/session-relay.ts';
+import { StreamingCall } from '../calls/streaming-call.ts';
+import type { StreamingMethod } from '../calls/streaming-call.ts';
+import { encodeSubscriptionMessage, readSubscribeRequest } from './subscribe-request.ts';
+import { unary } from '../calls/unary-call.ts';
+import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+
+/** How much one session may have in flight. Beyond that, flow control holds its client back. */
+const sessionBounds: SessionBounds = { appends: 1024, bytes: limits.appendBytes };
+
+function streaming<Request, Message>(definition: StreamingMethod<Request, Message>): CallFactory {
+  return (base, context, name) => new StreamingCall(base, context, name, definition);
+}
+
+/** The pipeline as the caller may use it. */
+export type PipelineOf = (call: ServedCall) => CallerPipeline;
+
+/**
+ * Gives each call the pipeline that it was admitted to, or `pipeline` if callers need not
+ * authenticate.
+ */
+export function pipelineForCalls(pipeline: EventPipeline, { gate }: CallContext): PipelineOf {
+  return ({ admitted }) => (gate === null ? pipeline : defined(admitted, 'a call that was admitted').pipeline);
+}
+
+type Appends = Pick<
+  Record<keyof typeof EventStoreService, CallFactory>,
+  'appendEvent' | 'appendSession' | 'appendUnordered' | 'appendTransaction'
+>;
+
+/** Without a forwarder, this server decides all appends itself. */
+function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
+  const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
+    pipelineOf(call).append(append, signal);
+  const appendEvent = {
+    read: readAppendEvent,
+    readLarge: readLargeAppendEvent,
+    run,
+    encode: encodeAppendResponse,
+  };
+  const appendTransaction = {
+    read: (message: Uint8Array) => readAppendTransaction(message),
+    readLarge: async (message: Uint8Array) =>
+      readAppendTransaction(message, await prepareEvents(message, EVENT_PATHS.transaction)),
+    run: async (append: Append, signal: AbortSignal, call: ServedCall) => ({
+      append,
+      results: await run(append, signal, call),
+    }),
+    encode: encodeTransactionResponse,
+  };
+  const session = (ordered: boolean, path: string): CallFactory => {
+    const definition = { run, bounds: sessionBounds, ordered };
+    return (base, context, name) =>
+      forwarder === null || forwarder.leads
+        ? new SessionCall(base, context, name, definition)
+        : new SessionRelay(base, context, name, path, forwarder);
+  };
+  const sessions = {
+    appendSession: session(true, EventStoreService.appendSession.path),
+    appendUnordered: session(false, EventStoreService.appendUnordered.path),
+  };
+  return {
+    ...sessions,
+    appendEvent: leaderCalls(appendEvent, EventStoreService.appendEvent.path, forwarder, true),
+    appendTransaction: leaderCalls(appendTransaction, EventStoreService.appendTransaction.path, forwarder, true),
+  };
+}
+
+type MetadataCalls = Pick<
+  Record<keyof typeof EventStoreService, CallFactory>,
+  'getStreamMetadata' | 'setStreamMetadata' | 'deleteStream' | 'eraseEvents' | 'eraseStream'
+>;
+
+function metadataMethods(pipelineOf: PipelineOf, forwarder: Forwarder | null): MetadataCalls {
+  const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
+    pipelineOf(call).append(append, signal);
+  const target = ({ streams }: Append): string => streams.map(subjectOfPart).join(' ');
+  const change = (definition: UnaryMethod<Append, readonly AppendResult[]>, path: string): CallFactory =>
+    leaderCalls(definition, path, forwarder, true);
+  const { setStreamMetadata, deleteStream, eraseEvents, eraseStream } = EventStoreService;
+  return {
+    getStreamMetadata: unary({
+      read: readGetMetadata,
+      run: ({ streamId, consistency }, signal, call) => pipelineOf(call).metadata(streamId, consistency, signal),
+      encode: encodeGetMetadata,
+    }),
+    setStreamMetadata: change(
+      { read: readSetMetadata, run, encode: encodeSetMetadata, target },
+      setStreamMetadata.path,
+    ),
+    deleteStream: change({ read: readDeleteStream, run, encode: encodeDeleteStream, target }, deleteStream.path),
+    eraseEvents: change({ read: readEraseEvents, run, encode: encodeErased, target }, eraseEvents.path),
+    eraseStream: change({ read: readEraseStream, run, encode: encodeErased, target }, eraseStream.path),
+  };
+}
+
+function eventStore(
+  pipeline: EventPipeline,
+  pipelineOf: PipelineOf,
+  forwarder: Forwarder | null,
+): Record<keyof typeof EventStoreService, CallFactory> {
+  return {
+    ...appends(pipelineOf, forwarder),
+    readStream: streaming({
+      read: readStreamRequest,
+      run: (request, signal, call) => pipelineOf(call).readStream(request, signal),
+      encode: (batch) => batch.wire,
+      endless: false,
+    }),
+    readAll: streaming({
+      read: readAllRequest,
+      filter: ({ filter }) => filter,
+      run: (request, signal, call) => pipelineOf(call).readAll(request, signal),
+      encode: (batch) => batch.wire,
+      endless: false,
+    }),
+    subscribe: streaming({
+      read: readSubscribeRequest,
+      filter: (target) => (target.kind === 'all' ? target.filter : null),
+      run: (request, signal, call) => pipelineOf(call).subscribe(request, signal),
+      encode: (message) => encodeSubscriptionMessage(message, pipeline.identity),
+      framed: true,
+      endless: true,
+    }),
+    ...metadataMethods(pipelineOf, forwarder),
+    listStreams: unary({
+      read: readListStreamsRequest,
+      run: (request, signal, call) => pipelineOf(call).listStreams(request, signal),
+      encode: encodeStreamPage,
+    }),
+  };
+}
+
+function healthChecks(health: Health): Record<keyof typeof HealthService, CallFactory> {
+  return {
+    check: unary({
+      read: readHealthRequest,
+      run: (service) => Promise.resolve(health.check(service)),
+      encode: encodeHealth,
+    }),
+    watch: streaming({
+      read: readHealthRequest,
+      run: (service, signal) => health.watch(service, signal),
+      encode: encodeHealth,
+      endless: true,
+    }),
+  };
+}
+
+/** What the methods of a server work with. */
+export interface ServedParts {
+  readonly pipeline: EventPipeline;
+  /** Null: there is no ConsumerGroups service. */
+  readonly groups: ConsumerGroups | null;
+  /** Null: there is no Cluster service. */
+  readonly cluster: ServedCluster | null;
+  /** Null: there is no Access service. */
+  readonly access: AccessControl | null;
+  readonly health: Health;
+}
+
+/** Methods of other services, which work with the same parts. */
+export type MoreMethods = (parts: ServedParts, context: CallContext) => readonly DirectMethod[];
+
+/** All methods of the server, with those of `more` services. */
+export function directMethods(parts: ServedParts, context: CallContext, more: MoreMethods): DirectMethod[] {
+  const { pipeline, groups, cluster, access, health } = parts;
+  const forwarder = cluster?.forwarder ?? null;
+  const pipelineOf = pipelineForCalls(pipeline, context);
+  const { eventStore: storeRules, cluster: clusterRules, access: accessRules, health: healthRules } = METHOD_RULES;
+  const methods = [
+    ...bind(EventStoreService, eventStore(pipeline, pipelineOf, forwarder), storeRules, context),
+    ...(groups === null
+      ? []
+      : bind(ConsumerGroupsService, groupMethods(groups, forwarder), METHOD_RULES.groups, context)),
+    ...bind(HealthService, healthChecks(health), healthRules, context),
+    ...(cluster === null ? [] : bind(ClusterService, clusterMethods(cluster), clusterRules, context)),
+    ...(access === null ? [] : bind(AccessService, accessMethods(access, forwarder), accessRules, context)),
+    ...more(parts, context),
+  ];
+  return [...methods, ...reflection(servicesOf(methods), context)];
+}
+
+/** The full names of the methods' services. The path of a method is `/service/method`. */
+function servicesOf(methods: readonly DirectMethod[]): string[] {
+  return [...new Set(methods.map(({ path }) => path.split('/')[1] ?? ''))];
+}
+
+function reflection(services: readonly string[], context: CallContext): DirectMethod[] {
+  const reflected = { services, files: new DescriptorIndex(Buffer.from(descriptorSet, 'base64')) };
+  const create: CallFactory = (base, own, name) => new ReflectionCall(base, own, name, reflected);
+  const { serverReflectionInfo } = ServerReflectionService;
+  const rule = METHOD_RULES.reflection.serverReflectionInfo;
+  const older = { ...serverReflectionInfo, path: serverReflectionInfo.path.replace('.v1.', '.v1alpha.') };
+  return [serverReflectionInfo, older].flatMap((shape) =>
+    bind({ info: shape }, { info: create }, { info: rule }, context),
+  );
+}

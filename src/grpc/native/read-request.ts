@@ -1,0 +1,79 @@
+/**
+ * Decodes read requests for the pipeline. Requests are validated completely, except that the
+ * pipeline compiles regular expressions.
+ */
+import { validateStreamId } from '../../domain/validate/validate-text.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { AllRead, StreamRead } from '../../pipeline/event-pipeline.ts';
+import { toConsistency, toFilter } from './filter-request.ts';
+import { toStoreIdentity } from './store-identity.ts';
+import { Direction, ReadAllRequest, ReadStreamRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
+
+/** Reads a ReadStreamRequest message. Throws INVALID_ARGUMENT. */
+export function readStreamRequest(message: Uint8Array): StreamRead {
+  const request = decodeRequest(ReadStreamRequest, message);
+  validateStreamId(request.streamId, () => 'stream_id');
+  return {
+    streamId: request.streamId,
+    direction: toDirection(request.direction),
+    fromRevision: request.fromRevision ?? null,
+    limit: toLimit(request.limit),
+    consistency: toConsistency(request.consistency),
+    store: toStoreIdentity(request.store, 'store'),
+  };
+}
+
+/** Reads a ReadAllRequest message. Throws INVALID_ARGUMENT. */
+export function readAllRequest(message: Uint8Array): AllRead {
+  const request = decodeRequest(ReadAllRequest, message);
+  return {
+    direction: toDirection(request.direction),
+    from: toFrom(request),
+    limit: toLimit(request.limit),
+    filter: toFilter(request.filter, 'filter'),
+    includeSystem: request.includeSystem,
+    consistency: toConsistency(request.consistency),
+    store: toStoreIdentity(request.store, 'store'),
+  };
+}
+
+function toDirection(direction: Direction): StreamRead['direction'] {
+  switch (direction) {
+    case Direction.DIRECTION_UNSPECIFIED:
+    case Direction.DIRECTION_FORWARDS:
+      return 'forwards';
+    case Direction.DIRECTION_BACKWARDS:
+      return 'backwards';
+    default:
+      throw invalidArgument('direction', `is ${direction}`, 'DIRECTION_FORWARDS or DIRECTION_BACKWARDS');
+  }
+}
+
+function toLimit(limit: number): number | null {
+  return limit === 0 ? null : limit;
+}
+
+function toFrom({ from }: ReadAllRequest): AllRead['from'] {
+  if (from === undefined) return null;
+  if (from.$case === 'fromPosition') return { kind: 'position', position: from.fromPosition };
+  return { kind: 'time', micros: toMicros(from.fromTime.seconds, from.fromTime.nanos) };
+}
+
+/**
+ * Converts a google.protobuf.Timestamp, which covers the years 1 to 9999, to microseconds since
+ * 1970. Earlier times become 0.
+ */
+export function toMicros(seconds: number, nanos: number): number {
+  if (nanos < 0 || nanos > 999_999_999) {
+    throw invalidArgument('from_time.nanos', `is ${nanos}`, '0 to 999,999,999');
+  }
+  if (seconds < -62_135_596_800 || seconds > 253_402_300_799) {
+    throw invalidArgument('from_time.seconds', `is ${seconds}`, 'years 1 to 9999');
+  }
+  const micros = seconds * 1_000_000 + Math.floor(nanos / 1000);
+  if (!Number.isSafeInteger(micros)) {
+    throw invalidArgument('from_time', 'is too far away', 'times until the year 2255');
+  }
+  return Math.max(0, micros);
+}

@@ -1,0 +1,265 @@
+/**
+ * The consumer groups of the store, as the API layer uses them. The leader runs them all; other
+ * members reject with NOT_LEADER, and the API layer forwards the call.
+ */
+import type { Store } from '../../ports/store.ts';
+import type { GroupSettings, GroupSource } from '../../domain/consumer-group.ts';
+import { isStoreError, notServing } from '../../domain/errors.ts';
+import type { ErrorCode } from '../../domain/errors.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { LeaderJob } from '../leader-job.ts';
+import type { Leadership } from '../leader-job.ts';
+import { defined } from '../../lib/assert.ts';
+import { ByteBudget } from '../../lib/flow/byte-budget.ts';
+import { delay, systemClock, yieldToEventLoop } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { randomFraction } from '../../lib/random.ts';
+import { silentLogger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { SourcePipeline } from './feed/event-source.ts';
+import type { GroupConsumer } from './group-consumer.ts';
+import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
+import type { Redefinition } from './group-directory.ts';
+import type { GroupParts } from './group-runner.ts';
+import { groupStatuses } from './group-status.ts';
+import type { GroupStatus, StatusParts } from './group-status.ts';
+import { parkedPage } from './parked-page.ts';
+import type { ParkedPage } from './parked-page.ts';
+import type { ParkedEvent, Unparking } from './state/parked-events.ts';
+import { ParkedList } from './state/parked-list.ts';
+import type { GroupDefinition } from './state/records.ts';
+import { Removals } from './feed/removals.ts';
+import type { ServedGroup } from './served-group.ts';
+import { startPlace } from './feed/start-place.ts';
+import type { GroupStart } from './feed/start-place.ts';
+
+export type { GroupStart };
+
+/** A consumer group to create. */
+export interface NewGroup {
+  readonly name: string;
+  readonly source: GroupSource;
+  readonly start: GroupStart;
+  readonly settings: GroupSettings;
+  /** UUID of the request, so that it can be repeated. */
+  readonly id: string;
+  /** Text that is kept with the definition. */
+  readonly annotation?: string;
+  /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
+  readonly aclNames?: readonly string[];
+  /** The store that the start belongs to. Absent: any store will do. */
+  readonly store?: StoreIdentity | undefined;
+}
+
+/** The parts and settings of consumer groups. */
+export interface ConsumerGroupsOptions {
+  readonly pipeline: SourcePipeline;
+  readonly store: Pick<Store, 'onApplied' | 'appliedEnd' | 'expiries'>;
+  /** Default: this process always leads. */
+  readonly leadership?: Leadership;
+  readonly clock?: Clock;
+  /** Is told when a consumer group stalls. */
+  readonly logger?: Logger;
+  /** Resolves in the next turn of the event loop, which a simulation replaces. */
+  readonly nextTurn?: () => Promise<void>;
+  /** Random numbers in [0, 1). A simulation replaces it. */
+  readonly random?: () => number;
+  /** Holds events that wait for consumers. Default: 64 MiB. */
+  readonly memory?: ByteBudget;
+  /** The maximum number of consumer groups. */
+  readonly groupsMax?: number;
+}
+
+/** For a store that is a single process. */
+const alwaysLeading: Leadership = {
+  leader: () => ({ leaderId: null, endpoint: null, self: true }),
+  async *watch() {
+    // Nothing changes.
+  },
+};
+
+const MEASURED_MAX = 1_000;
+const MEASURE_MILLIS = 500;
+const MEMORY_BYTES = 64 * 1024 * 1024;
+
+/** A part of the list of consumer groups. */
+export interface GroupPage {
+  readonly groups: readonly GroupStatus[];
+  readonly more: boolean;
+}
+
+/**
+ * Errors after which the definitions that this process knows may be outdated. After all others,
+ * nothing was done.
+ */
+const OUTDATED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'OUTCOME_UNKNOWN',
+  'WRONG_EXPECTED_VERSION',
+  'NOT_LEADER',
+]);
+
+export class ConsumerGroups {
+  readonly #options: ConsumerGroupsOptions;
+  readonly #leadership: Leadership;
+  readonly #parts: GroupParts;
+  readonly #job: LeaderJob<GroupDirectory>;
+  #measured: readonly GroupStatus[] = [];
+  #measuring: Promise<void> | null = null;
+
+  constructor(options: ConsumerGroupsOptions) {
+    const { pipeline, store, clock = systemClock, leadership = alwaysLeading } = options;
+    const { nextTurn = yieldToEventLoop, random = randomFraction, logger = silentLogger } = options;
+    const memory = options.memory ?? new ByteBudget('consumer groups', MEMORY_BYTES);
+    this.#options = options;
+    this.#leadership = leadership;
+    const parkedList = new ParkedList(pipeline, memory);
+    this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals: new Removals(store) };
+    const start = (signal: AbortSignal): Promise<GroupDirectory> =>
+      GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal);
+    this.#job = new LeaderJob({ start, starts: 'on-demand', leadership, clock });
+  }
+
+  /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
+  async create({ start, store, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
+    const directory = await this.#job.current();
+    const after = await startPlace(this.#parts.pipeline, definition, start, store, signal);
+    await this.#changing(directory, directory.create(definition, after));
+  }
+
+  /** Replaces the settings. Rejects with GROUP_NOT_FOUND. */
+  update(name: string, change: (settings: GroupSettings) => GroupSettings): Promise<void> {
+    return this.redefine(name, ({ settings }) => ({ settings: change(settings) }));
+  }
+
+  /** Likewise for the annotation and the start. Rejects with what `redefine` throws. */
+  async redefine(name: string, redefine: Redefinition): Promise<void> {
+    const directory = await this.#job.current();
+    await this.#changing(directory, directory.update(name, redefine));
+  }
+
+  /** Succeeds when there is no such consumer group, so that a request can be repeated. */
+  async delete(name: string): Promise<void> {
+    const directory = await this.#job.current();
+    await this.#changing(directory, directory.delete(name));
+  }
+
+  /** Rejects with GROUP_NOT_FOUND. */
+  async status(name: string, signal: AbortSignal): Promise<GroupStatus> {
+    const directory = await this.#job.current();
+    const [status] = await groupStatuses(this.#statusParts, [directory.get(name)], signal);
+    return defined(status, 'a status for the consumer group');
+  }
+
+  /** Which events a consumer group delivers. It never changes. Rejects with GROUP_NOT_FOUND. */
+  async source(name: string): Promise<GroupSource> {
+    return (await this.definition(name)).source;
+  }
+
+  /** Rejects with GROUP_NOT_FOUND. */
+  async definition(name: string): Promise<GroupDefinition> {
+    return (await this.#job.current()).get(name).definition;
+  }
+
+  /** Records that a consumer was refused, or has left, with this error. Never rejects. */
+  async refused(name: string, error: unknown): Promise<void> {
+    try {
+      (await this.#job.current()).get(name).refused(error);
+    } catch {
+      // This member serves no such consumer group.
+    }
+  }
+
+  /**
+   * Up to `limit` consumer groups after a name, sorted by name, and whether more follow. Only those
+   * that are visible. Default: all.
+   */
+  async list(
+    after: string | null,
+    limit: number,
+    signal: AbortSignal,
+    isVisible: (source: GroupSource, name: string) => Promise<boolean> = () => Promise.resolve(true),
+  ): Promise<GroupPage> {
+    const directory = await this.#job.current();
+    const found: ServedGroup[] = [];
+    for (const group of directory.all) {
+      const { name, source } = group.definition;
+      if (found.length > limit) break;
+      if ((after === null || name > after) && (await isVisible(source, name))) found.push(group);
+    }
+    const groups = await groupStatuses(this.#statusParts, found.slice(0, limit), signal);
+    return { groups, more: found.length > limit };
+  }
+
+  /**
+   * The first thousand consumer groups, for metrics. None when this member does not lead. Returns
+   * the last result when a new one takes too long.
+   */
+  async measure(): Promise<readonly GroupStatus[]> {
+    if (!this.#leadership.leader().self) return [];
+    this.#measuring ??= this.list(null, MEASURED_MAX, this.#job.stopped)
+      .then(({ groups }) => {
+        this.#measured = groups;
+      })
+      .catch(() => undefined)
+      .finally(() => {
+        this.#measuring = null;
+      });
+    await Promise.race([this.#measuring, delay(this.#parts.clock, MEASURE_MILLIS)]);
+    return this.#measured;
+  }
+
+  /** Rejects with GROUP_NOT_FOUND, and with OVERLOADED when it has too many consumers. */
+  async join(name: string, consumer: string): Promise<GroupConsumer> {
+    const directory = await this.#job.current();
+    return directory.get(name).join(consumer);
+  }
+
+  /**
+   * Parked events after an id, with the events that they refer to. Rejects with GROUP_NOT_FOUND.
+   */
+  async parked(name: string, after: number | null, limit: number, signal: AbortSignal): Promise<ParkedPage> {
+    const directory = await this.#job.current();
+    return parkedPage(this.#parts, directory.get(name).definition, after, limit, signal);
+  }
+
+  /**
+   * Delivers parked events again, or discards them. Resolves to their number. Rejects with
+   * GROUP_NOT_FOUND.
+   */
+  async unpark(
+    name: string,
+    isSelected: (event: ParkedEvent) => boolean,
+    reason: Unparking['reason'],
+  ): Promise<number> {
+    const directory = await this.#job.current();
+    return directory.get(name).unpark(isSelected, reason);
+  }
+
+  /**
+   * Ends all consumer groups, and rejects later calls. Consumers get a moment to settle what they
+   * hold, so that the next leader delivers less again. To be called before leadership is
+   * transferred. Idempotent.
+   */
+  async stop(): Promise<void> {
+    await this.#job.stop();
+    this.#parts.removals.close();
+    this.#parts.parkedList.forget();
+  }
+
+  get #statusParts(): StatusParts {
+    const { pipeline, clock, removals } = this.#parts;
+    return { pipeline, clock, removals, end: () => this.#options.store.appliedEnd };
+  }
+
+  /** Discards the directory if the change fails, and what it knows may be outdated. */
+  async #changing(directory: GroupDirectory, change: Promise<void>): Promise<void> {
+    try {
+      await change;
+    } catch (error) {
+      if (isStoreError(error) && !OUTDATED.has(error.code)) throw error;
+      const reason = notServing('the consumer groups were changed by another leader: try again');
+      this.#job.discard(directory.signal, reason);
+      throw isStoreError(error) && error.is('WRONG_EXPECTED_VERSION') ? reason : error;
+    }
+  }
+}

@@ -1,0 +1,408 @@
+/**
+ * Decides for one consumer group which consumer gets which event, and what is settled. Pure: no
+ * I/O, and time is passed in. The same calls always have the same results.
+ *
+ * Invariants:
+ * - An event is held by one consumer at a time.
+ * - An event is settled when a consumer acknowledged or skipped it, when it no longer exists, or
+ *   when its parking is durable. A checkpoint covers no other event.
+ * - A consumer holds at most `inFlightMax` events, and never more than it has asked for.
+ */
+import { isKeyed, retryDelay } from '../../../domain/consumer-group.ts';
+import type { GroupSettings } from '../../../domain/consumer-group.ts';
+import { defined } from '../../../lib/assert.ts';
+import { checkpointOf } from './checkpoint.ts';
+import type { Checkpoint, Parking } from './checkpoint.ts';
+import type { Dispatched, DispatcherCounts, Refusal } from './delivery.ts';
+import type { Entry, EventQueue, SourceEvent } from './entry.ts';
+import { Holders } from './holders.ts';
+import type { Holder } from './holders.ts';
+import { KeyedQueue } from './keyed-queue.ts';
+import { OpenEvents } from './open-events.ts';
+import { ParkingLot } from './parking-lot.ts';
+import { PostponedKeys } from './postponed-keys.ts';
+import type { Postponed } from './postponed-keys.ts';
+import type { RemovedStreams } from './removed-streams.ts';
+import { SharedQueue } from './shared-queue.ts';
+
+/** An event that finds no room among the parked ones waits at least this long for its retry. */
+const OVERFLOW_RETRY_MILLIS = 10_000;
+/** Events whose content is read at once. A replay may bring back many more. */
+const LOADING_MAX = 1_000;
+
+export class Dispatcher {
+  readonly parked: ParkingLot;
+  readonly postponed: PostponedKeys;
+  readonly #settings: GroupSettings;
+  readonly #queue: EventQueue;
+  readonly #holders = new Holders((active) => {
+    this.#queue.rebalance(active);
+  });
+  readonly #open = new OpenEvents();
+  readonly #delayed = new Set<Entry>();
+  #missing: number[] = [];
+  /** The places of events that wait for {@link load}. */
+  readonly #loading = new Set<number>();
+  /** The lowest of them; null: not computed since the set last changed. */
+  #firstLoading: number | null = null;
+  /** The last place that was examined. -1: none. */
+  #examined: number;
+  /** No place above it was ever delivered or settled. */
+  #begun: number;
+  #turn = 0;
+  #redeliveries = 0;
+  /** How often an event was settled, or a delivery failed. A checkpoint contains both. */
+  changes = 0;
+
+  /** Continues from a checkpoint. Add its open events with {@link offer} before any other. */
+  constructor(settings: GroupSettings, { after, parked, postponed, postponedEvents }: Checkpoint) {
+    this.#settings = settings;
+    this.#examined = after ?? -1;
+    this.postponed = new PostponedKeys(postponed, postponedEvents, this.#examined);
+    this.#begun = this.#examined;
+    this.parked = new ParkingLot(settings, parked);
+    const { strategy, inFlightMax } = settings;
+    this.#queue = isKeyed(settings) ? new KeyedQueue() : new SharedQueue(strategy === 'single' ? inFlightMax : null);
+  }
+
+  /** The last place that was examined; null: none. */
+  get examined(): number | null {
+    return this.#examined === -1 ? null : this.#examined;
+  }
+
+  /** Events that no consumer holds. */
+  get waiting(): number {
+    return this.#open.size - this.#holders.count;
+  }
+
+  get counts(): DispatcherCounts {
+    return {
+      open: this.#open.size,
+      inFlight: this.#holders.count,
+      delayed: this.#delayed.size,
+      parking: this.parked.pending.length,
+      parked: this.parked.durable,
+      redeliveries: this.#redeliveries,
+    };
+  }
+
+  /** How many events a consumer holds. */
+  heldBy(id: number): number {
+    return this.#holders.heldBy(id);
+  }
+
+  /** Whether the consumer still holds the event of a delivery. */
+  holds(id: number, delivery: number): boolean {
+    return this.#holders.holds(id, delivery);
+  }
+
+  /** Bytes of the contents that wait in memory. */
+  get bytes(): number {
+    return this.#open.contentBytes;
+  }
+
+  /** Estimated memory besides these contents. */
+  get fixedBytes(): number {
+    return this.#open.fixedBytes + this.#queue.bytes + this.parked.bytes + this.postponed.bytes;
+  }
+
+  /** The same, and how many more events the consumer takes. */
+  loadOf(id: number): { readonly inFlight: number; readonly credits: number } {
+    return { inFlight: this.heldBy(id), credits: this.#holders.creditsOf(id) };
+  }
+
+  /** When the oldest event was created that is neither settled nor parked; null: there is none. */
+  get oldestCreatedAt(): number | null {
+    let oldest = this.#open.oldestCreatedAt;
+    for (const { createdAt } of this.postponed.all) oldest = Math.min(oldest, createdAt);
+    return oldest === Infinity ? null : oldest;
+  }
+
+  /** When {@link tick} has something to do next; Infinity: never. */
+  get dueAt(): number {
+    let { dueAt } = this.#holders;
+    for (const entry of this.#delayed) dueAt = Math.min(dueAt, entry.dueAt);
+    return dueAt;
+  }
+
+  /** Adds the next event of the source, unless its key is postponed. */
+  read(event: SourceEvent): void {
+    this.examine(event.place);
+    if (!this.postponed.postpones(event)) this.#add(event, 0, true);
+  }
+
+  /**
+   * Adds an event that was examined before: an open one of the checkpoint, or one that is replayed.
+   * It is not delivered before `dueAt`.
+   */
+  offer(event: SourceEvent, attempts = 0, dueAt = 0): void {
+    this.#add(event, attempts, false, dueAt);
+  }
+
+  /** These events are no longer parked. `isReplay`: they are delivered again. */
+  unpark(events: readonly SourceEvent[], isReplay: boolean): void {
+    // Held events that found no room among the parked ones. While they are delayed, they would stay
+    // ahead of the earlier events that come back now.
+    for (const entry of this.#delayed) if (entry.attempts === 0) this.#putBack(entry);
+    for (const event of events) {
+      this.parked.delete(event.key, event.place);
+      if (isReplay) this.offer(event);
+    }
+  }
+
+  #add(event: SourceEvent, attempts: number, isFresh: boolean, dueAt = 0): void {
+    const entry = this.#open.add(event, attempts, isFresh, dueAt);
+    if (entry !== null) this.#queue.add(entry);
+  }
+
+  /**
+   * Drops events that wait behind slow ones with the same key, if a consumer could take others.
+   * They are read again later. To be called about once a second while there is no room for more
+   * events.
+   */
+  postpone(): void {
+    if (!this.#holders.canAnyTake(this.#settings.inFlightMax)) return;
+    this.#queue.trim((entries, isWhole) => {
+      if (!this.postponed.add(entries)) return false;
+      for (const entry of entries) {
+        this.#open.delete(entry);
+        if (isWhole) this.postponed.drain(entry.key);
+      }
+      return true;
+    });
+  }
+
+  /** Postponed events that a consumer could take soon. Null: none. */
+  nextPostponed(now: number): Postponed | null {
+    for (const key of this.postponed.drained) {
+      const owner = this.#queue.ownerOf(key);
+      const isBusy = owner === null || !this.#holders.isActive(owner, this.#settings.inFlightMax, now);
+      if (!isBusy) return this.postponed.get(key);
+    }
+    return null;
+  }
+
+  /** See {@link PostponedKeys.take}. */
+  resume(asked: Postponed, events: readonly SourceEvent[], isEnd: boolean): void {
+    if (!this.postponed.take(asked, events, isEnd)) return;
+    const before = this.#open.size;
+    for (const event of events) this.#add(event, 0, true);
+    // Erased events may be in memory already, with another key.
+    if (this.#open.size === before) this.postponed.drain(asked.key);
+  }
+
+  /** Records that there are no more events up to `place`. */
+  examine(place: number): void {
+    this.#examined = Math.max(this.#examined, place);
+  }
+
+  /** Adds a consumer, which gets nothing before {@link request} and {@link makeRoom}. */
+  join(id: number): void {
+    this.#holders.join(id);
+  }
+
+  /**
+   * Removes a consumer. Others get the events that it holds at once. `clean`: it left by itself, so
+   * these deliveries do not count as attempts.
+   */
+  leave(id: number, clean: boolean, now: number): void {
+    const held = this.#holders.leave(id);
+    for (const entry of held) {
+      if (clean) entry.attempts -= 1;
+      this.#failed(entry, 'the consumer disconnected', 0, now);
+    }
+  }
+
+  /** The consumer takes this many more events. */
+  request(id: number, credits: number): void {
+    this.#holders.request(id, credits);
+  }
+
+  /** The consumer takes about this many bytes now. 0: it is busy with the last events. */
+  makeRoom(id: number, bytes: number): void {
+    this.#holders.makeRoom(id, bytes);
+  }
+
+  /** Settles an event. Ignored when the consumer no longer holds it: another one may have it. */
+  acknowledge(id: number, delivery: number): void {
+    const entry = this.#holders.release(id, delivery);
+    if (entry !== null) this.#settle(entry);
+  }
+
+  /** Likewise. */
+  refuse(id: number, delivery: number, refusal: Refusal, reason: string, now: number): void {
+    const entry = this.#holders.release(id, delivery);
+    if (entry === null) return;
+    if (refusal.kind === 'skip') this.#settle(entry);
+    else if (refusal.kind === 'park') this.#park(entry, reason, now);
+    else this.#failed(entry, reason, refusal.delayMillis ?? retryDelay(this.#settings, entry.attempts), now);
+  }
+
+  /** The consumer gets the full time again. Returns false when it no longer holds the event. */
+  extend(id: number, delivery: number, now: number): boolean {
+    return this.#holders.extend(id, delivery, now + this.#settings.acknowledgeMillis);
+  }
+
+  /** Takes back events that were held too long, and ends delays. */
+  tick(now: number): void {
+    for (const entry of this.#holders.takeOverdue(now)) {
+      this.#failed(entry, 'the consumer did not settle it in time', 0, now);
+    }
+    for (const entry of this.#delayed) if (entry.dueAt <= now) this.#putBack(entry);
+  }
+
+  /** Hands out the events that wait, one to each consumer in turn. */
+  dispatch(now: number): Dispatched[] {
+    const dispatched: Dispatched[] = [];
+    const holders = this.#holders.active;
+    for (let idle = 0; idle < holders.length; idle++) {
+      const holder = holders[this.#turn++ % holders.length];
+      const entry = holder === undefined ? null : this.#next(holder, now);
+      if (holder === undefined || entry === null) continue;
+      dispatched.push(this.#send(holder, entry, now));
+      idle = -1;
+    }
+    return dispatched;
+  }
+
+  /** The places whose content is needed again. Answer each with {@link load}. */
+  takeMissing(): readonly number[] {
+    const missing = this.#missing;
+    this.#missing = [];
+    return missing;
+  }
+
+  /** An event whose content was missing. Null: it no longer exists. */
+  load(place: number, event: Pick<SourceEvent, 'streamId' | 'content'> | null): void {
+    const entry = this.#open.get(place);
+    if (entry?.state !== 'loading') return;
+    this.#loading.delete(place);
+    this.#firstLoading = null;
+    if (event === null) {
+      this.#settle(entry);
+      return;
+    }
+    this.#open.load(entry, event);
+    this.#putBack(entry);
+  }
+
+  /**
+   * Drops the contents of events that wait. With `removed`: only those that may no longer exist.
+   */
+  forgetContents(removed: RemovedStreams | null = null): void {
+    this.#open.forgetContents(removed);
+  }
+
+  /** What to write: the events to park, and a checkpoint that is valid together with them. */
+  progress(now: number): { readonly checkpoint: Checkpoint; readonly parkings: readonly Parking[] } {
+    const checkpoint = checkpointOf(this.#open.all, this.postponed, this.#begun, this.#examined, now);
+    const parkings = this.parked.pending.slice();
+    return { checkpoint: { ...checkpoint, parked: this.parked.durable + parkings.length }, parkings };
+  }
+
+  /** Like a checkpoint, but with all events in memory: it ends with the last examined place. */
+  unsettled(now: number): Omit<Checkpoint, 'parked'> {
+    return checkpointOf(this.#open.all, this.postponed, Infinity, this.#examined, now);
+  }
+
+  /** These events of {@link progress} are parked durably. */
+  written(parkings: readonly Parking[]): void {
+    this.parked.written(parkings.length);
+    this.changes += parkings.length;
+    for (const { place } of parkings) {
+      const entry = this.#open.get(place);
+      if (entry !== undefined) this.#open.delete(entry);
+    }
+  }
+
+  /** The next event for the consumer. Parks the events that are held on the way. */
+  #next({ id, credits, room, held }: Holder, now: number): Entry | null {
+    if (credits === 0 || room <= 0 || held.size >= this.#settings.inFlightMax) return null;
+    for (;;) {
+      const entry = this.#loading.size < LOADING_MAX ? this.#queue.take(id) : null;
+      if (entry === null) return null;
+      this.#begun = Math.max(this.#begun, entry.place);
+      if (this.parked.holds(entry)) {
+        this.#park(entry, 'an earlier event with the same key is parked', now);
+      } else if (entry.dueAt > now) {
+        this.#delay(entry, entry.dueAt);
+      } else if (entry.content === null) {
+        entry.state = 'loading';
+        this.#missing.push(entry.place);
+        this.#loading.add(entry.place);
+        if (this.#firstLoading !== null) this.#firstLoading = Math.min(this.#firstLoading, entry.place);
+      } else if (this.#loading.size > 0 && !isKeyed(this.#settings) && this.#isLoadingBefore(entry)) {
+        // It must not overtake a retry whose content is being read again.
+        this.#queue.putBack(entry);
+        return null;
+      } else {
+        return entry;
+      }
+    }
+  }
+
+  #isLoadingBefore({ place }: Entry): boolean {
+    this.#firstLoading ??= [...this.#loading].reduce((a, b) => Math.min(a, b), Infinity);
+    return this.#firstLoading < place;
+  }
+
+  #send(holder: Holder, entry: Entry, now: number): Dispatched {
+    const content = this.#open.takeContent(entry);
+    entry.state = 'sent';
+    entry.attempts += 1;
+    entry.dueAt = now + this.#settings.acknowledgeMillis;
+    const { attempts: attempt, dueAt } = entry;
+    if (attempt > 1) this.#redeliveries += 1;
+    return {
+      consumer: holder.id,
+      delivery: this.#holders.give(holder, entry, content.length, now),
+      attempt,
+      streamId: defined(entry.streamId, 'the stream of an event with content'),
+      content,
+      dueAt,
+    };
+  }
+
+  #settle(entry: Entry): void {
+    this.#open.delete(entry);
+    this.#unblock(entry);
+    this.changes += 1;
+  }
+
+  /** Lets the next event with the same key go on. */
+  #unblock(entry: Entry): void {
+    if (this.#queue.remove(entry)) this.postponed.drain(entry.key);
+  }
+
+  #failed(entry: Entry, reason: string, delayMillis: number, now: number): void {
+    this.changes += 1;
+    if (entry.attempts > this.#settings.retriesMax) this.#park(entry, reason, now);
+    else if (delayMillis === 0) this.#putBack(entry);
+    else this.#delay(entry, now + delayMillis);
+  }
+
+  /** The event no longer blocks its key. It is parked durably with the next {@link progress}. */
+  #park(entry: Entry, reason: string, now: number): void {
+    if (this.parked.isFull) {
+      this.#delay(entry, now + Math.max(OVERFLOW_RETRY_MILLIS, this.#settings.longestRetryMillis));
+      return;
+    }
+    this.#open.takeContent(entry);
+    entry.state = 'parking';
+    this.parked.add(entry, reason);
+    this.#unblock(entry);
+  }
+
+  #delay(entry: Entry, dueAt: number): void {
+    entry.state = 'delayed';
+    entry.dueAt = dueAt;
+    this.#delayed.add(entry);
+  }
+
+  #putBack(entry: Entry): void {
+    this.#delayed.delete(entry);
+    entry.state = 'waiting';
+    entry.dueAt = 0;
+    this.#queue.putBack(entry);
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * Feeds the dispatcher of a consumer group: first the open events of the last checkpoint, then the
+ * next events of the source while there is room. Also reads contents again that were dropped.
+ */
+import { isStoreError } from '../../../domain/errors.ts';
+import { Backoff } from '../../../lib/flow/backoff.ts';
+import { delay } from '../../../lib/clock.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import { forEachArriving } from '../../../lib/flow/for-each-arriving.ts';
+import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import type { Dispatcher } from '../dispatch/dispatcher.ts';
+import { RemovedStreams } from '../dispatch/removed-streams.ts';
+import { LOAD_PLACES_MAX } from './event-source.ts';
+import type { EventSource, ReadEvent } from './event-source.ts';
+import type { Stalls } from '../stalls.ts';
+
+/** What a feed works with. */
+export interface FeedParts {
+  readonly source: EventSource;
+  readonly dispatcher: Dispatcher;
+  readonly stalls: Stalls;
+  readonly clock: Clock;
+  /** Returns a random number in [0, 1). */
+  readonly random: () => number;
+  /** Whether more events may be read. Asked again with each {@link GroupFeed.pump}. */
+  readonly hasRoom: () => boolean;
+  /** The dispatcher has got new input. */
+  readonly changed: () => void;
+  /**
+   * Calls `load`, which adds contents that a consumer waits for, and hands them out at once. So an
+   * event reaches its consumer even if its stream changes all the time.
+   */
+  readonly loaded: (load: () => void) => void;
+  /** The source cannot be read, and a retry does not help. */
+  readonly failed: (error: Error) => void;
+}
+
+const BACKOFF = { first: 50, longest: 2_000 };
+/** Reads that fail this often in a row count as a stall. */
+const FAILURES_TO_STALL = 5;
+/** Contents of open events are dropped beyond this, and read again when they are needed. */
+const RESTORED_BYTES_MAX = 1024 * 1024;
+
+export class GroupFeed {
+  readonly #parts: FeedParts;
+  readonly #stopped = new AbortController();
+  /** Since the source was last asked for new events, and for missing ones. */
+  readonly #removed = { next: new RemovedStreams(), missing: new RemovedStreams() };
+  #missing: number[] = [];
+  #loading = false;
+  #wake: (() => void) | null = null;
+  /** Whether new events arrive as they are appended. */
+  #isLive = false;
+
+  constructor(parts: FeedParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether the dispatcher has got all events of the source. */
+  get isCaughtUp(): boolean {
+    return this.#isLive && this.#wake === null && !this.#stopped.signal.aborted;
+  }
+
+  /** Events of these streams may have been removed or erased. */
+  removed(streamIds: Iterable<string>): void {
+    for (const removed of Object.values(this.#removed)) removed.removed(streamIds);
+  }
+
+  /**
+   * Adds the open events of a checkpoint that was written at `createdAt`, in microseconds since the
+   * epoch. Rejects on a permanent error, and when the feed is stopped.
+   */
+  async restore({ open }: Checkpoint, createdAt: number): Promise<void> {
+    const { dispatcher, clock } = this.#parts;
+    // The previous leader's clock may have been ahead; that must not lengthen a delay.
+    const writtenAt = clock.monotonicMillis() - Math.max(0, clock.nowMicros() - createdAt) / 1000;
+    const byPlace = new Map(open.map((one) => [one.place, one]));
+    await this.#load([...byPlace.keys()], ({ events }) => {
+      for (const event of events) {
+        const { attempts, delayMillis = 0 } = byPlace.get(event.place) ?? {};
+        dispatcher.offer(event, attempts, writtenAt + delayMillis);
+      }
+      if (dispatcher.bytes > RESTORED_BYTES_MAX) dispatcher.forgetContents();
+    });
+  }
+
+  /** Begins to follow the source. */
+  start(): void {
+    const { dispatcher } = this.#parts;
+    void this.run(() => this.#follow(dispatcher.examined));
+  }
+
+  /** Runs work that reads the source, and retries it after temporary errors. Never rejects. */
+  run(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    return this.#untilStopped(() => this.#retrying(() => work(this.#stopped.signal)));
+  }
+
+  /** Reads no more events. */
+  stop(): void {
+    if (!this.#stopped.signal.aborted) this.#stopped.abort(new Error('the consumer group has stopped reading'));
+    this.#wakeUp();
+  }
+
+  /** To be called after each change of the dispatcher. */
+  pump(): void {
+    if (this.#wake !== null && this.#parts.hasRoom()) this.#wakeUp();
+    const missing = this.#parts.dispatcher.takeMissing();
+    if (missing.length === 0) return;
+    this.#missing.push(...missing);
+    if (this.#loading) return;
+    this.#loading = true;
+    void this.#untilStopped(() => this.#loadMissing());
+  }
+
+  async #follow(after: number | null): Promise<void> {
+    const { dispatcher, source, stalls, changed } = this.#parts;
+    const removed = this.#removed.next;
+    removed.clear();
+    this.#isLive = false;
+    await forEachArriving(source.follow(after, this.#stopped.signal), ({ events, examined, isLive }) => {
+      for (const event of events.splice(0)) {
+        dispatcher.read(removed.has(event.streamId) ? { ...event, content: null } : event);
+      }
+      if (examined !== null) dispatcher.examine(examined);
+      this.#isLive = isLive ?? this.#isLive;
+      stalls.set('source', null);
+      changed();
+      return this.#untilRoom();
+    });
+  }
+
+  async #untilRoom(): Promise<void> {
+    while (!this.#parts.hasRoom() && !this.#stopped.signal.aborted) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    this.#removed.next.clear();
+  }
+
+  async #loadMissing(): Promise<void> {
+    const { dispatcher, loaded } = this.#parts;
+    while (this.#missing.length > 0) {
+      const places = this.#missing.sort((a, b) => a - b);
+      this.#missing = [];
+      await this.#load(places, ({ events, examined }) => {
+        const found = new Map(events.map((event) => [event.place, event]));
+        loaded(() => {
+          for (const place of examined) dispatcher.load(place, found.get(place) ?? null);
+        });
+      });
+    }
+    // No await after the last check: a place added in between would never be read.
+    this.#loading = false;
+  }
+
+  /** Runs work that only a stop ends. Reports any other error. Never rejects. */
+  async #untilStopped(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (!this.#stopped.signal.aborted) this.#parts.failed(asError(error));
+    }
+  }
+
+  /** Reads events in parts. Does not keep those that may have been removed or erased meanwhile. */
+  async #load(
+    places: readonly number[],
+    found: (part: { readonly events: readonly ReadEvent[]; readonly examined: readonly number[] }) => void,
+  ): Promise<void> {
+    const { source, dispatcher } = this.#parts;
+    const removed = this.#removed.missing;
+    let at = 0;
+    while (at < places.length) {
+      await this.#retrying(async () => {
+        removed.clear();
+        const part = await source.load(places.slice(at, at + LOAD_PLACES_MAX), this.#stopped.signal);
+        found(part);
+        if (!removed.isEmpty) dispatcher.forgetContents(removed);
+        at += part.examined.length;
+      });
+    }
+  }
+
+  /** Repeats the work after errors that are temporary. */
+  async #retrying(work: () => Promise<void>): Promise<void> {
+    const { signal } = this.#stopped;
+    const backoff = new Backoff(BACKOFF, this.#parts.random);
+    const { stalls } = this.#parts;
+    for (let failures = 0; ; failures++) {
+      signal.throwIfAborted();
+      try {
+        await work();
+        if (failures > 0) stalls.set('source', null);
+        return;
+      } catch (error) {
+        signal.throwIfAborted();
+        const isTemporary = isStoreError(error) && (error.retryable || error.is('DEADLINE_EXCEEDED'));
+        // Other errors may name files of the server.
+        const cause = isStoreError(error) ? error.message : 'see the log of the leader';
+        if (!isTemporary || failures + 1 >= FAILURES_TO_STALL)
+          stalls.set('source', `its events cannot be read: ${cause}`);
+        if (!isTemporary) throw error;
+      }
+      await delay(this.#parts.clock, backoff.next(), signal);
+    }
+  }
+
+  #wakeUp(): void {
+    const wake = this.#wake;
+    this.#wake = null;
+    wake?.();
+  }
+}
+
+/** What was thrown, as an error. */
+export function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}

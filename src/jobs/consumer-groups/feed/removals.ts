@@ -1,0 +1,65 @@
+/**
+ * Tells running consumer groups from which streams events may have been removed or erased, so that
+ * they drop the contents that they hold in memory. No event announces what a maximum age or count
+ * removes, so that is looked up before each delivery.
+ */
+import { decodeErasure, ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
+import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
+import type { Store } from '../../../ports/store.ts';
+import type { StoredAppend } from '../../../storage/record/stored-append.ts';
+import type { Dispatched } from '../dispatch/delivery.ts';
+import { messageEvent } from './wire-events.ts';
+
+/** Called with the ids of streams. Must not throw. */
+export type RemovalListener = (streamIds: readonly string[]) => void;
+
+export class Removals {
+  readonly #store: Pick<Store, 'expiries'>;
+  readonly #listeners = new Set<RemovalListener>();
+  /** Ends the use of the store. */
+  readonly close: () => void;
+  /** Increases whenever events may have been removed, erased or hidden, except by expiry. */
+  version = 0;
+
+  constructor(store: Pick<Store, 'onApplied' | 'expiries'>) {
+    this.#store = store;
+    this.close = store.onApplied((appends) => {
+      const streamIds = appends.flatMap((append) => (append.isSystem ? changedBy(append) : []));
+      if (streamIds.length === 0) return;
+      this.version += 1;
+      for (const listener of this.#listeners) listener(streamIds);
+    });
+  }
+
+  /** The deliveries whose events are beyond the maximum age or count of their streams now. */
+  async expired(part: readonly Dispatched[]): Promise<readonly number[]> {
+    const expiries = await this.#store.expiries(part.map(({ streamId }) => streamId));
+    if (expiries.size === 0) return [];
+    return part.flatMap(({ streamId, content, delivery }) => {
+      const from = expiries.get(streamId);
+      if (from === undefined) return [];
+      const { revision, createdAt } = messageEvent(content);
+      return revision < from.revision || createdAt < from.createdAt ? delivery : [];
+    });
+  }
+
+  /** Whether one of these events belongs to a stream with a maximum age or count. */
+  async mayExpire(events: readonly { readonly streamId: string }[]): Promise<boolean> {
+    return (await this.#store.expiries([...new Set(events.map(({ streamId }) => streamId))])).size > 0;
+  }
+
+  /** Returns a function that stops it. */
+  listen(listener: RemovalListener): () => void {
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  }
+}
+
+function changedBy(append: StoredAppend): readonly string[] {
+  const subject = subjectOf(append.streamId);
+  if (subject !== null) return [subject];
+  if (append.streamId !== ERASURES_STREAM) return [];
+  return Array.from({ length: append.count }, (_, at) => decodeErasure(append.event(at).data)?.streamId ?? []).flat();
+}

@@ -1,0 +1,165 @@
+/**
+ * One consumer of a consumer group, as the API layer uses it. It gets deliveries when it asks for
+ * them, which gives back-pressure, and settles them.
+ */
+import type { Dispatched, Refusal } from './dispatch/delivery.ts';
+import type { Dispatcher } from './dispatch/dispatcher.ts';
+import type { Removals } from './feed/removals.ts';
+import type { Stalls } from './stalls.ts';
+import type { GroupDefinition } from './state/records.ts';
+
+/** The consumer group, as its consumers see it. */
+export interface ConsumerHost {
+  readonly definition: GroupDefinition;
+  readonly dispatcher: Dispatcher;
+  /** Counts contents until they are sent. */
+  readonly memory: { sending: number };
+  readonly removals: Removals;
+  readonly stalls: Stalls;
+  now(): number;
+  /** The dispatcher has got new input. */
+  changed(): void;
+  /** The consumer has left. */
+  left(consumer: GroupConsumer, clean: boolean): void;
+}
+
+/** Deliveries are handed over in parts of about this size. */
+const PART_BYTES = 1024 * 1024;
+
+export class GroupConsumer {
+  readonly id: number;
+  /** Chosen by the client, for people. */
+  readonly name: string;
+  /** How long it may hold an event. */
+  readonly acknowledgeMillis: number;
+  readonly #host: ConsumerHost;
+  #part: Dispatched[] = [];
+  /** Bytes of the last deliveries, which are being sent until {@link next} is called again. */
+  #sending = 0;
+  #ended: Error | null = null;
+  #wake: (() => void) | null = null;
+
+  constructor(id: number, name: string, acknowledgeMillis: number, host: ConsumerHost) {
+    this.id = id;
+    this.acknowledgeMillis = acknowledgeMillis;
+    this.name = name;
+    this.#host = host;
+  }
+
+  /** It does not change while the consumer is there. */
+  get definition(): GroupDefinition {
+    return this.#host.definition;
+  }
+
+  /** Identifies the run of the consumer group, within which settled events stay settled. */
+  get run(): object {
+    return this.#host;
+  }
+
+  /**
+   * The next deliveries, at least one. An event stays with the consumer group until this is called.
+   * Rejects when the consumer group ends: with the reason, for example NOT_LEADER.
+   */
+  async next(): Promise<readonly Dispatched[]> {
+    const { dispatcher, removals } = this.#host;
+    for (;;) {
+      const part = await this.#nextPart();
+      const expired = await removals.expired(part);
+      if (this.#ended !== null) throw this.#ended;
+      if (expired.length > 0) this.acknowledge(expired);
+      const left = part.filter(({ delivery }) => dispatcher.holds(this.id, delivery));
+      // The client cannot return the credits of events that it never sees.
+      if (left.length < part.length) this.request(part.length - left.length);
+      if (left.length > 0) return left;
+    }
+  }
+
+  async #nextPart(): Promise<readonly Dispatched[]> {
+    const { dispatcher } = this.#host;
+    this.#sent();
+    dispatcher.makeRoom(this.id, PART_BYTES);
+    while (this.#part.length === 0) {
+      if (this.#ended !== null) throw this.#ended;
+      this.#host.changed();
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    dispatcher.makeRoom(this.id, 0);
+    const part = this.#part;
+    this.#part = [];
+    return part;
+  }
+
+  /** The consumer may read its last deliveries. */
+  mayRead(): void {
+    this.#host.stalls.set('hidden-stream', null);
+  }
+
+  /** It may not, for this reason. It leaves without having seen them, and others get them. */
+  mayNotRead(reason: string): void {
+    this.#host.stalls.set('hidden-stream', reason);
+    this.leave(true);
+  }
+
+  /** Takes this many more events. */
+  request(credits: number): void {
+    this.#host.dispatcher.request(this.id, credits);
+    this.#host.changed();
+  }
+
+  /** Settles events. Deliveries that it no longer holds are ignored. */
+  acknowledge(deliveries: readonly number[]): void {
+    for (const delivery of deliveries) this.#host.dispatcher.acknowledge(this.id, delivery);
+    this.#host.changed();
+  }
+
+  /** Likewise. */
+  refuse(delivery: number, refusal: Refusal, reason: string): void {
+    this.#host.dispatcher.refuse(this.id, delivery, refusal, reason, this.#host.now());
+    this.#host.changed();
+  }
+
+  /** Gets the full time again for these events. */
+  extend(deliveries: readonly number[]): void {
+    for (const delivery of deliveries) this.#host.dispatcher.extend(this.id, delivery, this.#host.now());
+    this.#host.changed();
+  }
+
+  /**
+   * Leaves the consumer group. Others get the events that it has not settled. `clean`: it says so
+   * itself. Does nothing when it has left, or when the consumer group has ended.
+   */
+  leave(clean: boolean): void {
+    if (this.#ended !== null) return;
+    this.end(new Error('the consumer has left'));
+    this.#host.left(this, clean);
+  }
+
+  /** Called by the host with the deliveries for this consumer, one by one. */
+  offer(dispatched: Dispatched): void {
+    this.#part.push(dispatched);
+    this.#sending += dispatched.content.length;
+    this.#host.memory.sending += dispatched.content.length;
+    this.#wakeUp();
+  }
+
+  /** Called by the host when the consumer group ends. */
+  end(reason: Error): void {
+    if (this.#ended !== null) return;
+    this.#ended = reason;
+    this.#sent();
+    this.#wakeUp();
+  }
+
+  #sent(): void {
+    this.#host.memory.sending -= this.#sending;
+    this.#sending = 0;
+  }
+
+  #wakeUp(): void {
+    const wake = this.#wake;
+    this.#wake = null;
+    wake?.();
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * The consumer groups of the store, as their leader knows them: the definitions in the stream
+ * `$groups`, folded. Exists as long as this member leads.
+ *
+ * Changes are appended with the expected revision of `$groups`, so two leaders can never both
+ * change the same state. After a failure that may have had an effect, and after a conflict, the
+ * directory must be discarded: its state may be outdated.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { StreamAppend } from '../../domain/append.ts';
+import { groupStreams } from '../../domain/consumer-group.ts';
+import type { GroupSettings } from '../../domain/consumer-group.ts';
+import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
+import type { JobRun } from '../leader-job.ts';
+import { assert } from '../../lib/assert.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { GroupParts } from './group-runner.ts';
+import { checkOrderChange } from './order-change.ts';
+import { startEvent } from './state/checkpoint-event.ts';
+import { GroupJournal } from './state/journal.ts';
+import { changeEvent, deletion, GROUPS_STREAM, keepNewest, readChange } from './state/records.ts';
+import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
+import { ServedGroup } from './served-group.ts';
+import { startPlace } from './feed/start-place.ts';
+import type { GroupStart } from './feed/start-place.ts';
+import { lastEvent, streamEvents } from './state/stream-reads.ts';
+
+/** Consumer groups in one store. */
+export const GROUPS_MAX = 10_000;
+/** {@link GROUPS_MAX} bounds the memory of definitions up to this size. */
+const SMALL_DEFINITION_BYTES = 6 * 1024;
+
+/** What an update sets. The consumer group keeps what is absent. */
+export interface GroupUpdate {
+  readonly settings: GroupSettings;
+  readonly annotation?: string;
+  /** Only for a consumer group that has not begun. */
+  readonly start?: GroupStart;
+}
+
+/**
+ * Decides an update, or throws. May be called twice. `hasBegun`: the consumer group has delivered
+ * events, or recorded progress.
+ */
+export type Redefinition = (definition: GroupDefinition, hasBegun: boolean) => GroupUpdate;
+
+export class GroupDirectory implements JobRun {
+  /** Aborted when this directory is no longer current. */
+  readonly signal: AbortSignal;
+  readonly #parts: GroupParts;
+  readonly #groupsMax: number;
+  readonly #groups = new Map<string, ServedGroup>();
+  /** Null: they have changed. */
+  #sorted: readonly ServedGroup[] | null = null;
+  /** Memory of the definitions, in the budget. */
+  #charged = 0;
+  /** Of `$groups`. -1: it has no event. */
+  #revision = -1;
+  #changes: Promise<unknown> = Promise.resolve();
+
+  private constructor(parts: GroupParts, groupsMax: number, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#groupsMax = groupsMax;
+    this.signal = signal;
+  }
+
+  /** Reads the definitions. `signal` is aborted when this member no longer leads. */
+  static async open(parts: GroupParts, groupsMax: number, signal: AbortSignal): Promise<GroupDirectory> {
+    const directory = new GroupDirectory(parts, groupsMax, signal);
+    try {
+      for await (const event of streamEvents(parts.pipeline, GROUPS_STREAM, signal)) {
+        directory.#revision = event.revision;
+        const change = readChange(event);
+        if (change !== null) directory.#apply(change);
+      }
+    } catch (error) {
+      directory.end(notServing('the consumer groups cannot be read'));
+      throw error;
+    }
+    return directory;
+  }
+
+  /** All consumer groups, sorted by name. */
+  get all(): readonly ServedGroup[] {
+    this.#sorted ??= [...this.#groups.values()].sort((a, b) => (a.definition.name < b.definition.name ? -1 : 1));
+    return this.#sorted;
+  }
+
+  /** Throws GROUP_NOT_FOUND. */
+  get(name: string): ServedGroup {
+    const group = this.#groups.get(name);
+    if (group === undefined) throw groupNotFound(name);
+    return group;
+  }
+
+  /**
+   * Creates a consumer group that begins after a place. Does nothing when the same request created
+   * it before. Rejects with GROUP_EXISTS.
+   */
+  create(definition: GroupDefinition, after: number | null): Promise<void> {
+    return this.#exclusively(async () => {
+      const { name, id } = definition;
+      const existing = this.#groups.get(name);
+      if (existing?.definition.id === id) return;
+      if (existing !== undefined) throw groupExists(name);
+      if (this.#groups.size >= this.#groupsMax) {
+        const message = `the store has ${this.#groupsMax} consumer groups, the most allowed: delete one first`;
+        throw new StoreError('OVERLOADED', message, { queue: 'consumer groups', limit: this.#groupsMax });
+      }
+      this.#checkMemory(bytesOf(definition));
+      const { checkpoint: streamId } = groupStreams(name);
+      const events = [startEvent(after)];
+      const checkpoint: StreamAppend = { streamId, events, expectedVersion: { kind: 'no-stream' } };
+      await this.#append({ kind: 'created', definition: { ...definition, startsAfter: after } }, [
+        checkpoint,
+        keepNewest(streamId),
+      ]);
+    });
+  }
+
+  /**
+   * Changes a definition. The consumers connect again, and get the events that they had not
+   * settled, unless nothing changes or the update is refused. Rejects with INVALID_ARGUMENT if the
+   * order of the events cannot change now.
+   */
+  update(name: string, redefine: Redefinition): Promise<void> {
+    return this.#exclusively(async () => {
+      const group = this.get(name);
+      if ((await this.#planUpdate(group, redefine)) === null) return;
+      const reason = notServing(`the settings of consumer group "${name}" have changed: connect again`);
+      await group.pause(reason, async () => {
+        // It may have made progress until it stopped.
+        const plan = await this.#planUpdate(group, redefine);
+        if (plan !== null) await this.#append({ kind: 'updated', ...plan.update }, plan.others);
+      });
+    });
+  }
+
+  /**
+   * Deletes a consumer group with its checkpoint and its parked events. Does nothing without one.
+   */
+  delete(name: string): Promise<void> {
+    return this.#exclusively(async () => {
+      const group = this.#groups.get(name);
+      // The deletion may fail. After it, consumers that connect again get GROUP_NOT_FOUND.
+      const reason = notServing(`consumer group "${name}" is being deleted: connect again`);
+      await group?.pause(reason, async () => {
+        const { checkpoint, parked } = groupStreams(name);
+        const hasParked = (await lastEvent(this.#pipeline, parked, this.signal)) !== null;
+        const deletions = hasParked ? [deletion(checkpoint), deletion(parked)] : [deletion(checkpoint)];
+        await this.#append({ kind: 'deleted', name }, deletions);
+      });
+    });
+  }
+
+  /** Ends all consumer groups after a last checkpoint of each. */
+  async drain(reason: Error): Promise<void> {
+    await Promise.all(this.all.map((group) => group.drain(reason)));
+  }
+
+  /** Ends all consumer groups at once. */
+  end(reason: Error): void {
+    for (const group of this.#groups.values()) group.end(reason);
+    this.#charge(-this.#charged);
+  }
+
+  get #pipeline(): EventPipeline {
+    return this.#parts.pipeline;
+  }
+
+  /** What to append for an update. Null: it changes nothing. */
+  async #planUpdate(
+    group: ServedGroup,
+    redefine: Redefinition,
+  ): Promise<{ readonly update: UpdatedGroup; readonly others: readonly StreamAppend[] } | null> {
+    const { definition } = group;
+    const journal = await GroupJournal.open(this.#parts, definition, this.signal);
+    const running = group.runner?.isEnding === false ? group.runner.dispatcher : null;
+    const hasBegun = !journal.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
+    const { start, ...changed } = redefine(definition, hasBegun);
+    if (start === undefined && isDeepStrictEqual({ ...definition, ...changed }, definition)) return null;
+    checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? journal.checkpoint);
+    const update = { name: definition.name, ...changed };
+    if (start === undefined) return { update, others: [] };
+    assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
+    const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.signal);
+    return { update: { ...update, startsAfter }, others: [journal.restartAfter(startsAfter)] };
+  }
+
+  /** Throws OVERLOADED when a large definition does not fit. All definitions stay in memory. */
+  #checkMemory(bytes: number): void {
+    const limit = Math.floor(this.#parts.memory.limit / 2);
+    if (bytes <= SMALL_DEFINITION_BYTES || this.#charged + bytes <= limit) return;
+    const message = `consumer group definitions would exceed their memory limit of ${limit} bytes: use a smaller filter, or delete consumer groups`;
+    throw new StoreError('OVERLOADED', message, { queue: 'memory for definitions of consumer groups', limit });
+  }
+
+  /** Changes are made one after the other. */
+  #exclusively(change: () => Promise<void>): Promise<void> {
+    const made = this.#changes.then(change);
+    this.#changes = made.catch(() => undefined);
+    return made;
+  }
+
+  async #append(change: GroupChange, others: readonly StreamAppend[]): Promise<void> {
+    const expectedVersion =
+      this.#revision === -1
+        ? ({ kind: 'no-stream' } as const)
+        : ({ kind: 'revision', revision: this.#revision } as const);
+    const part: StreamAppend = { streamId: GROUPS_STREAM, events: [changeEvent(change)], expectedVersion };
+    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null }, this.signal);
+    this.#revision = result?.lastRevision ?? this.#revision;
+    this.#apply(change);
+  }
+
+  #apply(change: GroupChange): void {
+    if (change.kind === 'created') {
+      this.#add(change.definition);
+      return;
+    }
+    const group = this.#groups.get(change.name);
+    if (group === undefined) return;
+    const { kind, ...changed } = change;
+    if (kind === 'updated') {
+      const definition = { ...group.definition, ...changed };
+      this.#charge(bytesOf(definition) - bytesOf(group.definition));
+      group.definition = definition;
+      return;
+    }
+    group.isDeleted = true;
+    this.#groups.delete(change.name);
+    this.#sorted = null;
+    this.#charge(-bytesOf(group.definition));
+  }
+
+  #add(definition: GroupDefinition): void {
+    this.#groups.set(definition.name, new ServedGroup(this.#parts, definition, this.signal));
+    this.#sorted = null;
+    this.#charge(bytesOf(definition));
+  }
+
+  /** Counts memory that is in use. */
+  #charge(bytes: number): void {
+    this.#charged += bytes;
+    if (bytes > 0) this.#parts.memory.charge(bytes);
+    else this.#parts.memory.release(-bytes);
+  }
+}
+
+/** Estimated memory of a consumer group that does not run. */
+function bytesOf({ name, source, annotation = '', aclNames }: GroupDefinition): number {
+  return 1_500 + 2 * (name.length + annotation.length + JSON.stringify([source, aclNames]).length);
+}

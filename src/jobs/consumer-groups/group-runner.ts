@@ -1,0 +1,360 @@
+/**
+ * Runs one consumer group on the leader while it has consumers: feeds the dispatcher from the
+ * source, hands its deliveries to the consumers, and makes its progress durable.
+ *
+ * Everything that happens is an input of the dispatcher. Once per turn of the event loop, `#pump`
+ * carries out what follows from the inputs.
+ */
+import type { GroupDefinition } from './state/records.ts';
+import { StoreError } from '../../domain/errors.ts';
+import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
+import { delay } from '../../lib/clock.ts';
+import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
+import type { Checkpoint } from './dispatch/checkpoint.ts';
+import { Dispatcher } from './dispatch/dispatcher.ts';
+import { RemovedStreams } from './dispatch/removed-streams.ts';
+import type { EventKeys } from './feed/event-keys.ts';
+import { EventSource } from './feed/event-source.ts';
+import type { SourcePipeline } from './feed/event-source.ts';
+import { GroupConsumer } from './group-consumer.ts';
+import type { ConsumerHost } from './group-consumer.ts';
+import { asError, GroupFeed } from './feed/group-feed.ts';
+import { GroupMemory } from './group-memory.ts';
+import { PostponedFeed } from './feed/postponed-feed.ts';
+import type { Removals } from './feed/removals.ts';
+import type { Stalls } from './stalls.ts';
+import { GroupJournal } from './state/journal.ts';
+import { parkedAppends } from './state/parked-events.ts';
+import type { ParkedList } from './state/parked-list.ts';
+import type { Unparking } from './state/parked-events.ts';
+
+/** What consumer groups work with. */
+export interface GroupParts {
+  readonly pipeline: SourcePipeline;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Holds events that wait for consumers. */
+  readonly memory: ByteBudget;
+  readonly removals: Removals;
+  readonly parkedList: ParkedList;
+  /** Resolves in the next turn of the event loop. */
+  readonly nextTurn: () => Promise<void>;
+  /** Returns a random number in [0, 1). */
+  readonly random: () => number;
+}
+
+/** The queue in the error OVERLOADED of a consumer group that has too many consumers. */
+export const CONSUMERS_QUEUE = 'consumers of the group';
+
+/** How long consumers may settle events when their consumer group ends, and how often it looks. */
+const SETTLE_MILLIS = 1_000;
+const SETTLE_STEP_MILLIS = 10;
+
+export class GroupRunner implements ConsumerHost {
+  readonly definition: GroupDefinition;
+  readonly dispatcher: Dispatcher;
+  readonly stalls: Stalls;
+  /** Resolves when the consumer group has ended, and all that can be durable is. Never rejects. */
+  readonly ended: Promise<void>;
+  readonly #parts: GroupParts;
+  readonly memory: GroupMemory;
+  readonly #journal: GroupJournal;
+  readonly #schedule: CheckpointSchedule;
+  readonly #keys: EventKeys;
+  readonly #feed: GroupFeed;
+  /** Null: all events have the same key. */
+  readonly #postponed: PostponedFeed | null;
+  /** Events of these streams may have been removed or erased. */
+  readonly #removed = new RemovedStreams();
+  readonly #stopListening: () => void;
+  readonly #consumers = new Map<number, GroupConsumer>();
+  readonly #stop = new AbortController();
+  readonly #closed = Promise.withResolvers<undefined>();
+  #joined = 0;
+  #pumping = false;
+  #writing: Promise<void> | null = null;
+  #ending = false;
+  #timer: { readonly dueAt: number; readonly cancel: CancelTimer } | null = null;
+
+  private constructor(parts: GroupParts, definition: GroupDefinition, stalls: Stalls, journal: GroupJournal) {
+    const { pipeline, clock } = parts;
+    this.#parts = parts;
+    this.definition = definition;
+    this.stalls = stalls;
+    this.memory = new GroupMemory(parts.memory);
+    this.#journal = journal;
+    this.ended = this.#closed.promise;
+    this.dispatcher = new Dispatcher(definition.settings, journal.checkpoint);
+    this.#schedule = new CheckpointSchedule(definition.settings, journal.checkpoint, clock.monotonicMillis());
+    const { dispatcher } = this;
+    const { settings } = definition;
+    const source = new EventSource(pipeline, definition);
+    this.#keys = source.keys;
+    const changed = (): void => {
+      this.changed();
+    };
+    const feed = new GroupFeed({
+      source,
+      dispatcher,
+      stalls,
+      clock,
+      random: parts.random,
+      hasRoom: () => this.#hasRoom(),
+      changed,
+      loaded: (load) => {
+        this.#forgetRemoved();
+        load();
+        if (!this.#stop.signal.aborted) this.#pump();
+      },
+      failed: (error) => {
+        this.end(error);
+      },
+    });
+    this.#feed = feed;
+    const hasOneKey = definition.source.kind === 'stream' && settings.strategy === 'ordered';
+    const run = feed.run.bind(feed);
+    this.#postponed = hasOneKey ? null : new PostponedFeed({ source, dispatcher, settings, run, changed });
+    this.#stopListening = parts.removals.listen((streamIds) => {
+      for (const part of [this.#removed, feed, this.#postponed]) part?.removed(streamIds);
+    });
+  }
+
+  /** Begins at the last checkpoint. Rejects when it cannot be read. */
+  static async open(
+    parts: GroupParts,
+    definition: GroupDefinition,
+    stalls: Stalls,
+    signal: AbortSignal,
+  ): Promise<GroupRunner> {
+    const journal = await GroupJournal.open(parts, definition, signal);
+    const runner = new GroupRunner(parts, definition, stalls, journal);
+    const isHolding = definition.settings.parkedPolicy === 'hold' && journal.checkpoint.parked > 0;
+    for (const { key, place } of isHolding ? await parts.parkedList.read(definition, signal) : []) {
+      runner.dispatcher.parked.hold(runner.#keys.current(key), place);
+    }
+    const end = (): void => {
+      runner.end(signal.reason as Error);
+    };
+    signal.addEventListener('abort', end, { once: true });
+    try {
+      // No checkpoint may be written before all open events are known again.
+      await runner.#feed.restore(journal.checkpoint, journal.createdAt);
+    } catch (error) {
+      signal.throwIfAborted();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', end);
+    }
+    runner.#feed.start();
+    return runner;
+  }
+
+  get consumers(): readonly GroupConsumer[] {
+    return [...this.#consumers.values()];
+  }
+
+  /** Whether it has read all events of its source. */
+  get isCaughtUp(): boolean {
+    return this.#feed.isCaughtUp;
+  }
+
+  /** Whether it accepts no further consumers: wait for {@link ended}. */
+  get isEnding(): boolean {
+    return this.#ending;
+  }
+
+  get removals(): Removals {
+    return this.#parts.removals;
+  }
+
+  now(): number {
+    return this.#parts.clock.monotonicMillis();
+  }
+
+  /**
+   * Adds a consumer. Null when the consumer group is ending: wait for {@link ended}. Throws
+   * OVERLOADED when it has too many.
+   */
+  join(name: string): GroupConsumer | null {
+    if (this.#ending) return null;
+    const { consumersMax: limit, acknowledgeMillis } = this.definition.settings;
+    if (this.#consumers.size >= limit) {
+      const message = `consumer group "${this.definition.name}" has ${limit} consumers, the most allowed`;
+      throw new StoreError('OVERLOADED', message, { queue: CONSUMERS_QUEUE, limit });
+    }
+    const consumer = new GroupConsumer(++this.#joined, name, acknowledgeMillis, this);
+    this.#consumers.set(consumer.id, consumer);
+    this.dispatcher.join(consumer.id);
+    this.stalls.set('rights', null);
+    return consumer;
+  }
+
+  /** Ends the consumer group if it has no consumers. */
+  endIfIdle(): void {
+    if (this.#consumers.size === 0 && !this.#ending) void this.#finish();
+  }
+
+  /**
+   * Delivers parked events again, or discards them. Durable when it resolves. Rejects when the
+   * consumer group ends before.
+   */
+  async unpark(unparking: Unparking): Promise<void> {
+    while (this.#writing !== null) await this.#writing;
+    this.#stop.signal.throwIfAborted();
+    await this.#write(unparking);
+    this.#stop.signal.throwIfAborted();
+  }
+
+  /** Resolves when the events that count as parked now are durable, or at the end of the run. */
+  async flushParked(): Promise<void> {
+    await this.#writing;
+    if (this.dispatcher.counts.parking > 0 && !this.#stop.signal.aborted) await (this.#writing ?? this.#write());
+  }
+
+  left(consumer: GroupConsumer, clean: boolean): void {
+    this.#consumers.delete(consumer.id);
+    this.dispatcher.leave(consumer.id, clean, this.now());
+    this.endIfIdle();
+    this.changed();
+  }
+
+  changed(): void {
+    if (this.#pumping || this.#stop.signal.aborted) return;
+    this.#pumping = true;
+    void this.#parts.nextTurn().then(() => {
+      this.#pumping = false;
+      if (this.#stop.signal.aborted) return;
+      this.#forgetRemoved();
+      this.#pump();
+    });
+  }
+
+  /**
+   * Ends the consumer group at once: all consumers get `reason`. What is not durable yet is
+   * delivered again by the next runner.
+   */
+  end(reason: Error): void {
+    this.#ending = true;
+    this.#feed.stop();
+    this.#stopListening();
+    if (!this.#stop.signal.aborted) this.#stop.abort(reason);
+    for (const consumer of this.#consumers.values()) consumer.end(reason);
+    this.#consumers.clear();
+    this.#timer?.cancel();
+    this.memory.end();
+    this.#closed.resolve(undefined);
+  }
+
+  /**
+   * Ends the consumer group. Its consumers get no new events, and a moment to settle those that
+   * they hold. Then the progress becomes durable, and they get `reason`.
+   */
+  async drain(reason: Error): Promise<void> {
+    this.#ending = true;
+    const end = this.now() + SETTLE_MILLIS;
+    while (this.dispatcher.counts.inFlight > 0 && this.now() < end && !this.#stop.signal.aborted) {
+      await delay(this.#parts.clock, SETTLE_STEP_MILLIS);
+    }
+    for (const consumer of this.consumers) {
+      consumer.end(reason);
+      this.dispatcher.leave(consumer.id, true, this.now());
+    }
+    this.#consumers.clear();
+    await this.#finish(reason);
+  }
+
+  async #finish(reason = new Error('the consumer group has no consumers')): Promise<void> {
+    this.#ending = true;
+    this.#feed.stop();
+    while (!this.#stop.signal.aborted && (this.#writing !== null || this.#schedule.isBehind(this.dispatcher))) {
+      await (this.#writing ?? this.#write());
+    }
+    this.end(reason);
+  }
+
+  #hasRoom(): boolean {
+    const { waiting, bytes } = this.dispatcher;
+    if (waiting === 0) return true;
+    const isFull = waiting >= this.definition.settings.bufferEvents || bytes >= BUFFER_BYTES;
+    return !isFull && this.memory.hasRoom;
+  }
+
+  #forgetRemoved(): void {
+    if (!this.#removed.isEmpty) this.dispatcher.forgetContents(this.#removed);
+    this.#removed.clear();
+  }
+
+  #pump(): void {
+    const { dispatcher } = this;
+    const now = this.now();
+    dispatcher.tick(now);
+    const dispatched = this.#ending ? [] : dispatcher.dispatch(now);
+    for (const one of dispatched) this.#consumers.get(one.consumer)?.offer(one);
+    if (!this.#ending) this.#postponed?.pump(now, !this.#hasRoom());
+    this.#feed.pump();
+    // Events that wait without their content are read again.
+    if (!this.memory.count(dispatcher.fixedBytes + this.#keys.bytes, dispatcher.bytes)) dispatcher.forgetContents();
+    const { parked, parking } = dispatcher.counts;
+    this.stalls.setLimits(parked + parking, dispatcher.postponed.isFull && !this.#hasRoom());
+    if (this.#writing === null && this.#schedule.isDue(dispatcher, now)) void this.#write();
+    this.#arm(now);
+  }
+
+  /** Writes the progress. Never rejects: without it, the consumer group ends. */
+  async #write(unparking: Unparking | null = null): Promise<void> {
+    const { checkpoint: progress, parkings } = this.dispatcher.progress(this.now());
+    const changes = this.dispatcher.changes + parkings.length;
+    const checkpoint = unparking === null ? progress : withUnparked(progress, unparking);
+    const others = parkedAppends(this.definition.name, parkings, unparking);
+    const written = this.#journal.write(checkpoint, others, this.#stop.signal).then(
+      () => {
+        this.dispatcher.written(parkings);
+        this.#schedule.written(checkpoint, changes, this.now());
+        if (unparking !== null) this.#unparked(unparking);
+      },
+      (error: unknown) => {
+        this.end(asError(error));
+      },
+    );
+    this.#writing = written;
+    await written;
+    this.#writing = null;
+    this.changed();
+  }
+
+  #unparked({ events, reason }: Unparking): void {
+    // The rest becomes known when the content is read.
+    const unknown = { streamId: null, revision: 0, content: null };
+    const known = events.map(({ key, place, parkedAt }) => {
+      return { ...unknown, place, key: this.#keys.current(key), createdAt: parkedAt };
+    });
+    this.dispatcher.unpark(known, reason === 'replayed');
+  }
+
+  #arm(now: number): void {
+    // The next checkpoint cannot begin before this one is written, which calls `changed`.
+    const writeAt = this.#writing === null ? this.#schedule.dueAt(this.dispatcher) : Infinity;
+    const readAt = this.#ending ? Infinity : (this.#postponed?.dueAt ?? Infinity);
+    const dueAt = Math.min(this.dispatcher.dueAt, writeAt, readAt);
+    if (dueAt === Infinity || (this.#timer !== null && this.#timer.dueAt <= dueAt)) return;
+    this.#timer?.cancel();
+    const cancel = this.#parts.clock.setTimer(Math.max(0, dueAt - now), () => {
+      this.#timer = null;
+      this.changed();
+    });
+    this.#timer = { dueAt, cancel };
+  }
+}
+
+/** More events are read while fewer bytes than this are in memory. */
+const BUFFER_BYTES = 4 * 1024 * 1024;
+
+/** The checkpoint after parked events were taken out. Those that are replayed are open again. */
+function withUnparked(checkpoint: Checkpoint, { events, reason }: Unparking): Checkpoint {
+  const { open, parked } = checkpoint;
+  const again = reason === 'replayed' ? events.map(({ place }) => ({ place, attempts: 0, delayMillis: 0 })) : [];
+  const all = [...open, ...again].sort((a, b) => a.place - b.place);
+  return { ...checkpoint, open: all, parked: parked - events.length };
+}

@@ -1,0 +1,123 @@
+/**
+ * What people and metrics see of a consumer group.
+ */
+import type { GroupStats } from '../../domain/consumer-group.ts';
+import { settledUntil } from './dispatch/checkpoint.ts';
+import { unreadOfStream } from './lag/group-lag.ts';
+import type { LagParts, Unsettled } from './lag/group-lag.ts';
+import { NO_EVENTS, sum } from './lag/tally.ts';
+import type { Tally } from './lag/tally.ts';
+import type { ServedGroup } from './served-group.ts';
+import type { GroupDefinition } from './state/records.ts';
+
+/** A consumer. */
+export interface ConsumerStatus {
+  readonly name: string;
+  /** Events that it holds. */
+  readonly inFlight: number;
+  /** How many more it takes. */
+  readonly credits: number;
+}
+
+/** A consumer group now. */
+export interface GroupStatus extends GroupStats {
+  readonly definition: GroupDefinition;
+  /** In the order in which they joined. */
+  readonly consumers: readonly ConsumerStatus[];
+  /** The place up to which every event is settled; null: none. */
+  readonly settledUntil: number | null;
+  /** The events of the lag lie between these places, inclusive. Null: there is no lag. */
+  readonly waiting: { readonly first: number; readonly last: number } | null;
+}
+
+/** What a status is made from. */
+export interface StatusParts extends LagParts {
+  /** The number of positions in the store. */
+  readonly end: () => number;
+}
+
+/** Time per call for counting the lag: of one consumer group, and of several together. */
+const COUNT_MILLIS = { one: 500, several: 100 };
+/** Consumer groups whose progress is read at the same time. */
+const AT_ONCE = 32;
+
+/** A status without what must be counted. */
+interface Progress {
+  readonly group: ServedGroup;
+  readonly facts: Pick<GroupStatus, 'consumers' | 'inFlight' | 'delayed' | 'parked' | 'redeliveries'>;
+  readonly unsettled: Unsettled;
+}
+
+/**
+ * The status of consumer groups. They share one time budget for counting their lag. The next call
+ * begins with those that were counted least recently.
+ */
+export async function groupStatuses(
+  parts: StatusParts,
+  groups: readonly ServedGroup[],
+  signal: AbortSignal,
+): Promise<readonly GroupStatus[]> {
+  const found = await inTurns(groups, async (group) => {
+    signal.throwIfAborted();
+    const progress = await progressOf(group);
+    const { source } = group.definition;
+    const { after, isCaughtUp } = progress.unsettled;
+    const isKnown = source.kind === 'all' || isCaughtUp;
+    return { ...progress, lag: isKnown ? NO_EVENTS : await unreadOfStream(parts, source.streamId, after, signal) };
+  });
+  const end = parts.end();
+  const late = parts.clock.monotonicMillis() + COUNT_MILLIS[groups.length === 1 ? 'one' : 'several'];
+  for (const one of found.toSorted((a, b) => a.group.lag.readAt - b.group.lag.readAt)) {
+    const { group, unsettled } = one;
+    one.lag = sum(one.lag, await group.lag.count(group.definition, unsettled, end, late, signal));
+  }
+  return found.map((one) => statusOf(parts, one, one.lag));
+}
+
+/** Processes the items with bounded concurrency. */
+async function inTurns<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<readonly R[]> {
+  const results: R[] = [];
+  for (let at = 0; at < items.length; at += AT_ONCE) {
+    results.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map(work))));
+  }
+  return results;
+}
+
+async function progressOf(group: ServedGroup): Promise<Progress> {
+  const { runner } = group;
+  if (runner === null) {
+    const unsettled = await group.atRest();
+    const { parked } = unsettled;
+    if (group.runner === null) group.stalls.setLimits(parked, false);
+    return { group, unsettled, facts: { consumers: [], inFlight: 0, delayed: 0, parked, redeliveries: 0 } };
+  }
+  const { dispatcher, isCaughtUp } = runner;
+  const { inFlight, delayed, parked, parking, redeliveries } = dispatcher.counts;
+  const consumers = runner.consumers.map(({ id, name }) => ({ name, ...dispatcher.loadOf(id) }));
+  return {
+    group,
+    unsettled: { ...dispatcher.unsettled(runner.now()), oldestCreatedAt: dispatcher.oldestCreatedAt, isCaughtUp },
+    facts: { consumers, inFlight, delayed, parked: parked + parking, redeliveries },
+  };
+}
+
+function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag: Tally): GroupStatus {
+  const { count, first, last, oldest, isExact } = lag;
+  // The hidden events may have been removed.
+  if (count === 0) group.stalls.set('hidden-stream', null);
+  return {
+    ...facts,
+    definition: group.definition,
+    settledUntil: settledUntil(unsettled),
+    waiting: count === 0 ? null : { first, last },
+    lagEvents: count,
+    lagIsUpperBound: !isExact,
+    lagMillis: oldest === Infinity ? 0 : age(parts, oldest),
+    stall: group.stalls.current,
+  };
+}
+
+/** In milliseconds. Clocks of members differ, so an event may seem to come from the future. */
+function age({ clock }: StatusParts, createdAt: number): number {
+  return Math.max(0, Math.round((clock.nowMicros() - createdAt) / 1000));
+}

@@ -1,0 +1,113 @@
+/**
+ * The lag of a consumer group: the events that it still has to handle. These are its open events,
+ * its postponed ones, and those that it has not read. All are looked up in the store, because they
+ * may have been removed. What there is no time for counts as if it were still there.
+ */
+import type { Clock } from '../../../lib/clock.ts';
+import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import { EventSource, LOAD_PLACES_MAX } from '../feed/event-source.ts';
+import type { SourcePipeline } from '../feed/event-source.ts';
+import type { Removals } from '../feed/removals.ts';
+import type { GroupDefinition } from '../state/records.ts';
+import { eventFrom, lastEvent, LOCAL } from '../state/stream-reads.ts';
+import { NO_EVENTS, sum, tallyOf } from './tally.ts';
+import type { Tally } from './tally.ts';
+import { UnreadEvents } from './unread-events.ts';
+import type { Counting } from './unread-events.ts';
+
+/** What the lag is counted with. */
+export interface LagParts {
+  readonly pipeline: SourcePipeline;
+  readonly clock: Clock;
+  readonly removals: Removals;
+}
+
+/** How far a consumer group is. */
+export interface Unsettled extends Omit<Checkpoint, 'parked'> {
+  /** When its oldest open or postponed event was created; null: there is none. */
+  readonly oldestCreatedAt: number | null;
+  /** Whether it is known that no event above `after` waits. */
+  readonly isCaughtUp: boolean;
+}
+
+/** The events of a stream above a revision. Two reads suffice, because only the oldest vanish. */
+export async function unreadOfStream(
+  { pipeline }: LagParts,
+  streamId: string,
+  after: number | null,
+  signal: AbortSignal,
+): Promise<Tally> {
+  const from = (after ?? -1) + 1;
+  const last = (await lastEvent(pipeline, streamId, signal, LOCAL))?.revision ?? -1;
+  const first = last < from ? null : await eventFrom(pipeline, streamId, from, signal, LOCAL);
+  if (first === null || first.revision > last) return NO_EVENTS;
+  return { count: last + 1 - first.revision, first: first.revision, last, oldest: first.createdAt, isExact: true };
+}
+
+export class GroupLag {
+  readonly #parts: LagParts;
+  readonly #unread = new UnreadEvents();
+  #counting: Promise<unknown> = Promise.resolve();
+  /** When it last read the store. Milliseconds of the monotonic clock. */
+  readAt = -1;
+
+  constructor(parts: LagParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * The lag, without {@link unreadOfStream}. Begins no read once it is `late`. `end` is the number
+   * of positions in the store. Concurrent callers take turns, and so read new events once.
+   */
+  count(group: GroupDefinition, unsettled: Unsettled, end: number, late: number, signal: AbortSignal): Promise<Tally> {
+    const { pipeline, clock, removals } = this.#parts;
+    const until = (time: number) => (): boolean => {
+      const now = clock.monotonicMillis();
+      if (now < time) this.readAt = now;
+      return now < time;
+    };
+    const counted = this.#counting.then(async () => {
+      const counting = { source: new EventSource(pipeline, group), removals, signal, hasTime: until(late) };
+      // Many open events must not keep the others from ever being counted.
+      const half = { ...counting, hasTime: until((clock.monotonicMillis() + late) / 2) };
+      const known = sum(await countOpen(unsettled, half), await countPostponed(unsettled, half));
+      if (group.source.kind === 'stream' || unsettled.isCaughtUp) return known;
+      return sum(known, await this.#unread.count(unsettled.after ?? -1, end - 1, counting));
+    });
+    this.#counting = counted.catch(() => undefined);
+    return counted;
+  }
+}
+
+async function countOpen({ open, oldestCreatedAt }: Unsettled, { source, hasTime, signal }: Counting): Promise<Tally> {
+  const places = open.map(({ place }) => place);
+  let [tally, at] = [NO_EVENTS, 0];
+  while (at < places.length && hasTime()) {
+    const { events, examined } = await source.load(places.slice(at, at + LOAD_PLACES_MAX), signal);
+    tally = sum(tally, tallyOf(events));
+    at += examined.length;
+  }
+  const [first, last] = [places[at], places.at(-1)];
+  if (first === undefined || last === undefined) return tally;
+  return sum(tally, { count: places.length - at, first, last, oldest: oldestCreatedAt ?? Infinity, isExact: false });
+}
+
+async function countPostponed(unsettled: Unsettled, { source, hasTime, signal }: Counting): Promise<Tally> {
+  const { postponed, postponedEvents, oldestCreatedAt } = unsettled;
+  const last = unsettled.after ?? -1;
+  let tally = NO_EVENTS;
+  for (const key of postponed) {
+    for (let next = { ...key, last }; ;) {
+      if (!hasTime()) {
+        const first = Math.min(...postponed.map(({ place }) => place));
+        return { count: postponedEvents, first, last, oldest: oldestCreatedAt ?? Infinity, isExact: false };
+      }
+      const { events, isEnd } = await source.loadPostponed(next, Infinity, signal);
+      tally = sum(tally, tallyOf(events));
+      const newest = events.at(-1);
+      if (isEnd || newest === undefined) break;
+      next = { ...next, place: newest.place + 1, revision: newest.revision + 1 };
+    }
+  }
+  return tally;
+}

@@ -1,0 +1,50 @@
+/**
+ * Lists parked events with the events of the source that they refer to.
+ */
+import { groupStreams } from '../../domain/consumer-group.ts';
+import { EventSource } from './feed/event-source.ts';
+import type { GroupParts } from './group-runner.ts';
+import { parkedReason } from './state/parked-events.ts';
+import type { ParkedEvent } from './state/parked-events.ts';
+import type { GroupDefinition } from './state/records.ts';
+import { eventFrom, LOCAL } from './state/stream-reads.ts';
+
+/** A part of the list of parked events. */
+export interface ParkedPage {
+  readonly events: readonly ListedEvent[];
+  readonly more: boolean;
+}
+
+/** A parked event, and the RecordedEvent message that it refers to. Null: it no longer exists. */
+export interface ListedEvent {
+  readonly parked: ParkedEvent;
+  readonly reason: string;
+  readonly content: Uint8Array | null;
+}
+
+/** A page ends after this many bytes. */
+const PAGE_BYTES = 4 * 1024 * 1024;
+
+/** Up to `limit` parked events after an id, fewer when they are large. */
+export async function parkedPage(
+  { pipeline, parkedList }: Pick<GroupParts, 'pipeline' | 'parkedList'>,
+  definition: GroupDefinition,
+  after: number | null,
+  limit: number,
+  signal: AbortSignal,
+): Promise<ParkedPage> {
+  const source = new EventSource(pipeline, definition);
+  const left = (await parkedList.read(definition, signal)).filter(({ id }) => id > (after ?? -1));
+  const events: ListedEvent[] = [];
+  let bytes = 0;
+  for (const parked of left.slice(0, limit)) {
+    const found = await source.load([parked.place], signal);
+    const content = found.events[0]?.content ?? null;
+    const record = await eventFrom(pipeline, groupStreams(definition.name).parked, parked.id, signal, LOCAL);
+    // It may have been replayed or discarded meanwhile.
+    events.push({ parked, content, reason: record?.revision === parked.id ? parkedReason(record) : '' });
+    bytes += content?.length ?? 0;
+    if (bytes >= PAGE_BYTES) break;
+  }
+  return { events, more: events.length < left.length };
+}

@@ -1,0 +1,35 @@
+/**
+ * Reads how far a consumer group without consumers is.
+ */
+import { groupStreams } from '../../domain/consumer-group.ts';
+import type { Checkpoint } from './dispatch/checkpoint.ts';
+import { checkpointAt } from './dispatch/checkpoint.ts';
+import { EventSource } from './feed/event-source.ts';
+import type { SourcePipeline } from './feed/event-source.ts';
+import type { Unsettled } from './lag/group-lag.ts';
+import { readCheckpoint } from './state/checkpoint-event.ts';
+import type { GroupDefinition } from './state/records.ts';
+import { lastEvent, LOCAL } from './state/stream-reads.ts';
+
+/** The last checkpoint of a consumer group. */
+export type RestingGroup = Checkpoint & Unsettled;
+
+/** Reads the checkpoint and its first open event. `hasWritten`: under the current leader. */
+export async function readResting(
+  pipeline: SourcePipeline,
+  definition: GroupDefinition,
+  hasWritten: boolean,
+  signal: AbortSignal,
+): Promise<RestingGroup> {
+  // This member has applied the checkpoints of earlier leaders. Its own ones, including the first
+  // of a new consumer group, are acknowledged before they are applied.
+  const { checkpoint: streamId } = groupStreams(definition.name);
+  const local = hasWritten ? null : await lastEvent(pipeline, streamId, signal, LOCAL);
+  const last = local ?? (await lastEvent(pipeline, streamId, signal));
+  const checkpoint = (last === null ? null : readCheckpoint(last.data, definition.settings)) ?? checkpointAt(null);
+  const [open] = checkpoint.open;
+  const found =
+    open === undefined ? [] : (await new EventSource(pipeline, definition).load([open.place], signal)).events;
+  const created = [...found, ...checkpoint.postponed].map(({ createdAt }) => createdAt);
+  return { ...checkpoint, oldestCreatedAt: created.length === 0 ? null : Math.min(...created), isCaughtUp: false };
+}

@@ -1,0 +1,159 @@
+/**
+ * A consumer group on the leader. It runs only while it has consumers: without them, it costs
+ * nothing but the memory of its definition.
+ */
+import { groupNotFound, isStoreError } from '../../domain/errors.ts';
+import type { StoreError } from '../../domain/errors.ts';
+import type { GroupConsumer } from './group-consumer.ts';
+import { GroupRunner } from './group-runner.ts';
+import type { GroupParts } from './group-runner.ts';
+import { GroupLag } from './lag/group-lag.ts';
+import type { GroupDefinition } from './state/records.ts';
+import type { ParkedEvent, Unparking } from './state/parked-events.ts';
+import { readResting } from './resting-group.ts';
+import type { RestingGroup } from './resting-group.ts';
+import { Stalls } from './stalls.ts';
+
+const nothing = (): void => undefined;
+
+export class ServedGroup {
+  definition: GroupDefinition;
+  /** Its streams may then belong to a new consumer group with the same name. */
+  isDeleted = false;
+  readonly lag: GroupLag;
+  readonly stalls: Stalls;
+  readonly #parts: GroupParts;
+  readonly #signal: AbortSignal;
+  #opening: Promise<GroupRunner> | null = null;
+  /** Null while it has no consumers. */
+  runner: GroupRunner | null = null;
+  /** Null: unknown, or it runs. */
+  #resting: Promise<RestingGroup> | null = null;
+  /** Whether this leader may have written a checkpoint. */
+  #hasWritten = false;
+  /** Resolves when the last change of the definition is in effect. */
+  #changing: Promise<void> = Promise.resolve();
+
+  /** `signal` ends everything when this member no longer leads. */
+  constructor(parts: GroupParts, definition: GroupDefinition, signal: AbortSignal) {
+    this.#parts = parts;
+    this.definition = definition;
+    this.#signal = signal;
+    this.lag = new GroupLag(parts);
+    this.stalls = new Stalls(definition.name, parts.logger);
+  }
+
+  /** Adds a consumer. Rejects with OVERLOADED when the consumer group has too many. */
+  async join(name: string): Promise<GroupConsumer> {
+    for (;;) {
+      const change = this.#changing;
+      await change;
+      this.#signal.throwIfAborted();
+      // Nothing may run during a change: it may be the deletion.
+      if (change !== this.#changing) continue;
+      if (this.isDeleted) throw groupNotFound(this.definition.name);
+      const runner = await (this.#opening ??= this.#open());
+      const consumer = runner.join(name);
+      if (consumer !== null) return consumer;
+      await runner.ended;
+    }
+  }
+
+  /** A consumer was refused, or has left, with this error. */
+  refused(error: unknown): void {
+    const isDeserted = (this.runner?.consumers.length ?? 0) === 0;
+    if (isDeserted && isStoreError(error) && error.is('PERMISSION_DENIED')) this.stalls.set('rights', error.message);
+  }
+
+  /**
+   * Delivers the parked events that are selected again, or discards them. Resolves to their number,
+   * when that is durable.
+   */
+  async unpark(isSelected: (event: ParkedEvent) => boolean, reason: Unparking['reason']): Promise<number> {
+    const unparked = this.#changing.then(async () => {
+      if (this.isDeleted) throw groupNotFound(this.definition.name);
+      await this.runner?.flushParked();
+      const all = await this.#parts.parkedList.read(this.definition, this.#signal);
+      const events = all.filter(isSelected);
+      if (events.length === 0) return 0;
+      const firstLeft = all.find((event) => !isSelected(event))?.id ?? null;
+      const runner = await this.#running();
+      try {
+        await runner.unpark({ events, reason, firstLeft });
+      } finally {
+        runner.endIfIdle();
+      }
+      return events.length;
+    });
+    this.#changing = unparked.then(nothing, nothing);
+    return unparked;
+  }
+
+  /**
+   * Stops the consumer group, runs `change`, and lets it run again. Its consumers get `reason`. Its
+   * progress is durable before `change`, unless the store does not accept it.
+   */
+  async pause(reason: StoreError, change: () => Promise<void>): Promise<void> {
+    const paused = this.#changing.then(async () => {
+      const runner = await this.#opening?.catch(() => null);
+      await runner?.drain(reason);
+      await change();
+      this.#resting = null;
+      this.#hasWritten = true;
+    });
+    this.#changing = paused.catch(nothing);
+    await paused;
+  }
+
+  /** What is known while it does not run. Concurrent callers share one read. */
+  atRest(): Promise<RestingGroup> {
+    if (this.#resting !== null) return this.#resting;
+    const resting = readResting(this.#parts.pipeline, this.definition, this.#hasWritten, this.#signal);
+    if (this.#opening === null) this.#resting = resting;
+    resting.catch(() => {
+      if (this.#resting === resting) this.#resting = null;
+    });
+    return resting;
+  }
+
+  /** Ends the consumer group after a last checkpoint, if it runs. */
+  async drain(reason: Error): Promise<void> {
+    await this.runner?.drain(reason);
+  }
+
+  /** Ends the consumer group at once. */
+  end(reason: Error): void {
+    this.runner?.end(reason);
+  }
+
+  /**
+   * The runner. Begins one when there is none, or when it is ending. Only for changes, which are
+   * made one after the other.
+   */
+  async #running(): Promise<GroupRunner> {
+    for (;;) {
+      const runner = await (this.#opening ??= this.#open());
+      if (!runner.isEnding) return runner;
+      await runner.ended;
+    }
+  }
+
+  async #open(): Promise<GroupRunner> {
+    try {
+      this.#resting = null;
+      this.#hasWritten = true;
+      const runner = await GroupRunner.open(this.#parts, this.definition, this.stalls, this.#signal);
+      this.runner = runner;
+      void runner.ended.then(() => {
+        this.#opening = null;
+        this.runner = null;
+      });
+      // This member may have lost leadership meanwhile.
+      if (this.#signal.aborted) runner.end(this.#signal.reason as Error);
+      return runner;
+    } catch (error) {
+      this.#opening = null;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * The event in which a consumer group stores its progress, as JSON. Pure, except for the random ids
+ * of events.
+ *
+ * A postponed key has a meaning only for consumer groups that order events by such keys. So the
+ * event says how events are ordered, and also has a checkpoint without postponed keys: it ends
+ * before the first of them. A release that computes keys differently uses that one.
+ */
+import type { GroupSettings } from '../../../domain/consumer-group.ts';
+import type { ProposedEvent, RecordedEvent } from '../../../domain/event.ts';
+import { parseObject } from '../../../lib/raw-members.ts';
+import type { Checkpoint, OpenPlace } from '../dispatch/checkpoint.ts';
+import type { PostponedKey } from '../dispatch/postponed-keys.ts';
+import { isCount, isCounts, jsonEvent } from './records.ts';
+
+const CHECKPOINT = '$checkpoint';
+
+type Ordering = Pick<GroupSettings, 'strategy' | 'tagPrefix'>;
+
+/** Encodes a checkpoint of a consumer group with these settings. */
+export function checkpointEvent(checkpoint: Checkpoint, ordering: Ordering): ProposedEvent {
+  const { postponed, postponedEvents, parked } = checkpoint;
+  if (postponed.length === 0) return jsonEvent(CHECKPOINT, { ...placesOf(checkpoint), parked });
+  const after = Math.min(...postponed.map(({ place }) => place)) - 1;
+  const before = { after: after === -1 ? null : after, open: checkpoint.open.filter(({ place }) => place <= after) };
+  const exact = {
+    ...placesOf(checkpoint),
+    order: orderOf(ordering),
+    postponed: postponed.map(({ key, place, revision, createdAt }) => [key, place, revision, createdAt]),
+    postponedEvents,
+  };
+  return jsonEvent(CHECKPOINT, { ...placesOf(before), parked, exact });
+}
+
+/** Encodes the checkpoint of a consumer group that begins after a place. */
+export function startEvent(after: number | null): ProposedEvent {
+  return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked: 0, isStart: true });
+}
+
+/** Whether a checkpoint is a {@link startEvent}. Older releases did not mark it. */
+export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'revision'>): boolean {
+  return revision === 0 || parseObject(new TextDecoder().decode(data))?.['isStart'] === true;
+}
+
+/** Decodes a checkpoint for a consumer group with these settings. Null when it is invalid. */
+export function readCheckpoint(data: Uint8Array, ordering: Ordering): Checkpoint | null {
+  const { parked, exact, ...places } = parseObject(new TextDecoder().decode(data)) ?? {};
+  const coarse = readPlaces(places);
+  if (coarse === null || !isCount(parked)) return null;
+  const without = { ...coarse, parked, postponed: [], postponedEvents: 0 };
+  if (typeof exact !== 'object' || exact === null) return without;
+  const { order, postponed, postponedEvents, ...rest } = exact as Record<string, unknown>;
+  const fine = readPlaces(rest);
+  const keys = Array.isArray(postponed) ? postponed.map(readPostponed) : [null];
+  if (order !== orderOf(ordering) || fine === null || !isCount(postponedEvents)) return without;
+  if (!keys.every((key) => key !== null)) return without;
+  return { ...fine, parked, postponed: keys, postponedEvents };
+}
+
+/** What decides the key of an event. */
+export function orderOf({ strategy, tagPrefix }: Ordering): string {
+  return strategy === 'by-tag' ? `by-tag-hash ${tagPrefix}` : strategy;
+}
+
+/** Open places are written as deltas, because there may be thousands. */
+function placesOf({ after, open }: Pick<Checkpoint, 'after' | 'open'>): object {
+  const distances = open.map(({ place }, at) => place - (open[at - 1]?.place ?? 0));
+  const places = { after, open: distances, attempts: open.map(({ attempts }) => attempts) };
+  const isDelayed = open.some(({ delayMillis }) => delayMillis > 0);
+  return isDelayed ? { ...places, delays: open.map(({ delayMillis }) => delayMillis) } : places;
+}
+
+function readPlaces(fields: Record<string, unknown>): Pick<Checkpoint, 'after' | 'open'> | null {
+  const { after, open, attempts, delays = [] } = fields;
+  if (!(after === null || isCount(after)) || !isCounts(open) || !isCounts(attempts) || !isCounts(delays)) return null;
+  let place = 0;
+  const places = open.map((distance, at): OpenPlace => {
+    return { place: (place += distance), attempts: attempts[at] ?? 0, delayMillis: delays[at] ?? 0 };
+  });
+  return { after, open: places };
+}
+
+function readPostponed(value: unknown): PostponedKey | null {
+  const [key, place, revision, createdAt] = Array.isArray(value) ? (value as unknown[]) : [];
+  if (typeof key !== 'string' || !isCount(place) || !isCount(revision) || !isCount(createdAt)) return null;
+  return { key, place, revision, createdAt };
+}

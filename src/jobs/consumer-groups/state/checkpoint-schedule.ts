@@ -1,0 +1,52 @@
+/**
+ * Decides when the progress of a consumer group is written. Pure.
+ */
+import type { GroupSettings } from '../../../domain/consumer-group.ts';
+import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import type { Dispatcher } from '../dispatch/dispatcher.ts';
+
+/**
+ * A consumer group that has settled nothing writes its place after this many positions without a
+ * match. Many idle consumer groups must not keep each other writing: each checkpoint is an event
+ * too.
+ */
+const IDLE_POSITIONS = 100_000;
+
+type Progress = Pick<Dispatcher, 'changes' | 'examined' | 'counts'>;
+
+export class CheckpointSchedule {
+  readonly #settings: GroupSettings;
+  #writtenAt: number;
+  #changes = 0;
+  #after: number;
+
+  constructor(settings: GroupSettings, { after }: Checkpoint, now: number) {
+    this.#settings = settings;
+    this.#writtenAt = now;
+    this.#after = after ?? -1;
+  }
+
+  /** Whether an event was settled or parked, or a delivery failed, since the last checkpoint. */
+  isBehind({ changes, counts }: Progress): boolean {
+    return changes > this.#changes || counts.parking > 0;
+  }
+
+  /** Whether to write now. */
+  isDue(progress: Progress, now: number): boolean {
+    if (progress.counts.parking > 0 || this.dueAt(progress) <= now) return true;
+    if (progress.changes - this.#changes >= this.#settings.checkpointEvents) return true;
+    return progress.counts.open === 0 && (progress.examined ?? -1) - this.#after >= IDLE_POSITIONS;
+  }
+
+  /** When to write at the latest. Infinity: there is nothing to write. */
+  dueAt({ changes }: Progress): number {
+    return changes > this.#changes ? this.#writtenAt + this.#settings.checkpointMillis : Infinity;
+  }
+
+  /** A checkpoint is durable. It contains the first `changes` of {@link Dispatcher.changes}. */
+  written({ after }: Checkpoint, changes: number, now: number): void {
+    this.#changes = changes;
+    this.#after = after ?? -1;
+    this.#writtenAt = now;
+  }
+}

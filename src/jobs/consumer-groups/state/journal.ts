@@ -1,0 +1,54 @@
+/**
+ * Makes the progress of a consumer group durable. A checkpoint and the events that are parked with
+ * it are one atomic append, so both are always valid together.
+ */
+import type { StreamAppend } from '../../../domain/append.ts';
+import { groupStreams } from '../../../domain/consumer-group.ts';
+import { groupNotFound } from '../../../domain/errors.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { FencedCheckpoint } from '../../fenced-checkpoint.ts';
+import type { CheckpointParts } from '../../fenced-checkpoint.ts';
+import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import { checkpointAt } from '../dispatch/checkpoint.ts';
+import { checkpointEvent, isStartEvent, readCheckpoint, startEvent } from './checkpoint-event.ts';
+import type { GroupDefinition } from './records.ts';
+import { lastEvent } from './stream-reads.ts';
+
+export class GroupJournal {
+  readonly #fenced: FencedCheckpoint;
+  readonly #definition: GroupDefinition;
+  /** The checkpoint that {@link open} has read. */
+  readonly checkpoint: Checkpoint;
+  /** When it was written, in microseconds since the epoch. */
+  readonly createdAt: number;
+  /** Whether it records no progress yet. */
+  readonly isAtStart: boolean;
+
+  private constructor(parts: CheckpointParts, definition: GroupDefinition, last: RecordedEvent) {
+    this.#fenced = new FencedCheckpoint(parts, groupStreams(definition.name).checkpoint, last.revision);
+    this.#definition = definition;
+    this.createdAt = last.createdAt;
+    this.isAtStart = isStartEvent(last);
+    // Without a valid checkpoint, the consumer group begins again: nothing may be skipped.
+    this.checkpoint = readCheckpoint(last.data, definition.settings) ?? checkpointAt(null);
+  }
+
+  /** Reads the last checkpoint. Rejects with GROUP_NOT_FOUND if the consumer group was deleted. */
+  static async open(parts: CheckpointParts, definition: GroupDefinition, signal: AbortSignal): Promise<GroupJournal> {
+    const { name } = definition;
+    const { checkpoint: streamId } = groupStreams(name);
+    const last = await lastEvent(parts.pipeline, streamId, signal);
+    if (last === null) throw groupNotFound(name);
+    return new GroupJournal(parts, definition, last);
+  }
+
+  /** The append that lets the consumer group begin after another place. */
+  restartAfter(after: number | null): StreamAppend {
+    return this.#fenced.part(startEvent(after));
+  }
+
+  /** Writes a checkpoint together with `others`. See {@link FencedCheckpoint.write}. */
+  write(checkpoint: Checkpoint, others: readonly StreamAppend[], signal: AbortSignal): Promise<void> {
+    return this.#fenced.write(checkpointEvent(checkpoint, this.#definition.settings), others, signal);
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Lists the parked events of consumer groups. Keeps the last list, because people and programs read
+ * it page by page: then only what was added since is read.
+ */
+import { groupStreams } from '../../../domain/consumer-group.ts';
+import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
+import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
+import { applyParked } from './parked-events.ts';
+import type { ParkedEvent } from './parked-events.ts';
+import type { GroupDefinition } from './records.ts';
+import { streamEvents } from './stream-reads.ts';
+
+interface KeptList {
+  /** Of the consumer group: another one may get its name. */
+  readonly id: string;
+  readonly events: Map<number, ParkedEvent>;
+  /** The first revision that was not read. */
+  next: number;
+}
+
+/** Estimated memory of a parked event, besides its key. */
+const EVENT_BYTES = 150;
+
+export class ParkedList {
+  readonly #pipeline: EventPipeline;
+  readonly #memory: ByteBudget;
+  #kept: KeptList | null = null;
+  #bytes = 0;
+
+  constructor(pipeline: EventPipeline, memory: ByteBudget) {
+    this.#pipeline = pipeline;
+    this.#memory = memory;
+  }
+
+  /** All parked events, in the order in which they were parked. */
+  async read({ name, id }: GroupDefinition, signal: AbortSignal): Promise<readonly ParkedEvent[]> {
+    const list = this.#kept?.id === id ? this.#kept : { id, events: new Map<number, ParkedEvent>(), next: 0 };
+    const { parked: streamId } = groupStreams(name);
+    for await (const event of streamEvents(this.#pipeline, streamId, signal, list.next)) {
+      // Another call may have read it meanwhile.
+      if (event.revision < list.next) continue;
+      applyParked(list.events, event);
+      list.next = event.revision + 1;
+    }
+    const events = [...list.events.values()];
+    this.forget();
+    const bytes = events.reduce((sum, { key }) => sum + key.length + EVENT_BYTES, 0);
+    if (this.#memory.take(bytes)) {
+      this.#kept = list;
+      this.#bytes = bytes;
+    }
+    return events;
+  }
+
+  /** Frees the memory. */
+  forget(): void {
+    this.#memory.release(this.#bytes);
+    this.#bytes = 0;
+    this.#kept = null;
+  }
+}

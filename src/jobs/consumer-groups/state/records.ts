@@ -1,0 +1,123 @@
+/**
+ * The events in which consumer groups store their state, as JSON. This file knows their types and
+ * members. Pure, except for the random ids of events.
+ *
+ * Stream `$groups`: one event for each change of a definition. Stream `$group-<name>`: checkpoints,
+ * of which only the newest counts. Stream `$group-<name>-parked`: parked events.
+ */
+import { randomUUID } from 'node:crypto';
+import type { StreamAppend } from '../../../domain/append.ts';
+import { DEFAULT_GROUP_SETTINGS, validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
+import type { GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
+import type { ProposedEvent } from '../../../domain/event.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
+import { parseObject } from '../../../lib/raw-members.ts';
+
+/** The stream of all definitions. */
+export const GROUPS_STREAM = '$groups';
+
+/** A consumer group. */
+export interface GroupDefinition {
+  readonly name: string;
+  readonly source: GroupSource;
+  readonly settings: GroupSettings;
+  /** Id of the event that created it, so that a repeated request is recognised. */
+  readonly id: string;
+  /** The place after which it began; null: with the first event. Absent: not recorded. */
+  readonly startsAfter?: number | null;
+  /** Text that its creator keeps with it. Consumer groups do not read it. */
+  readonly annotation?: string;
+  /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
+  readonly aclNames?: readonly string[];
+}
+
+/** What an update replaces. The consumer group keeps what is absent. */
+export type UpdatedGroup = Pick<GroupDefinition, 'name' | 'settings' | 'annotation' | 'startsAfter'>;
+
+/** A change in the stream `$groups`. */
+export type GroupChange =
+  | { readonly kind: 'created'; readonly definition: GroupDefinition }
+  | ({ readonly kind: 'updated' } & UpdatedGroup)
+  | { readonly kind: 'deleted'; readonly name: string };
+
+const CREATED = '$group-created';
+const UPDATED = '$group-updated';
+const DELETED = '$group-deleted';
+
+const NO_BYTES = new Uint8Array(0);
+
+/** An event with JSON data. */
+export function jsonEvent(type: string, value: unknown, id: string = randomUUID()): ProposedEvent {
+  const data = new TextEncoder().encode(JSON.stringify(value));
+  return { id, type, data, contentType: 'application/json', metadata: NO_BYTES, tags: [] };
+}
+
+/** Encodes a change. */
+export function changeEvent(change: GroupChange): ProposedEvent {
+  switch (change.kind) {
+    case 'created': {
+      const { id, ...rest } = change.definition;
+      return jsonEvent(CREATED, rest, id);
+    }
+    case 'updated': {
+      const { name, settings, annotation, startsAfter } = change;
+      return jsonEvent(UPDATED, { name, settings, annotation, startsAfter });
+    }
+    case 'deleted':
+      return jsonEvent(DELETED, { name: change.name });
+  }
+}
+
+/**
+ * Decodes a change. Null when this version does not know it, or when it is invalid: the consumer
+ * group is then not served.
+ */
+export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type' | 'data'>): GroupChange | null {
+  const { name, source, settings, ...others } = parseObject(new TextDecoder().decode(data)) ?? {};
+  if (typeof name !== 'string') return null;
+  if (type === DELETED) return { kind: 'deleted', name };
+  const { annotation, startsAfter } = others;
+  const optional = {
+    ...(typeof annotation === 'string' ? { annotation } : {}),
+    ...(startsAfter === null || isCount(startsAfter) ? { startsAfter } : {}),
+  };
+  try {
+    const complete = { ...DEFAULT_GROUP_SETTINGS, ...(settings as Partial<GroupSettings>) };
+    validateGroupSettings(complete, 'settings');
+    if (type === UPDATED) return { kind: 'updated', name, settings: complete, ...optional };
+    if (type !== CREATED) return null;
+    validateGroupSource(source as GroupSource, 'source');
+    const definition = { name, source: source as GroupSource, settings: complete, id, ...optional };
+    const { aclNames } = others;
+    if (aclNames === undefined) return { kind: 'created', definition };
+    return isTexts(aclNames) ? { kind: 'created', definition: { ...definition, aclNames } } : null;
+  } catch {
+    return null;
+  }
+}
+
+function isTexts(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === 'string');
+}
+
+/** An append to a system stream of which only the newest event counts: sets its metadata. */
+export function keepNewest(streamId: string): StreamAppend {
+  const event = jsonEvent(METADATA_EVENT_TYPE, { $maxCount: 1 });
+  return { streamId: metadataStreamOf(streamId), events: [event], expectedVersion: { kind: 'any' }, change: 'set' };
+}
+
+/** An append that deletes a system stream. */
+export function deletion(streamId: string): StreamAppend {
+  const event = { ...jsonEvent(METADATA_EVENT_TYPE, {}), data: NO_BYTES };
+  return { streamId: metadataStreamOf(streamId), events: [event], expectedVersion: { kind: 'any' }, change: 'delete' };
+}
+
+/** Whether it is a place, a revision or a number of something. */
+export function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}
+
+/** Likewise for a list. */
+export function isCounts(value: unknown): value is number[] {
+  return Array.isArray(value) && value.every(isCount);
+}

@@ -1,0 +1,250 @@
+/**
+ * The store port: what the pipeline needs from storage, independent of the engine. Implementations:
+ * a Raft log with the state in RocksDB (`src/cluster`), and a CQL database (`src/storage/cql/node`).
+ * Neither this file nor the layers above it may assume RocksDB or Raft.
+ *
+ * The pipeline always works in the same way. It loads the facts for a decision, decides (a pure
+ * function) and commits the decided group. After a commit that ends with `lost-race`, it loads and
+ * decides again.
+ */
+import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
+import type { StoreError } from '../domain/errors.ts';
+import type { Query } from '../domain/query/query.ts';
+import type { VisibleFrom } from '../domain/removal/retention.ts';
+import type { StoreIdentity } from '../domain/store-identity.ts';
+import type { EncodedGroup } from '../storage/record/group.ts';
+import type { StoredAppend } from '../storage/record/stored-append.ts';
+
+/**
+ * `lost-race`: nothing of the group became durable, because this leader was deposed or another
+ * writer was faster. The decision must be repeated.
+ */
+export type CommitOutcome = 'committed' | 'lost-race';
+
+export type ReadDirection = 'forwards' | 'backwards';
+
+/** A stream in a listing. */
+export interface StreamSummary {
+  readonly streamId: string;
+  readonly lastRevision: number;
+  readonly firstPosition: number;
+  readonly lastPosition: number;
+}
+
+/** The metadata of a stream. */
+export interface StreamDocument {
+  /** JSON. */
+  readonly data: Uint8Array;
+  /** The expected revision for the next change. */
+  readonly revision: number;
+  /** Whether the stream is deleted. */
+  readonly deleted: boolean;
+  /** The events below this revision were removed when the document was set. */
+  readonly removedBelow: number;
+}
+
+/** Where decisions continue: the values for the first append of the next group. */
+export interface StoreTail {
+  /**
+   * Position of the next event. Equals the number of events decided so far, including groups in
+   * flight.
+   */
+  readonly nextPosition: number;
+  /** `createdAt` of the last append; 0 in an empty store. Microseconds since the epoch. */
+  readonly lastCreatedAt: number;
+}
+
+/** The right to decide until the epoch ends, and where decisions continue. */
+export interface DecisionGrant extends StoreTail {
+  /**
+   * Identifies the period in which only this store decides, as far as it knows. Increases with each
+   * such period.
+   */
+  readonly epoch: number;
+}
+
+/**
+ * Receives every append as soon as it is visible to reads, in the order of positions. Leaves out
+ * only events that were removed before this member received them. Must not throw.
+ */
+export type AppliedListener = (appends: readonly StoredAppend[]) => void;
+
+export interface Store {
+  /** Null until this process belongs to a cluster. Constant after that, until the process ends. */
+  readonly identity: StoreIdentity | null;
+
+  /** Number of events visible to reads: exactly the positions below it exist. Never decreases. */
+  readonly appliedEnd: number;
+
+  /**
+   * Requests the right to decide. Nothing may be in flight. Resolves once the grant's tail includes
+   * everything that any member ever acknowledged. Rejects with NOT_LEADER if another member
+   * decides, or if no deciding member is known after a bounded wait; with NOT_SERVING if the store
+   * is closed; and with the signal's reason if it is aborted.
+   */
+  grant(signal: AbortSignal): Promise<DecisionGrant>;
+
+  /**
+   * Proves that the epoch had not ended when this was called (`committed`). Decisions made in it
+   * from applied state, without a group to commit, are then as valid as committed ones.
+   * `lost-race`: the epoch had ended, or this cannot be determined. Rejects like {@link commit}.
+   */
+  confirm(epoch: number): Promise<CommitOutcome>;
+
+  /**
+   * The error for appends that need this feature level (`src/domain/feature-level.ts`) while a
+   * member cannot apply them. Null: all members can.
+   */
+  refusalAtLevel(level: number): StoreError | null;
+
+  /** Loads facts from the applied state. Sees at least everything applied before the call. */
+  loadForDecision(need: DecisionNeed): Promise<DecisionFacts>;
+
+  /**
+   * Why an append of `bytes` must not be committed now, because disks are full. Null: it may be.
+   * `upkeep` are deletions, metadata and other system events, which may use space that is reserved
+   * for them.
+   */
+  refuseAppend(bytes: number, kind: 'events' | 'upkeep'): StoreError<'DISK_FULL'> | null;
+
+  /**
+   * Why another erasure must not be committed now: too many are not carried out yet, or the store
+   * cannot carry out any. Null: it may be committed.
+   */
+  refuseErasure(): StoreError | null;
+
+  /**
+   * Atomically commits a group that was decided in `epoch`. May be called again before earlier
+   * calls have settled; groups take effect in the order of the calls. Resolves once the group is
+   * durable (on a majority, with replicas). The group becomes visible (`appliedEnd`) soon after
+   * that, possibly after the promise resolved. The store owns the group's bytes from the call on.
+   *
+   * Resolves with `lost-race` also if the epoch ended before anything was done. Rejects with
+   * OUTCOME_UNKNOWN if the epoch ended or the store stopped during the commit; with OVERLOADED if
+   * too much is uncommitted (nothing was done); and with STORAGE_IO if a write failed. That error
+   * is final: all later calls fail too.
+   *
+   * After any result other than `committed`, no later group of the epoch becomes durable until
+   * `grant()` was called again with nothing in flight, because those groups were decided on top of
+   * one that does not exist.
+   */
+  commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome>;
+
+  /**
+   * Resolves when everything that any member acknowledged before the call is visible here. A
+   * linearizable read may then begin.
+   */
+  awaitLinearizable(signal: AbortSignal): Promise<void>;
+
+  /**
+   * Whether {@link awaitLinearizable} has resolved since the store was opened, and the state is
+   * consistent. Until it has resolved, reads may show what was removed or erased while this member
+   * was away. While the state is inconsistent, because a snapshot is arriving, reads reject with
+   * NOT_SERVING, including those in progress.
+   */
+  readonly caughtUp: boolean;
+
+  /** Resolves when `appliedEnd >= end`. Rejects with the signal's reason if it is aborted. */
+  waitForApplied(end: number, signal: AbortSignal): Promise<void>;
+
+  /** Calls `listener` for everything applied from now on. Returns a function that stops this. */
+  onApplied(listener: AppliedListener): () => void;
+
+  /**
+   * Makes committed appends visible without delay, until the returned function is called. Call that
+   * only once. Otherwise a member may gather appends for a few milliseconds. Absent if the store
+   * never does.
+   */
+  keepCurrent?(): () => void;
+
+  /**
+   * Resolves when the appends that this member has gathered as the leader are visible. Returns null
+   * if they already are. Rejects with the signal's reason. Absent if the store never gathers.
+   */
+  applyGathered?(signal: AbortSignal): Promise<void> | null;
+
+  /**
+   * The stream. Null if it does not exist: it has no events or is deleted. Rejects with
+   * STREAM_TOMBSTONED.
+   */
+  stream(streamId: string): Promise<StreamSummary | null>;
+
+  /**
+   * The position of an event of the stream, removed or not. Null if the stream has no such
+   * revision, or if it was deleted since it had one.
+   */
+  positionOf(streamId: string, revision: number): Promise<number | null>;
+
+  /**
+   * Appends in the order of the store, in bounded chunks. Forwards: starts at the append that
+   * contains `from`, or the first after it. Backwards: starts at the append that contains `from`,
+   * or the last before it. Reads a consistent snapshot of what is applied when the iteration
+   * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
+   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it.
+   */
+  readAll(from: number, direction: ReadDirection, streamPrefix?: string): AsyncIterable<readonly StoredAppend[]>;
+
+  /**
+   * Like {@link readAll} for the appends of one stream, by revision. Empty if the stream does not
+   * exist.
+   */
+  readStream(streamId: string, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
+
+  /**
+   * Like {@link readAll}, but with at least all appends that contain an event matching the query,
+   * found through the indexes. The caller tests the events. Chunks may be empty.
+   */
+  readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
+
+  /**
+   * Whether the next chunk of an iteration would have to wait for memory. The iteration would hold
+   * its last chunk meanwhile, outside the budget, so end it and begin another. Absent without a
+   * budget.
+   */
+  isShortOfMemory?(): boolean;
+
+  /**
+   * Increases whenever an applied change of metadata may have removed events that were read before.
+   * 0 if no stream ever had metadata, so that nothing was ever removed.
+   */
+  readonly removals: number;
+
+  /**
+   * The currently visible part of each given stream that has a maximum age or count. Such events
+   * expire without a change of {@link removals}.
+   */
+  expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>>;
+
+  /**
+   * The stream's metadata document and the revision of its event. Null if the stream never had
+   * metadata. Rejects with STREAM_TOMBSTONED.
+   */
+  metadata(streamId: string): Promise<StreamDocument | null>;
+
+  /**
+   * The first position whose event was created at or after `micros`, or `appliedEnd` if there is
+   * none.
+   */
+  positionAtTime(micros: number): Promise<number>;
+
+  /**
+   * Existing streams, in the byte order of their ids: up to `limit` streams whose ids begin with
+   * `prefix`, starting after the id `after`, or from the first if it is null. System streams are
+   * included only if `prefix` begins with `$`, or if they have inherited events.
+   */
+  listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]>;
+
+  /** Values for metrics, by name, for example RocksDB sizes in bytes. */
+  gauges(): Promise<ReadonlyMap<string, number>>;
+
+  /**
+   * Rejects when the store failed permanently (a write or sync failed); the process must then end.
+   * Never resolves.
+   */
+  readonly failed: Promise<never>;
+
+  /**
+   * Finishes the commits in flight, makes the state durable and releases all resources. Idempotent.
+   */
+  close(): Promise<void>;
+}

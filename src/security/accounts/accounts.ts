@@ -1,0 +1,285 @@
+/**
+ * Changes users, roles and tokens: checks each change, appends it to its system stream, and answers
+ * when this member has folded it. Only the leader can append, so the API forwards the calls to it.
+ *
+ * Invariant: a change is decided against everything that was acknowledged before, and takes effect
+ * only if the streams have not changed meanwhile.
+ */
+import { randomBytes } from 'node:crypto';
+import { isStoreError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
+import type { SystemStream } from '../../pipeline/system/system-stream.ts';
+import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
+import type { AccessChange, AccessStream, Token, User } from '../access-events.ts';
+import { hashOfToken } from '../authentication/authenticator.ts';
+import { isBuiltIn } from '../directory.ts';
+import type { Directory } from '../directory.ts';
+import { refuseLockout } from './lockout.ts';
+import type { PasswordHasher } from '../authentication/password-hasher.ts';
+import { ACTIONS, ADMINISTRATOR } from '../role.ts';
+import type { Action, Role } from '../role.ts';
+
+export interface AccountParts {
+  readonly pipeline: Pick<CallerPipeline, 'append'>;
+  readonly directory: Directory;
+  readonly streams: Readonly<Record<AccessStream, SystemStream>>;
+  readonly hasher: PasswordHasher;
+  readonly clock: Clock;
+}
+
+/** A change of a user. Undefined leaves a part as it is. */
+export interface UserChange {
+  readonly name: string;
+  readonly password: string | undefined;
+  readonly roles: readonly string[] | undefined;
+  /** Refuses a role that neither exists nor is held by the user already. */
+  readonly rolesMustExist?: boolean;
+  /** Gets the user as the change finds it, or null. Throws to refuse the change. */
+  readonly check?: (known: User | null) => void;
+}
+
+/** Grants as requested, with actions that may not exist. */
+export interface RoleRequest {
+  readonly name: string;
+  readonly grants: readonly { readonly actions: readonly string[]; readonly streams: string }[];
+}
+
+/** A new token. Its secret is stored nowhere. */
+export interface NewToken {
+  readonly secret: string;
+  readonly token: Token;
+}
+
+const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
+const NAME_RULE = '1 to 128 letters, digits and . _ @ -, the first a letter or digit';
+const ROLES_LISTED_MAX = 10;
+const TOKEN_ID = /^[0-9a-f]{16}$/;
+/** Lets people and secret scanners recognise a token. */
+export const TOKEN_PREFIX = 'graveyar-token-';
+
+export class Accounts {
+  readonly #parts: AccountParts;
+
+  constructor(parts: AccountParts) {
+    this.#parts = parts;
+  }
+
+  /** Everything that was acknowledged before the call. */
+  async current(signal: AbortSignal): Promise<Directory> {
+    const { streams, directory } = this.#parts;
+    await streams.$users.current(signal);
+    await Promise.all(ACCESS_STREAMS.map((name) => streams[name].settled()));
+    return directory;
+  }
+
+  /** Creates or changes a user. `by`: who does it, if known. */
+  async setUser(change: UserChange, by: string | null, signal: AbortSignal): Promise<void> {
+    const { name, password, roles, check } = change;
+    checkUserChange(change);
+    const hash = password === undefined ? undefined : await this.#parts.hasher.hash(password);
+    await this.#change(by, signal, (directory) => {
+      const known = directory.user(name);
+      check?.(known);
+      if (change.rolesMustExist === true) checkRoles(roles ?? [], known, directory);
+      return userChanges(directory, {
+        name,
+        roles: [...new Set(roles ?? known?.roles)],
+        password: hash ?? known?.password ?? null,
+      });
+    });
+  }
+
+  /** Gives a user, who may be new, this hashed password and the role `admin`. */
+  resetAdmin({ name, password }: Pick<User, 'name' | 'password'>, signal: AbortSignal): Promise<void> {
+    return this.#change(null, signal, (directory) => {
+      const roles = [...new Set([ADMINISTRATOR, ...(directory.user(name)?.roles ?? [])])];
+      return userChanges(directory, { name, roles, password });
+    });
+  }
+
+  /** Removes a user with its tokens. */
+  removeUser(name: string, by: string | null, signal: AbortSignal): Promise<void> {
+    return this.#change(by, signal, (directory) => {
+      if (directory.user(name) === null) return [];
+      return [{ kind: 'user-removed', value: { name } }, ...revocations(directory, name)];
+    });
+  }
+
+  /** Creates or replaces a role. */
+  async setRole({ name, grants }: RoleRequest, by: string | null, signal: AbortSignal): Promise<void> {
+    checkName(name, 'name');
+    checkNotBuiltIn(name);
+    validateCount(grants.length, 0, limits.grantsPerRole, 'grants', () => 'grants');
+    const value: Role = {
+      name,
+      grants: grants.map(({ actions, streams }, i) => {
+        checkPattern(streams, `grants[${i}].streams`);
+        return { actions: [...new Set(actions.map((action) => checkAction(action, `grants[${i}].actions`)))], streams };
+      }),
+    };
+    await this.#change(by, signal, ({ roles }) => {
+      if (!roles.some((role) => role.name === name)) checkRoom(roles.length, limits.roles, 'roles');
+      return [{ kind: 'role', value }];
+    });
+  }
+
+  /** Removes a role. */
+  async removeRole(name: string, by: string | null, signal: AbortSignal): Promise<void> {
+    checkNotBuiltIn(name);
+    await this.#change(by, signal, ({ roles }) => {
+      return roles.some((role) => role.name === name) ? [{ kind: 'role-removed', value: { name } }] : [];
+    });
+  }
+
+  /** Creates a token for a user, valid for `validMillis`. */
+  async createToken(
+    request: Pick<Token, 'user' | 'description'> & { readonly validMillis: number },
+    by: string | null,
+    signal: AbortSignal,
+  ): Promise<NewToken> {
+    const { user, description, validMillis } = request;
+    validateText(description, 0, limits.tokenDescriptionBytes, () => 'description');
+    const secret = `${TOKEN_PREFIX}${randomBytes(32).toString('base64url')}`;
+    const token: Token = {
+      id: randomBytes(8).toString('hex'),
+      user,
+      description,
+      hash: hashOfToken(secret),
+      expiresAt: this.#parts.clock.nowMicros() + validMillis * 1000,
+    };
+    await this.#change(by, signal, (directory) => {
+      const { tokens } = directory;
+      if (directory.user(user) === null) throw invalidArgument('user', `there is no user "${user}"`);
+      const now = this.#parts.clock.nowMicros();
+      const expired = tokens.filter(({ expiresAt }) => expiresAt <= now);
+      const valid = tokens.filter((each) => each.user === user && each.expiresAt > now);
+      checkRoom(valid.length, limits.tokensPerUser, `valid tokens of user "${user}"`);
+      // Frees the memory of every member.
+      const forgotten = expired.slice(0, limits.tokensPerUser);
+      return [
+        { kind: 'token', value: token },
+        ...forgotten.map(({ id }): AccessChange => ({ kind: 'token-revoked', value: { id } })),
+      ];
+    });
+    return { secret, token };
+  }
+
+  /** The tokens that have not expired, sorted by user. */
+  async validTokens(signal: AbortSignal): Promise<readonly Token[]> {
+    const { tokens } = await this.current(signal);
+    const now = this.#parts.clock.nowMicros();
+    const keyOf = ({ user, id }: Token): string => `${user} ${id}`;
+    return tokens.filter(({ expiresAt }) => expiresAt > now).sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+  }
+
+  /** Revokes a token. */
+  revokeToken(id: string, by: string | null, signal: AbortSignal): Promise<void> {
+    return this.#change(by, signal, (directory) => {
+      return directory.token(id) === null ? [] : [{ kind: 'token-revoked', value: { id } }];
+    });
+  }
+
+  /** Appends the changes that `decide` returns, and waits until this member has folded them. */
+  async #change(
+    by: string | null,
+    signal: AbortSignal,
+    decide: (directory: Directory) => readonly AccessChange[],
+  ): Promise<void> {
+    const { pipeline, streams } = this.#parts;
+    for (;;) {
+      const directory = await this.current(signal);
+      const revisions = new Map(ACCESS_STREAMS.map((name) => [name, streams[name].nextRevision]));
+      const decided = decide(directory);
+      for (const change of decided) refuseLockout(directory, change, by);
+      const changes = Map.groupBy(decided, streamOf);
+      if (changes.size === 0) return;
+      const parts = [...changes].map(([streamId, some]) => {
+        const next = revisions.get(streamId) ?? 0;
+        const events = some.map((change) => encodeChange(change, by));
+        const expectedVersion = next === 0 ? NO_STREAM : ({ kind: 'revision', revision: next - 1 } as const);
+        return { streamId, events, expectedVersion };
+      });
+      try {
+        const results = await pipeline.append({ streams: parts, condition: null }, signal);
+        await Promise.all(
+          parts.map(({ streamId }, i) => streams[streamId].folded(results[i]?.lastRevision ?? 0, signal)),
+        );
+        return;
+      } catch (error) {
+        // Another change was faster. Decide again.
+        if (!isStoreError(error) || !error.is('WRONG_EXPECTED_VERSION')) throw error;
+      }
+    }
+  }
+}
+
+const NO_STREAM = { kind: 'no-stream' } as const;
+
+/** Throws INVALID_ARGUMENT for a name, a password or roles that no user can have. */
+export function checkUserChange({ name, password, roles = [] }: UserChange): void {
+  checkName(name, 'name');
+  validateCount(roles.length, 0, limits.rolesPerUser, 'roles', () => 'roles');
+  for (const [i, role] of roles.entries()) checkName(role, `roles[${i}]`);
+  if (password !== undefined) validateText(password, limits.passwordBytesMin, limits.passwordBytes, () => 'password');
+}
+
+function checkRoles(roles: readonly string[], known: User | null, directory: Directory): void {
+  const names = directory.roles.map(({ name }) => name);
+  const at = roles.findIndex((role) => !names.includes(role) && known?.roles.includes(role) !== true);
+  if (at < 0) return;
+  const listed = names.length > ROLES_LISTED_MAX ? [...names.slice(0, ROLES_LISTED_MAX), '…'] : names;
+  const allowed = `${listed.join(', ')}; create other roles first (graveyar roles set)`;
+  throw invalidArgument(`roles[${at}]`, `there is no role "${roles[at] ?? ''}"`, allowed);
+}
+
+function userChanges(directory: Directory, value: User): readonly AccessChange[] {
+  if (directory.user(value.name) !== null) return [{ kind: 'user', value }];
+  checkRoom(directory.users.length, limits.users, 'users');
+  // A token that was created while an earlier user of this name was removed must not return.
+  return [{ kind: 'user', value }, ...revocations(directory, value.name)];
+}
+
+/** Revokes all tokens of the user. */
+function revocations({ tokens }: Directory, user: string): readonly AccessChange[] {
+  return tokens.filter((token) => token.user === user).map(({ id }) => ({ kind: 'token-revoked', value: { id } }));
+}
+
+/**
+ * Returns the id of a token. Throws INVALID_ARGUMENT if it cannot be one, without the text in the
+ * error: people confuse the id with the secret.
+ */
+export function checkTokenId(id: string): string {
+  if (TOKEN_ID.test(id)) return id;
+  throw invalidArgument('id', 'is not the id of a token', '16 hexadecimal digits, as tokens are listed');
+}
+
+function checkName(name: string, field: string): void {
+  if (!NAME.test(name)) throw invalidArgument(field, 'is not a name', NAME_RULE);
+}
+
+function checkNotBuiltIn(name: string): void {
+  if (isBuiltIn(name)) throw invalidArgument('name', `"${name}" is a built-in role, which cannot be changed`);
+}
+
+/** A grant for system streams would have no effect, and its owner would rely on it. */
+function checkPattern(pattern: string, field: string): void {
+  validateText(pattern, 1, limits.streamIdBytes, () => field);
+  if (isSystemStream(pattern))
+    throw invalidArgument(field, 'names system streams', 'streams that are no system streams');
+  if (pattern.slice(0, -1).includes('*')) {
+    throw invalidArgument(field, 'has a "*" before its end', 'a stream id, or the beginning of ids and "*"');
+  }
+}
+
+function checkAction(action: string, field: string): Action {
+  if (isAction(action)) return action;
+  throw invalidArgument(field, `has an unknown action "${action}"`, ACTIONS.join(', '));
+}
+
+function checkRoom(count: number, max: number, what: string): void {
+  if (count >= max) throw invalidArgument('name', `there are ${max} ${what} already`, `at most ${max}`);
+}

@@ -1,0 +1,81 @@
+/**
+ * Resets an administrator for somebody who has the data directory, but no credentials. A command
+ * leaves a request there, and the leader appends it like any change of a user, because a member
+ * must not change its copy of the log on its own.
+ *
+ * Invariant: a request does not wait for its member to lead. A follower discards it, so it cannot
+ * undo a later change of the password.
+ */
+import { readFile, rm, stat } from 'node:fs/promises';
+import { isStoreError } from '../../domain/errors.ts';
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { AccessControl } from '../access-control.ts';
+import { decodeChange } from '../access-events.ts';
+import type { User } from '../access-events.ts';
+
+/** The request in a data directory: the JSON of a user, with the hash of the new password. */
+export const RESET_FILE = 'reset-admin.json';
+/** How often a server looks for it. */
+export const LOOK_MILLIS = 1_000;
+const APPEND_MILLIS = 10_000;
+
+/** What the reset needs. */
+export interface ResetParts {
+  readonly access: Pick<AccessControl, 'accounts' | 'audit' | 'stopped'>;
+  /** Who leads. `none`: no leader is known at the moment. */
+  readonly leader: () => 'self' | 'other' | 'none';
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Carries out the requests in the directory until the access control stops. Never rejects. */
+export async function followResets(directory: string, parts: ResetParts): Promise<void> {
+  const { access, clock, logger } = parts;
+  const file = `${directory}/${RESET_FILE}`;
+  let problem: string | null = null;
+  while (!access.stopped.aborted) {
+    try {
+      await take(file, parts);
+      problem = null;
+    } catch (error) {
+      const { message: reason } = error as Error;
+      const isStopping = isStoreError(error) && error === access.stopped.reason;
+      if (reason !== problem && !isStopping) logger.warn('cannot reset the administrator', { file, reason });
+      problem = reason;
+    }
+    await delay(clock, LOOK_MILLIS, access.stopped).catch(() => undefined);
+  }
+}
+
+async function take(file: string, { access, leader, clock, logger }: ResetParts): Promise<void> {
+  const found = await stat(file).catch(() => null);
+  if (found === null) return;
+  const leads = leader();
+  if (leads === 'none') return;
+  // Others may be able to create the directory: a server over a CQL database does not.
+  if (found.uid !== 0 && found.uid !== process.geteuid?.()) {
+    throw new Error('the file belongs neither to root nor to the user of the server');
+  }
+  if (leads === 'other') {
+    await rm(file);
+    logger.warn('discarded the reset of the administrator, because this member does not lead; run it on the leader');
+    return;
+  }
+  const user = userIn(await readFile(file));
+  // First, so that a file that cannot be removed does not set the password again and again.
+  await rm(file);
+  const late = (): Error => new Error(`no result within ${APPEND_MILLIS / 1000} s; run the command again`);
+  await withDeadline(clock, APPEND_MILLIS, access.stopped, late, (signal) => access.accounts.resetAdmin(user, signal));
+  const call = { caller: null, address: '', forwarded: false, client: null };
+  access.audit.called({ ...call, method: 'users reset-admin', target: user.name, outcome: 'ok' });
+  logger.warn('reset the password of an administrator, as a file in the data directory asked', { user: user.name });
+}
+
+function userIn(data: Uint8Array): User {
+  const change = decodeChange({ type: '$user', data });
+  if (change?.kind === 'user' && change.value.password !== null) return change.value;
+  throw new Error('the file is damaged; run graveyar users reset-admin again');
+}

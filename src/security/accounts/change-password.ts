@@ -1,0 +1,44 @@
+/**
+ * Lets users change their own password. Knowing the current one is the right to do so: a token
+ * alone must not be enough to take over its user.
+ */
+import { permissionDenied, unauthenticated } from '../../domain/errors.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { AccessControl } from '../access-control.ts';
+import type { User } from '../access-events.ts';
+import type { Caller } from '../caller.ts';
+
+/** A request to change a password. */
+export interface PasswordChange {
+  /** Empty: the caller. Another user's password needs the action `users`. */
+  readonly name: string;
+  readonly current: string;
+  readonly next: string;
+}
+
+/** `caller` null: callers need not authenticate. A wrong password rejects with UNAUTHENTICATED. */
+export async function changePassword(
+  access: AccessControl,
+  change: PasswordChange,
+  caller: Caller | null,
+  signal: AbortSignal,
+): Promise<void> {
+  const by = caller?.user ?? null;
+  const name = change.name === '' ? by : change.name;
+  if (name === null) throw invalidArgument('name', 'must be set, because the server requires no authentication');
+  if (caller !== null && name !== by && !access.may(caller, 'users')) {
+    throw permissionDenied(caller.user, 'users', 'the cluster');
+  }
+  const directory = await access.accounts.current(signal);
+  if (name === by && (directory.user(name)?.password ?? null) === null) {
+    throw invalidArgument('name', `user "${name}" has no password in this store`);
+  }
+  // As a login, so that guessing is slowed down. Counted by caller: the address may be a member's.
+  const authorization = `Basic ${Buffer.from(`${name}:${change.current}`).toString('base64')}`;
+  const login = { authorization, address: `caller ${by ?? ''}`, certificateNames: () => [] };
+  const { proof } = await access.authenticate(login);
+  const check = (known: User | null): void => {
+    if (known?.password?.hash !== proof) throw unauthenticated('the password was changed meanwhile');
+  };
+  await access.accounts.setUser({ name, password: change.next, roles: undefined, check }, by, signal);
+}

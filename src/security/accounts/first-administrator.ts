@@ -1,0 +1,110 @@
+/**
+ * Creates the first administrator, once: when the store has never had a user. Until this process
+ * belongs to a cluster, which keeps the users, the administrator exists only in memory:
+ * bootstrapping the cluster needs one.
+ */
+import type { ExpectedVersion } from '../../domain/append.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
+import type { SystemStream } from '../../pipeline/system/system-stream.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { encodeChange } from '../access-events.ts';
+import type { User } from '../access-events.ts';
+import type { Directory } from '../directory.ts';
+import type { PasswordHasher } from '../authentication/password-hasher.ts';
+import { ADMINISTRATOR } from '../role.ts';
+
+export interface FirstAdministratorParts {
+  readonly pipeline: Pick<CallerPipeline, 'identity' | 'append'>;
+  readonly directory: Directory;
+  readonly hasher: PasswordHasher;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly password: string | null;
+}
+
+/** The name of the user. */
+const NAME = 'admin';
+const RETRY_MILLIS = 250;
+const NO_ADMINISTRATOR =
+  'no user has the role admin, and the password of the first administrator is ignored, because it is not the first ' +
+  'user: create one with graveyar users reset-admin';
+
+export class FirstAdministrator {
+  readonly #parts: FirstAdministratorParts;
+  readonly #stopped = new AbortController();
+  /** The directory has the administrator, but the store does not. */
+  #isProvisional = false;
+
+  constructor(parts: FirstAdministratorParts) {
+    this.#parts = parts;
+  }
+
+  /** Tries until the store has a user. Never rejects. */
+  async create(users: SystemStream): Promise<void> {
+    const { pipeline, directory, hasher, clock, logger, password } = this.#parts;
+    const { signal } = this.#stopped;
+    try {
+      await users.settled();
+      if (!users.isEmpty) {
+        const hasAdministrator = directory.users.some(({ roles }) => roles.includes(ADMINISTRATOR));
+        if (password !== null && !hasAdministrator) logger.warn(NO_ADMINISTRATOR);
+        return;
+      }
+      if (password === null) {
+        logger.warn('authentication is on, but there are no users: start with --admin-password-file to create one');
+        return;
+      }
+      const user: User = { name: NAME, roles: [ADMINISTRATOR], password: await hasher.hash(password) };
+      if (pipeline.identity === null && users.isEmpty) {
+        this.#isProvisional = true;
+        directory.fold({ kind: 'user', value: user });
+      }
+      for (;;) {
+        // Inherited events arrive without a notice, on a member that catches up.
+        await users.settled();
+        if (!users.isEmpty) return;
+        if (pipeline.identity !== null && (await this.#append(user, users.nextRevision))) {
+          logger.info('created the first administrator', { user: NAME });
+          return;
+        }
+        await delay(clock, RETRY_MILLIS, signal);
+      }
+    } catch (error) {
+      if (!signal.aborted) logger.error('the first administrator could not be created', { error });
+    }
+  }
+
+  /** To be called before the directory is used: this process may have joined a cluster. */
+  check(): void {
+    if (this.#isProvisional && this.#parts.pipeline.identity !== null) this.stepDown();
+  }
+
+  /** To be called before the first user of the store is folded. */
+  stepDown(): void {
+    if (!this.#isProvisional) return;
+    this.#isProvisional = false;
+    this.#parts.directory.fold({ kind: 'user-removed', value: { name: NAME } });
+  }
+
+  stop(): void {
+    this.#stopped.abort(new Error('stopped'));
+  }
+
+  /** Whether the user was appended. Only the leader can do it, and only once. */
+  async #append(user: User, nextRevision: number): Promise<boolean> {
+    const events = [encodeChange({ kind: 'user', value: user }, null)];
+    const expectedVersion: ExpectedVersion =
+      nextRevision === 0 ? { kind: 'no-stream' } : { kind: 'revision', revision: nextRevision - 1 };
+    const streams = [{ streamId: '$users', events, expectedVersion }];
+    try {
+      await this.#parts.pipeline.append({ streams, condition: null }, this.#stopped.signal);
+      return true;
+    } catch (error) {
+      if (isStoreError(error)) return false;
+      throw error;
+    }
+  }
+}

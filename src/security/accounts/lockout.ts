@@ -1,0 +1,51 @@
+/**
+ * Refuses changes after which nobody could manage the users. Pure.
+ */
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { AccessChange, User } from '../access-events.ts';
+import type { Directory } from '../directory.ts';
+import { ADMINISTRATOR } from '../role.ts';
+import type { Role } from '../role.ts';
+
+interface Everybody {
+  readonly users: readonly User[];
+  readonly roles: readonly Role[];
+}
+
+/**
+ * Throws INVALID_ARGUMENT if the change leaves no administrator, or none who is known to be able to
+ * sign in: one with a password, or the caller `by`. The store cannot tell who has a certificate,
+ * and tokens expire. In a store without administrators, the same holds for the action `users`.
+ */
+export function refuseLockout(directory: Directory, change: AccessChange, by: string | null): void {
+  if (change.kind === 'token' || change.kind === 'token-revoked') return;
+  const hasAdministrator = administrators(directory).length > 0;
+  const holders = hasAdministrator ? administrators : managers;
+  const [before, after] = [holders(directory), holders(changed(directory, change))];
+  const canSignIn = ({ name, password }: User): boolean => password !== null || name === by;
+  const isLast = before.length > 0 && after.length === 0;
+  if (!isLast && (after.some(canSignIn) || !before.some(canSignIn))) return;
+  const right = hasAdministrator ? `the role ${ADMINISTRATOR}` : 'the action "users"';
+  const left = isLast ? `no user with ${right}` : `only users without a password with ${right}`;
+  const advice = `first give ${right} to another user with a password`;
+  const { kind, value } = change;
+  const field = { user: 'roles', role: 'grants', 'user-removed': 'name', 'role-removed': 'name' }[kind];
+  throw invalidArgument(field, `this change of "${value.name}" would leave ${left}; ${advice}`);
+}
+
+function administrators({ users }: Everybody): readonly User[] {
+  return users.filter(({ roles }) => roles.includes(ADMINISTRATOR));
+}
+
+function managers({ users, roles }: Everybody): readonly User[] {
+  const granting = roles.filter(({ grants }) => grants.some(({ actions }) => actions.includes('users')));
+  const names = new Set(granting.map(({ name }) => name));
+  return users.filter((user) => user.roles.some((role) => names.has(role)));
+}
+
+function changed({ users, roles }: Everybody, { kind, value }: AccessChange): Everybody {
+  const isOther = ({ name }: User | Role): boolean => !('name' in value) || name !== value.name;
+  if (kind === 'user') return { users: [...users.filter(isOther), value], roles };
+  if (kind === 'role') return { users, roles: [...roles.filter(isOther), value] };
+  return kind === 'user-removed' ? { users: users.filter(isOther), roles } : { users, roles: roles.filter(isOther) };
+}

@@ -1,0 +1,234 @@
+/**
+ * The part of the audit that is written later: lines about appends and reads, and the system stream
+ * `$audit`. Identical entries within a second are merged into one with a count.
+ *
+ * Invariants: recording an entry never blocks, and never fails a call. Memory is bounded: beyond a
+ * number of different entries, the rest of a second is only counted. Other members send their
+ * entries to the leader, which appends them.
+ */
+import { randomUUID } from 'node:crypto';
+import type { StreamAppend } from '../../domain/append.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf, readMetadataRules } from '../../domain/removal/stream-metadata.ts';
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
+import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
+import type { LogFields, Logger } from '../../telemetry/logger.ts';
+
+/** Where the audit is kept besides the log. */
+export interface AuditStreamOptions {
+  /** How long the events of the stream are kept, in milliseconds. */
+  readonly retentionMillis: number;
+  /** Whether this member leads. */
+  readonly leads: () => boolean;
+  /** Sends entries to the leader. Null: this member stores its entries only while it leads. */
+  readonly send: ((entries: readonly StreamEntry[], signal: AbortSignal) => Promise<void>) | null;
+}
+
+/** An event of the stream. */
+export interface StreamEntry {
+  readonly id: string;
+  readonly json: string;
+}
+
+export interface AuditTrailParts {
+  readonly pipeline: Pick<CallerPipeline, 'append' | 'metadata'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Null: there is no stream. */
+  readonly stream: AuditStreamOptions | null;
+}
+
+/** The stream. Only administrators can read it. */
+export const AUDIT_STREAM = '$audit';
+
+/** Distinct appends and reads per second. There is room for as many other entries. */
+export const DIFFERENT_MAX = 1_000;
+const PAUSE_MILLIS = 1_000;
+const STORE_MILLIS = 10_000;
+const FLUSH_MILLIS = 1_000;
+/** How often the entries of a second are appended again, with the same event ids. */
+const ATTEMPTS_MAX = 5;
+/** Entries are stored in parts of at most this size, which fit into a request between members. */
+export const PART_BYTES = 64 * 1024;
+
+interface Counted {
+  readonly fields: LogFields;
+  readonly isLogged: boolean;
+  count: number;
+}
+
+export class AuditTrail {
+  readonly #parts: AuditTrailParts;
+  readonly #stopped = new AbortController();
+  /** The entries of the current second, by their text. */
+  #entries = new Map<string, Counted>();
+  #leftOut = 0;
+  /** Ends the pauses between writes. */
+  readonly #hurry = new AbortController();
+  /** Null: there is nothing to write. */
+  #running: Promise<void> | null = null;
+  /** Whether this process has seen that the stream has the right retention. */
+  #hasRetention = false;
+
+  constructor(parts: AuditTrailParts) {
+    this.#parts = parts;
+  }
+
+  /** Takes an entry. `isLogged`: its line is in the log already. */
+  record(fields: LogFields, isLogged: boolean): void {
+    if (isLogged && this.#stream === null) return;
+    const key = JSON.stringify(fields);
+    const known = this.#entries.get(key);
+    if (known !== undefined) known.count += 1;
+    else if (this.#entries.size < (isLogged ? 2 : 1) * DIFFERENT_MAX)
+      this.#entries.set(key, { fields, isLogged, count: 1 });
+    else this.#leftOut += 1;
+    this.#running ??= this.#run();
+  }
+
+  /**
+   * Appends entries to the stream, if this member keeps one. Rejects like an append, for example
+   * with NOT_LEADER.
+   */
+  async append(entries: readonly StreamEntry[]): Promise<void> {
+    const { stream } = this.#parts;
+    if (stream === null) return;
+    await this.#keepFor(stream.retentionMillis);
+    const events = entries.map((entry) => jsonEvent('$audit', entry));
+    await this.#append({ streamId: AUDIT_STREAM, events, expectedVersion: { kind: 'any' } });
+  }
+
+  /** Writes the remaining entries at once. Call it before {@link stop}. Waits a second at most. */
+  async flush(): Promise<void> {
+    this.#hurry.abort(new Error('the server is stopping'));
+    const late = (): Error => new Error(`not stored within ${FLUSH_MILLIS} ms`);
+    const { clock, logger } = this.#parts;
+    await withDeadline(clock, FLUSH_MILLIS, this.#stopped.signal, late, async () => this.#running).catch(
+      (error: unknown) => {
+        logger.warn('audit: the last entries are in the log, but may not be in the stream $audit', { error });
+      },
+    );
+  }
+
+  /** Stops writing. Without {@link flush}, the last second may be missing from the stream. */
+  stop(): void {
+    this.#hurry.abort(new Error('stopped'));
+    this.#stopped.abort(new Error('stopped'));
+    this.#log(this.#take());
+  }
+
+  /** Null: this member currently cannot store its entries in the stream. */
+  get #stream(): AuditStreamOptions | null {
+    const { stream } = this.#parts;
+    return stream !== null && (stream.send !== null || stream.leads()) ? stream : null;
+  }
+
+  /** Writes the entries of each second, until there are none. Never rejects. */
+  async #run(): Promise<void> {
+    try {
+      while (this.#entries.size > 0) {
+        await delay(this.#parts.clock, PAUSE_MILLIS, this.#hurry.signal).catch(() => undefined);
+        this.#stopped.signal.throwIfAborted();
+        const entries = this.#take();
+        this.#log(entries);
+        await this.#store(entries);
+      }
+    } catch (error) {
+      if (!this.#stopped.signal.aborted) this.#parts.logger.error('the audit stopped', { error });
+    }
+    this.#running = null;
+  }
+
+  #take(): readonly Counted[] {
+    const entries = [...this.#entries.values()];
+    if (this.#leftOut > 0) {
+      entries.push({ fields: { outcome: 'left out: too many' }, isLogged: false, count: this.#leftOut });
+    }
+    this.#entries = new Map();
+    this.#leftOut = 0;
+    return entries;
+  }
+
+  #log(entries: readonly Counted[]): void {
+    for (const { fields, isLogged, count } of entries) {
+      if (!isLogged) this.#parts.logger.info('audit', { ...fields, count });
+    }
+  }
+
+  /** Stores the entries in the stream. Rejects only when it is stopped. */
+  async #store(entries: readonly Counted[]): Promise<void> {
+    const { clock, logger } = this.#parts;
+    const stream = this.#stream;
+    if (stream === null) return;
+    const parts = inParts(entries.map(({ fields, count }) => entryOf({ ...fields, count })));
+    for (let attempt = 1; ; attempt++) {
+      try {
+        for (let [part] = parts; part !== undefined; [part] = parts) {
+          await this.#storePart(stream, part);
+          parts.shift();
+        }
+        return;
+      } catch (error) {
+        this.#stopped.signal.throwIfAborted();
+        if (attempt === ATTEMPTS_MAX) {
+          const count = parts.flat().length;
+          logger.warn('audit: entries are in the log, but not in the stream $audit', { count, error });
+          return;
+        }
+        await delay(clock, PAUSE_MILLIS, this.#stopped.signal);
+      }
+    }
+  }
+
+  #storePart({ leads, send }: AuditStreamOptions, part: readonly StreamEntry[]): Promise<void> {
+    return send === null || leads() ? this.append(part) : this.#inTime((signal) => send(part, signal));
+  }
+
+  /** Sets the retention of the stream, unless it has it already. */
+  async #keepFor(millis: number): Promise<void> {
+    if (this.#hasRetention) return;
+    const seconds = Math.max(1, Math.ceil(millis / 1000));
+    const known = await this.#parts.pipeline.metadata(AUDIT_STREAM, { kind: 'local' }, this.#stopped.signal);
+    if (known === null || readMetadataRules(known.data).maxAgeSeconds !== seconds) {
+      const events = [jsonEvent(METADATA_EVENT_TYPE, entryOf({ $maxAge: seconds }))];
+      const streamId = metadataStreamOf(AUDIT_STREAM);
+      await this.#append({ streamId, events, expectedVersion: { kind: 'any' }, change: 'set' });
+    }
+    this.#hasRetention = true;
+  }
+
+  async #append(part: StreamAppend): Promise<void> {
+    await this.#inTime((signal) => this.#parts.pipeline.append({ streams: [part], condition: null }, signal));
+  }
+
+  #inTime<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const late = (): Error => new Error(`no answer within ${STORE_MILLIS} ms`);
+    return withDeadline(this.#parts.clock, STORE_MILLIS, this.#stopped.signal, late, work);
+  }
+}
+
+function entryOf(content: unknown): StreamEntry {
+  return { id: randomUUID(), json: JSON.stringify(content) };
+}
+
+function inParts(entries: readonly StreamEntry[]): StreamEntry[][] {
+  const parts: StreamEntry[][] = [];
+  let room = 0;
+  for (const entry of entries) {
+    const bytes = entry.id.length + Buffer.byteLength(entry.json);
+    if (bytes > room) {
+      parts.push([]);
+      room = PART_BYTES;
+    }
+    parts.at(-1)?.push(entry);
+    room -= bytes;
+  }
+  return parts;
+}
+
+function jsonEvent(type: string, { id, json }: StreamEntry): ProposedEvent {
+  const data = new TextEncoder().encode(json);
+  return { id, type, data, contentType: 'application/json', metadata: new Uint8Array(0), tags: [] };
+}

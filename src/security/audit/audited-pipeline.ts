@@ -1,0 +1,110 @@
+/**
+ * A caller's pipeline that records its appends and reads for the audit. Refusals are left out: the
+ * guarded pipeline below has recorded them.
+ */
+import type { Append, AppendResult } from '../../domain/append.ts';
+import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import type {
+  AllRead,
+  CallerPipeline,
+  EventBatch,
+  ReadConsistency,
+  StreamDocument,
+  StreamPage,
+  StreamRead,
+  SubscriptionMessage,
+  SubscriptionTarget,
+} from '../../pipeline/event-pipeline.ts';
+import type { Use } from './audit.ts';
+
+/** Receives what was used, and "ok" or the code of the error. Must not throw. */
+export type RecordUse = (use: Use, target: string, outcome: string) => void;
+
+const ALL_STREAMS = 'all streams';
+
+export class AuditedPipeline implements CallerPipeline {
+  readonly #pipeline: CallerPipeline;
+  readonly #record: RecordUse;
+  readonly #coversUse: boolean;
+
+  /** `coversUse` false: records only deletions and changes of metadata among the appends. */
+  constructor(pipeline: CallerPipeline, coversUse: boolean, record: RecordUse) {
+    this.#coversUse = coversUse;
+    this.#pipeline = pipeline;
+    this.#record = record;
+  }
+
+  get identity(): StoreIdentity | null {
+    return this.#pipeline.identity;
+  }
+
+  /** Recorded with its outcome. */
+  append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    const result = this.#pipeline.append(append, signal);
+    for (const part of append.streams) {
+      if (part.change !== undefined) void this.#watch('change', subjectOfPart(part), result);
+    }
+    if (!this.#coversUse) return result;
+    return this.#watch('append', [...new Set(append.streams.map(subjectOfPart))].join(' '), result);
+  }
+
+  readStream(read: StreamRead, signal: AbortSignal): AsyncIterable<EventBatch> {
+    return this.#iterate(read.streamId, this.#pipeline.readStream(read, signal));
+  }
+
+  readAll(read: AllRead, signal: AbortSignal): AsyncIterable<EventBatch> {
+    return this.#iterate(ALL_STREAMS, this.#pipeline.readAll(read, signal));
+  }
+
+  subscribe(target: SubscriptionTarget, signal: AbortSignal): AsyncIterable<SubscriptionMessage> {
+    const streams = target.kind === 'stream' ? target.streamId : ALL_STREAMS;
+    return this.#iterate(streams, this.#pipeline.subscribe(target, signal));
+  }
+
+  listStreams(query: Parameters<CallerPipeline['listStreams']>[0], signal: AbortSignal): Promise<StreamPage> {
+    return this.#watch('read', `${query.prefix}*`, this.#pipeline.listStreams(query, signal));
+  }
+
+  metadata(streamId: string, consistency: ReadConsistency, signal: AbortSignal): Promise<StreamDocument | null> {
+    return this.#watch('read', streamId, this.#pipeline.metadata(streamId, consistency, signal));
+  }
+
+  #watch<T>(use: Use, target: string, result: Promise<T>): Promise<T> {
+    result.then(
+      () => {
+        this.#record(use, target, 'ok');
+      },
+      (error: unknown) => {
+        this.#failed(use, target, error);
+      },
+    );
+    return result;
+  }
+
+  #iterate<T>(target: string, messages: AsyncIterable<T>): AsyncIterable<T> {
+    return this.#coversUse ? this.#recorded(target, messages) : messages;
+  }
+
+  /** Recorded when the first message arrives, because subscriptions may have no end. */
+  async *#recorded<T>(target: string, messages: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
+    let count = 0;
+    try {
+      for await (const message of messages) {
+        if (count === 0) this.#record('read', target, 'ok');
+        count += 1;
+        yield message;
+      }
+    } catch (error) {
+      if (count === 0) this.#failed('read', target, error);
+      throw error;
+    }
+    if (count === 0) this.#record('read', target, 'ok');
+  }
+
+  #failed(use: Use, target: string, error: unknown): void {
+    const code = isStoreError(error) ? error.code : 'INTERNAL';
+    if (code !== 'PERMISSION_DENIED' && code !== 'UNAUTHENTICATED') this.#record(use, target, code);
+  }
+}

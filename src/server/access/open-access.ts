@@ -1,0 +1,84 @@
+/**
+ * Opens the access control of a server over its pipeline.
+ */
+import type { ReplicatedNode } from '../../ports/replicated-node.ts';
+import type { Settings } from '../../config/settings.ts';
+import { notLeader } from '../../domain/errors.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
+import { AccessControl } from '../../security/access-control.ts';
+import { followResets } from '../../security/accounts/admin-reset.ts';
+import type { AuditStreamOptions } from '../../security/audit/audit-trail.ts';
+import type { OperatorToken } from '../../security/authentication/operator-token.ts';
+import { UserLimits } from '../../security/user-limits.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import { jwtOptions } from './jwt-options.ts';
+import type { MemberAudit } from './member-audit.ts';
+
+/** What access control needs besides the settings. */
+export interface AccessParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly auditLogger?: Logger;
+  readonly pipeline: ComposedPipeline;
+  readonly node: Pick<ReplicatedNode, 'admin'>;
+  readonly audit: MemberAudit;
+  readonly adminPassword: string | null;
+  readonly operatorToken: OperatorToken | null;
+  readonly registry: MetricsRegistry;
+}
+
+/** The caller stops it before the pipeline. */
+export function openAccess(settings: Settings, { node, registry, audit, ...parts }: AccessParts): AccessControl {
+  const { authentication: required, audit: auditScope, auditRetention: retentionMillis } = settings;
+  const auditStream = retentionMillis === 0 ? null : { retentionMillis, ...wayToLeader(node.admin, audit) };
+  const limits = openLimits(settings, registry, parts.clock);
+  const access = new AccessControl({ ...parts, required, auditScope, auditStream, limits, jwt: jwtOptions(settings) });
+  audit.access = access;
+  const leader = (): 'self' | 'other' | 'none' => {
+    const { self, leaderId } = node.admin.leader();
+    if (self) return 'self';
+    // A new leader is known a moment before it may append.
+    return leaderId === null || leaderId === node.admin.status().memberId ? 'none' : 'other';
+  };
+  void followResets(settings.dataDirectory, { access, leader, clock: parts.clock, logger: parts.logger });
+  return access;
+}
+
+function wayToLeader(
+  admin: ReplicatedNode['admin'],
+  { transport }: MemberAudit,
+): Omit<AuditStreamOptions, 'retentionMillis'> {
+  const leads = (): boolean => admin.leader().self;
+  if (transport === null) return { leads, send: null };
+  return {
+    leads,
+    send: async (entries, signal) => {
+      const leader = await admin.waitForLeader(signal);
+      if (leader.leaderId === null) throw notLeader(leader);
+      await transport.sendAudit(leader.leaderId, entries, signal);
+    },
+  };
+}
+
+/** The limits of users, with a metric of refusals. */
+function openLimits(settings: Settings, registry: MetricsRegistry, clock: Clock): UserLimits {
+  const help = 'Calls and appends that were refused because their user had reached a limit.';
+  const metric = registry.fastNumber('counter', 'user_limit_refusals_total', help);
+  const series = {
+    appendsPerSecond: metric.add({ limit: 'appends' }),
+    appendBytesPerSecond: metric.add({ limit: 'append-bytes' }),
+    calls: metric.add({ limit: 'calls' }),
+    connections: metric.add({ limit: 'connections' }),
+  };
+  const own = {
+    appendsPerSecond: settings.userAppendRate,
+    appendBytesPerSecond: settings.userAppendBytes,
+    calls: settings.userCalls,
+    connections: settings.userConnections,
+  };
+  return new UserLimits(own, clock, (limit) => {
+    series[limit].value += 1;
+  });
+}

@@ -1,0 +1,43 @@
+/**
+ * Reads the token of the Kubernetes operator from its file, again whenever somebody presents
+ * another one: the file may have been replaced.
+ */
+import { readFileSync } from 'node:fs';
+import type { Settings } from '../../config/settings.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { secretText } from '../../lib/secret-text.ts';
+import { OperatorToken } from '../../security/authentication/operator-token.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+
+const FLAG = '--operator-token-file';
+const CHARACTERS_MIN = 32;
+
+/** Null: there is no such file in the settings. Throws a CommandFailure if it has no token. */
+export function openOperatorToken(
+  { operatorTokenFile: path }: Pick<Settings, 'operatorTokenFile'>,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): OperatorToken | null {
+  if (path === null) return null;
+  let isFirst = true;
+  const read = (): string | null => {
+    try {
+      return readToken(path);
+    } catch (error) {
+      const { message } = error as Error;
+      if (isFirst) throw new CommandFailure(`${FLAG}: ${message}`, EXIT.usage, { cause: error });
+      logger.warn('cannot reload the operator token; the last one stays valid', { reason: message });
+      return null;
+    }
+  };
+  const token = new OperatorToken(read, clock);
+  isFirst = false;
+  return token;
+}
+
+function readToken(path: string): string {
+  const token = secretText(readFileSync(path)).trim();
+  if (token.length >= CHARACTERS_MIN && /^\S+$/.test(token)) return token;
+  throw new Error(`${path} must contain one token of at least ${CHARACTERS_MIN} characters`);
+}

@@ -1,0 +1,24 @@
+/**
+ * Reports the risks that a server takes with `--insecure`, in the log and as a metric.
+ */
+import { peerHostOf } from '../../config/advertised.ts';
+import { describeRisks, RISKS, risksOf } from '../../config/exposure.ts';
+import type { Risk } from '../../config/exposure.ts';
+import type { Settings } from '../../config/settings.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+
+/** Returns the risks, which the Cluster service reports too. */
+export function reportRisks(settings: Settings, registry: MetricsRegistry, logger: Logger): readonly Risk[] {
+  const risks = risksOf(settings);
+  const help = '1 for each risk that this server takes because of --insecure, 0 for the others.';
+  const metric = registry.fastNumber('gauge', 'insecure', help);
+  for (const risk of Object.keys(RISKS)) {
+    metric.add({ risk }).value = risks.some((taken) => taken === risk) ? 1 : 0;
+  }
+  if (risks.length > 0) {
+    const message = `other machines can reach this server, and it has ${describeRisks(risks)} (--insecure)`;
+    logger.warn(message, { host: settings.host, peerHost: peerHostOf(settings), risks });
+  }
+  return risks;
+}

@@ -1,0 +1,101 @@
+/**
+ * Triggers garbage collection when unused buffers have piled up. V8 frees buffers when it collects
+ * the heap, but it decides by the size of the heap, where a few small objects can hold gigabytes of
+ * finished requests and responses. Uses only V8's statistics.
+ *
+ * Invariant: memory outside of the heap grows by at most `growthMax`, plus what is allocated
+ * between two checks, before it is collected.
+ */
+import { performance } from 'node:perf_hooks';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import type { CancelTimer, Clock } from '../../lib/clock.ts';
+
+const CHECK_MILLIS = 100;
+/** How often an idle server collects garbage ... */
+const IDLE_MILLIS = 10_000;
+/**
+ * ... if buffers have grown or shrunk by more than this many bytes since the last such collection.
+ */
+const IDLE_CHANGE = 32 * 1024 * 1024;
+/** A server is idle when its event loop is busy for less than this share of the time. */
+const IDLE_UTILIZATION = 0.05;
+
+/** Starts the periodic checks and returns a function that stops them. `growthMax` is in bytes. */
+export function collectBuffers(growthMax: number, clock: Clock): CancelTimer {
+  const collector = new BufferCollector(growthMax, clock);
+  return () => {
+    collector.stop();
+  };
+}
+
+class BufferCollector {
+  readonly #growthMax: number;
+  readonly #clock: Clock;
+  readonly #collect = exposedCollector();
+  /** The smallest size of the buffers since the last collection, in bytes. */
+  #least = bufferBytes();
+  #leastWhenIdle = 0;
+  /** Why the last check collected the heap; null if it did not. */
+  #collected: 'idle' | 'grown' | null = null;
+  #idleCheckedAt: number;
+  #utilization = performance.eventLoopUtilization();
+  #cancel: CancelTimer;
+
+  constructor(growthMax: number, clock: Clock) {
+    this.#growthMax = growthMax;
+    this.#clock = clock;
+    this.#idleCheckedAt = clock.monotonicMillis();
+    this.#cancel = this.#checkLater();
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  #checkLater(): CancelTimer {
+    return this.#clock.setTimer(CHECK_MILLIS, () => {
+      this.#check();
+      this.#cancel = this.#checkLater();
+    });
+  }
+
+  #check(): void {
+    const afterIdle = this.#collected === 'idle';
+    if (this.#collected !== null) {
+      // V8 frees buffers on another thread and updates its statistics at the next collection of any
+      // kind.
+      this.#collect({ type: 'minor' });
+      this.#collected = null;
+      this.#least = Infinity;
+    }
+    const bytes = bufferBytes();
+    this.#least = Math.min(this.#least, bytes);
+    if (afterIdle) this.#leastWhenIdle = bytes;
+    else if (this.#isIdle() && Math.abs(bytes - this.#leastWhenIdle) > IDLE_CHANGE) this.#collected = 'idle';
+    else if (bytes - this.#least > this.#growthMax) this.#collected = 'grown';
+    if (this.#collected !== null) this.#collect({ type: 'major' });
+  }
+
+  /** True once per interval, if the event loop was idle in that interval. */
+  #isIdle(): boolean {
+    const now = this.#clock.monotonicMillis();
+    if (now - this.#idleCheckedAt < IDLE_MILLIS) return false;
+    this.#idleCheckedAt = now;
+    const before = this.#utilization;
+    this.#utilization = performance.eventLoopUtilization();
+    return performance.eventLoopUtilization(this.#utilization, before).utilization < IDLE_UTILIZATION;
+  }
+}
+
+function bufferBytes(): number {
+  return getHeapStatistics().external_memory;
+}
+
+type Collect = (options: { readonly type: 'minor' | 'major' }) => void;
+
+/** Returns V8's `gc` function. It exists only in contexts created after the flag is set. */
+function exposedCollector(): Collect {
+  setFlagsFromString('--expose-gc');
+  return runInNewContext('gc') as Collect;
+}

@@ -1,0 +1,71 @@
+/**
+ * Creates the memory accounts that requests, responses and snapshots wait for, and reports the
+ * metrics of all accounts. Logs a warning when an account is full, at most once a minute for each.
+ */
+import { ByteBudget } from '../../lib/flow/byte-budget.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
+import type { Store } from '../../ports/store.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { createMemoryMetrics } from '../../telemetry/metrics/memory-metrics.ts';
+import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import { WRITE_BUFFERS } from './memory-plan.ts';
+import type { MemoryPlan } from './memory-plan.ts';
+
+export interface MemoryAccounts {
+  readonly requests: ByteBudget;
+  readonly responses: ByteBudget;
+  readonly snapshots: ByteBudget;
+  readonly consumerGroups: ByteBudget;
+}
+
+/**
+ * Registers the metrics of these accounts, and of the memory that the pipeline and the store limit
+ * themselves.
+ */
+export function reportMemory(
+  registry: MetricsRegistry,
+  plan: MemoryPlan,
+  accounts: MemoryAccounts,
+  { pipeline, store }: { readonly pipeline: ComposedPipeline; readonly store: Store },
+): void {
+  const ofStore = async (...names: readonly string[]): Promise<number> => {
+    const gauges = await store.gauges();
+    return names.reduce((sum, name) => sum + (gauges.get(name) ?? 0), 0);
+  };
+  createMemoryMetrics(registry, [
+    ...Object.values(accounts).map((budget: ByteBudget) => ({
+      name: budget.name,
+      limit: budget.limit,
+      used: () => budget.used,
+    })),
+    { name: 'appends', limit: plan.appends, used: () => pipeline.appends.queuedBytes },
+    { name: 'subscriptions', limit: plan.subscriptions, used: () => pipeline.subscriptions.gauges().windowBytesMax },
+    { name: 'replication', limit: plan.replication, used: () => ofStore('log_queued_bytes', 'apply_backlog_bytes') },
+    { name: 'event-ids', limit: plan.idFilters, used: () => ofStore('event_id_filter_bytes') },
+    { name: 'erasures', limit: plan.erasures, used: () => ofStore('erasure_bytes') },
+    { name: 'storage', limit: WRITE_BUFFERS * plan.writeBuffer, used: () => ofStore('rocksdb_memtable_bytes') },
+  ]);
+}
+
+const LOG_PAUSE_MILLIS = 60_000;
+
+/** Creates the accounts. */
+export function openMemoryAccounts(
+  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'snapshots' | 'consumerGroups'>,
+  { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
+): MemoryAccounts {
+  const loggedAt = new Map<string, number>();
+  const full = ({ name, limit, used, waiting }: ByteBudget): void => {
+    const now = clock.monotonicMillis();
+    if (now - (loggedAt.get(name) ?? -Infinity) < LOG_PAUSE_MILLIS) return;
+    loggedAt.set(name, now);
+    logger.warn(`the memory for ${name} is full: new ones wait or are rejected`, { limit, used, waiting });
+  };
+  return {
+    requests: new ByteBudget('requests', plan.requests, { full }),
+    responses: new ByteBudget('responses', plan.responses, { full }),
+    snapshots: new ByteBudget('snapshots', plan.snapshots),
+    consumerGroups: new ByteBudget('consumer-groups', plan.consumerGroups),
+  };
+}

@@ -1,0 +1,128 @@
+/**
+ * Divides the server's memory among its parts. Pure, except for {@link availableMemory}. Each part
+ * enforces its own share. Replication and storage have shares that clients cannot use up.
+ */
+import { totalmem } from 'node:os';
+import { limits } from '../../domain/limits.ts';
+import { assert } from '../../lib/assert.ts';
+
+const MiB = 1024 * 1024;
+
+/** The minimum memory of a server, in bytes. */
+export const MEMORY_LIMIT_MIN = 256 * MiB;
+
+/** What a worker takes: its program, its heap, and calls that wait for their turn. */
+export const WORKER_BYTES = 96 * MiB;
+/** The part of {@link WORKER_BYTES} that is V8's young generation. */
+export const WORKER_YOUNG_BYTES = 48 * MiB;
+
+/** The number of RocksDB's write buffers. */
+export const WRITE_BUFFERS = 3;
+
+/** RocksDB keeps a table open in each shard of its cache, whatever its limit. */
+export const TABLES_MIN = 64;
+/** The index and filter of a table of 64 MiB, which RocksDB pins while the table is open. */
+export const TABLE_INDEX_BYTES = MiB;
+
+/** The share of each part, in bytes. */
+export interface MemoryPlan {
+  /** The whole memory of the process. */
+  readonly total: number;
+  /** The number of worker threads. */
+  readonly workers: number;
+  /** The maximum size of a request, see `limits.requestBytes`. */
+  readonly requestBytesMax: number;
+  /** Requests that are being received or processed. */
+  readonly requests: number;
+  /**
+   * Data held by reads and catching-up subscriptions, and responses that clients have not yet read.
+   */
+  readonly responses: number;
+  /** Data that clients with a wide HTTP/2 window have sent, and that no call has read yet. */
+  readonly windows: number;
+  /** Appends in the queue. */
+  readonly appends: number;
+  /** Recent events, shared by live subscriptions. */
+  readonly subscriptions: number;
+  /**
+   * Entries in flight to each other member, and entries that are not yet applied to the state; each
+   * at most this.
+   */
+  readonly replication: number;
+  /** One of RocksDB's {@link WRITE_BUFFERS} write buffers. */
+  readonly writeBuffer: number;
+  /** Indexes and filters of RocksDB's open tables, beyond the first {@link TABLES_MIN}. */
+  readonly tableIndexes: number;
+  /** The number of tables that RocksDB keeps open. It reopens others when it needs them. */
+  readonly tables: number;
+  /** Chunks of snapshots that are being sent to other members, or received. */
+  readonly snapshots: number;
+  /** Filters of the event id index. */
+  readonly idFilters: number;
+  /** Erasures that are not carried out yet. */
+  readonly erasures: number;
+  /** Events that wait for the consumers of groups. */
+  readonly consumerGroups: number;
+  /** Unused buffers that have not been collected yet, in each thread. */
+  readonly garbage: number;
+  /**
+   * The smallest size of each of the two halves of V8's young generation. A multiple of 1 MiB.
+   */
+  readonly semiSpace: number;
+  /** The number of concurrent calls. Each takes about 16 KiB besides its messages. */
+  readonly calls: number;
+}
+
+/** Node, the program and RocksDB at rest. */
+const AT_REST = 160 * MiB;
+/** Beyond this much, parts with a quarter of the shares have reached their maximum. */
+const SPARE_FROM = 1_600 * MiB;
+const CALL_BYTES = 16 * 1024;
+/** The young generation has this part of the memory. */
+const YOUNG_PART = 1 / 32;
+const SEMI_SPACE_MAX = 64 * MiB;
+
+/**
+ * Returns the bytes that this process may use: the container's limit (cgroup v1 or v2), or the
+ * machine's memory.
+ */
+export function availableMemory(): number {
+  const limit = process.constrainedMemory();
+  // 0, and values above the machine's memory, mean that there is no limit.
+  return limit > 0 ? Math.min(limit, totalmem()) : totalmem();
+}
+
+/** Whether this process may use less than the machine's memory. `setting` is `--memory-limit`. */
+export function isMemoryLimited(setting: number | null): boolean {
+  return (setting ?? availableMemory()) < totalmem();
+}
+
+/** Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. */
+export function planMemory(total: number, workers = 0): MemoryPlan {
+  const free = Math.max(total - AT_REST - workers * WORKER_BYTES, MEMORY_LIMIT_MIN - AT_REST);
+  const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
+  const tableIndexes = Math.floor(Math.max(0, free - SPARE_FROM) / 5);
+  const plan: MemoryPlan = {
+    total,
+    workers,
+    requestBytesMax: Math.min(limits.requestBytes, Math.floor(total / 14)),
+    requests: share(21, 2_048 * MiB),
+    responses: share(13, 1_024 * MiB),
+    windows: share(2, 192 * MiB),
+    appends: share(8, 256 * MiB),
+    subscriptions: share(5, 128 * MiB),
+    replication: share(6, 64 * MiB),
+    writeBuffer: share(4, 64 * MiB),
+    tableIndexes,
+    tables: TABLES_MIN + Math.floor(tableIndexes / TABLE_INDEX_BYTES),
+    snapshots: share(4, 64 * MiB),
+    idFilters: share(5, 128 * MiB),
+    erasures: share(2, 32 * MiB),
+    consumerGroups: share(2, 64 * MiB),
+    garbage: Math.floor(share(12, 4_096 * MiB) / (workers + 1)),
+    semiSpace: Math.floor(Math.min(SEMI_SPACE_MAX, (total * YOUNG_PART) / 2) / MiB) * MiB,
+    calls: Math.floor(share(5, 512 * MiB) / CALL_BYTES),
+  };
+  assert(plan.requestBytesMax >= limits.eventBytes + MiB, 'the largest event fits into a request');
+  return plan;
+}

@@ -1,0 +1,69 @@
+/**
+ * Turns groups into rows of the log, and back. A row has one page. Large pages, and those that
+ * would make one write too large, are stored in chunks of their own, which are written before.
+ */
+import { defined } from '../../../lib/assert.ts';
+import { corruption } from '../../corruption.ts';
+import { groupOfPages } from '../../record/group.ts';
+import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
+import { INLINE_PAGE_BYTES, pagesOf } from '../../record/page.ts';
+import type { RowGroup } from './fenced-log.ts';
+import type { LogChunk, LogRow, LogTable } from './log-table.ts';
+
+const KiB = 1024;
+/** Part of the format. The databases take 16 MiB in one request, and smaller ones sooner. */
+export const CHUNK_BYTES = 256 * KiB;
+/** Pages in the rows of one write, in bytes. Beyond, consensus takes longer than more writes. */
+export const INLINE_BYTES_MAX = 512 * KiB;
+
+/** The rows and chunks of a group. `id`: a new random UUID. The bytes are views into the group. */
+export function rowsOf(group: ItemGroup, id: string): RowGroup {
+  const rows: LogRow[] = [];
+  const chunks: LogChunk[] = [];
+  let inline = 0;
+  for (const { position, bytes } of pagesOf(group)) {
+    const size = bytes.length;
+    const isInline = size <= INLINE_PAGE_BYTES && inline + size <= INLINE_BYTES_MAX;
+    rows.push({ position, group: id, size, data: isInline ? bytes : null });
+    if (isInline) {
+      inline += size;
+      continue;
+    }
+    for (let at = 0; at < size; at += CHUNK_BYTES) {
+      chunks.push({ position, group: id, number: at / CHUNK_BYTES, data: bytes.subarray(at, at + CHUNK_BYTES) });
+    }
+  }
+  const last = defined(group.appends.at(-1), 'a group has at least one append');
+  const first = defined(group.appends[0], 'a group has at least one append');
+  return { id, count: last.firstPosition + last.count - first.firstPosition, rows, chunks };
+}
+
+/** The bytes of a row's page. Throws STORAGE_CORRUPT if chunks are missing. */
+export async function pageBytes(
+  table: Pick<LogTable, 'chunks'>,
+  { position, group, size, data }: LogRow,
+): Promise<Uint8Array> {
+  if (data !== null) return data;
+  const chunks = await table.chunks(position, group, Math.ceil(size / CHUNK_BYTES));
+  const found = chunks.filter((chunk) => chunk !== null);
+  const bytes = Buffer.concat(found);
+  if (found.length < chunks.length || bytes.length !== size) {
+    throw corruption(`page at position ${position}`, `${bytes.length} of its ${size} bytes are left`);
+  }
+  return bytes;
+}
+
+/** The groups of consecutive rows, which must begin and end with whole groups. */
+export async function* groupsOf(
+  table: Pick<LogTable, 'chunks'>,
+  rows: readonly LogRow[],
+): AsyncGenerator<EncodedGroup> {
+  for (let at = 0; at < rows.length;) {
+    const id = rows[at]?.group;
+    let end = at;
+    while (end < rows.length && rows[end]?.group === id) end += 1;
+    const pages = await Promise.all(rows.slice(at, end).map((row) => pageBytes(table, row)));
+    yield groupOfPages(pages);
+    at = end;
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Reads pages of the log by position. A page lies in the bucket of its group's first event, which
+ * may be one before the bucket of its own position.
+ */
+import { bucketOf } from './buckets.ts';
+import { pageBytes } from './group-rows.ts';
+import type { LogRow, LogTable } from './log-table.ts';
+import { RecentRows } from './recent-rows.ts';
+import type { Ask } from '../until-answered.ts';
+
+/** Buckets whose first position is remembered. */
+const STARTS_MAX = 65_536;
+
+/** Which pages a scan returns: from <= position < to. */
+export interface PageScan {
+  readonly from: number;
+  readonly to: number;
+  readonly limit: number;
+  readonly reverse: boolean;
+}
+
+export class LogPages {
+  /** Filled as this server commits or follows groups. */
+  readonly recent: RecentRows;
+  readonly #table: LogTable;
+  readonly #ask: Ask;
+  /** Position of the first event of buckets that exist. It never changes. */
+  readonly #starts = new Map<number, number>();
+
+  /** @param recentBytes Memory for the newest rows. */
+  constructor(table: LogTable, ask: Ask, recentBytes = 0) {
+    this.recent = new RecentRows(recentBytes);
+    this.#table = table;
+    this.#ask = ask;
+  }
+
+  /** The rows of pages. `to` must not be beyond the end of the log. */
+  async scan(scan: PageScan): Promise<readonly LogRow[]> {
+    return this.recent.scan(scan) ?? this.#scan(scan, (bucket, range) => this.#table.rows(bucket, range));
+  }
+
+  /** The positions of pages. `to` must not be beyond the end of the log. */
+  async positions(scan: PageScan): Promise<readonly number[]> {
+    const known = this.recent.scan(scan)?.map(({ position }) => position);
+    return known ?? this.#scan(scan, (bucket, range) => this.#table.positions(bucket, range));
+  }
+
+  /** The rows of the pages that begin at these positions, by position. */
+  async rowsAt(positions: readonly number[]): Promise<ReadonlyMap<number, LogRow>> {
+    const known = positions.flatMap((position) => this.recent.at(position) ?? []);
+    const others = positions.filter((position) => this.recent.at(position) === undefined);
+    const buckets = await Promise.all(others.map((position) => this.#bucketWith(position)));
+    const wanted = Map.groupBy(others, (_, i) => buckets[i] ?? 0);
+    const rows = await Promise.all(
+      [...wanted].map(([bucket, some]) => this.#ask(() => this.#table.rowsAt(bucket, some))),
+    );
+    return new Map([known, ...rows].flat().map((row) => [row.position, row]));
+  }
+
+  /** The bytes of a page. Throws STORAGE_CORRUPT. */
+  bytes(row: LogRow): Promise<Uint8Array> {
+    return row.data === null ? this.#ask(() => pageBytes(this.#table, row)) : Promise.resolve(row.data);
+  }
+
+  async #scan<T>(
+    { from, to, limit, reverse }: PageScan,
+    read: (bucket: number, range: PageScan) => Promise<readonly T[]>,
+  ): Promise<readonly T[]> {
+    const found: T[] = [];
+    if (from >= to) return found;
+    const step = reverse ? -1 : 1;
+    const last = bucketOf(to - 1);
+    for (let bucket = await this.#bucketWith(reverse ? to - 1 : from); bucket >= 0 && bucket <= last; bucket += step) {
+      const range = { from, to, limit: limit - found.length, reverse };
+      found.push(...(await this.#ask(() => read(bucket, range))));
+      if (found.length === limit) break;
+      if (reverse && ((await this.#startOf(bucket)) ?? Infinity) <= from) break;
+    }
+    return found;
+  }
+
+  /** The bucket that has the page of this position, if there is one. */
+  async #bucketWith(position: number): Promise<number> {
+    let bucket = bucketOf(position);
+    while (bucket > 0 && ((await this.#startOf(bucket)) ?? Infinity) > position) bucket -= 1;
+    return bucket;
+  }
+
+  async #startOf(bucket: number): Promise<number | null> {
+    const known = this.#starts.get(bucket);
+    if (known !== undefined) return known;
+    const tail = await this.#ask(() => this.#table.tail(bucket));
+    if (tail === null) return null;
+    if (this.#starts.size >= STARTS_MAX) this.#starts.clear();
+    this.#starts.set(bucket, tail.start);
+    return tail.start;
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * The cluster port of a node over a CQL database. Its nodes come and go by themselves: they have no
+ * data, and are not added or removed. So this only reports.
+ */
+import { membershipRefused } from '../../../domain/errors.ts';
+import { BUILD_VERSION } from '../../../lib/build-info.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import type { NodeRecord } from '../control-table.ts';
+import type { ClusterAdmin, ClusterStatus, LeaderHint, MemberStatus } from '../../../ports/cluster-admin.ts';
+import { watchStatus } from '../../../cluster/membership/cluster-status.ts';
+import type { CqlStore } from './cql-store.ts';
+import type { Election } from './election.ts';
+
+export interface CqlAdminParts {
+  readonly store: CqlStore;
+  readonly election: Election;
+  readonly clock: Clock;
+  /** This node's id. */
+  readonly id: number;
+}
+
+export class CqlAdmin implements ClusterAdmin {
+  readonly #parts: CqlAdminParts;
+
+  constructor(parts: CqlAdminParts) {
+    this.#parts = parts;
+  }
+
+  /** The numbers of log entries are numbers of events: the log has no other entries. */
+  status(): ClusterStatus {
+    const { store, election, id } = this.#parts;
+    const { clusterId, lineage, epoch } = election.record;
+    const { leaderId } = this.leader();
+    const end = store.appliedEnd;
+    const members = election.nodes.map((node) => ({
+      ...memberOf(node, leaderId, election.isAlive(node.id)),
+      version: node.id === id ? BUILD_VERSION : undefined,
+    }));
+    return {
+      clusterId,
+      lineage,
+      memberId: id,
+      role: store.leads ? 'leader' : 'follower',
+      term: epoch,
+      leaderId,
+      lastIndex: end,
+      commitIndex: end,
+      appliedIndex: end,
+      appliedEnd: end,
+      newestEventAt: store.newestEventAt,
+      changing: false,
+      quarantine: null,
+      members: members.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : a.id - b.id)),
+    };
+  }
+
+  leader(): LeaderHint {
+    const { store, election, id } = this.#parts;
+    if (store.leads) return { ...election.hint, leaderId: id, self: true };
+    const { hint } = election;
+    // A node that has just begun to lead may not decide yet.
+    return { ...hint, self: false };
+  }
+
+  waitForLeader(signal: AbortSignal): Promise<LeaderHint> {
+    return this.#parts.election.until(() => {
+      const leader = this.leader();
+      return leader.self || (leader.leaderId !== null && leader.leaderId !== this.#parts.id) ? leader : null;
+    }, signal);
+  }
+
+  bootstrap(): Promise<never> {
+    return refused('created with the store');
+  }
+
+  addLearner(): Promise<never> {
+    return refused('added by starting them');
+  }
+
+  discard(): Promise<never> {
+    return refused('without data of their own');
+  }
+
+  heal(): Promise<never> {
+    return refused('without data of their own');
+  }
+
+  invite(): Promise<never> {
+    return refused('added by starting them');
+  }
+
+  rotateKey(): Promise<never> {
+    return refused('without a common key');
+  }
+
+  promote(): Promise<never> {
+    return refused('all equal');
+  }
+
+  remove(): Promise<never> {
+    return refused('removed by stopping them');
+  }
+
+  replace(): Promise<never> {
+    return refused('replaced by starting and stopping them');
+  }
+
+  transferLeadership(): Promise<never> {
+    return refused('elected automatically: stop the leader instead');
+  }
+
+  erasure(): Promise<never> {
+    return refused('unable to erase events');
+  }
+
+  watch(signal: AbortSignal): AsyncIterable<ClusterStatus> {
+    return watchStatus(this, this.#parts.election, this.#parts.clock, signal);
+  }
+}
+
+function memberOf({ id, name, endpoint }: NodeRecord, leaderId: number | null, isAlive: boolean): MemberStatus {
+  return {
+    id,
+    name,
+    peerAddress: '',
+    clientAddress: endpoint,
+    role: id === leaderId ? 'leader' : 'voter',
+    outgoing: false,
+    active: isAlive,
+    matchIndex: null,
+    snapshotting: null,
+    caughtUp: null,
+    healthy: isAlive,
+    quarantine: null,
+    disk: null,
+  };
+}
+
+function refused(why: string): Promise<never> {
+  return Promise.reject(membershipRefused(`the nodes of a store on a CQL database are ${why}`));
+}

@@ -1,0 +1,260 @@
+/**
+ * The store of a node over a CQL database. The database has everything; the node has nothing on
+ * disk. One node at a time leads and commits appends. All nodes read and serve subscriptions: they
+ * follow the log up to the position to which the leader has written all indexes.
+ *
+ * Must not know the driver of the database, or gRPC.
+ */
+import type { DecisionFacts, DecisionNeed } from '../../../domain/append.ts';
+import { notLeader, notServing, StoreError } from '../../../domain/errors.ts';
+import type { StoreIdentity } from '../../../domain/store-identity.ts';
+import { assert } from '../../../lib/assert.ts';
+import { delay } from '../../../lib/clock.ts';
+import { unlessAborted, withAnySignal, withDeadline } from '../../../lib/flow/deadline.ts';
+import type { CqlTables } from '../control-table.ts';
+import { failWithDatabaseAdvice, withDatabaseAdvice } from '../database-damage.ts';
+import type { FollowedState } from '../followed-state.ts';
+import type { LogPages } from '../log/log-pages.ts';
+import type { Ask, Retries } from '../until-answered.ts';
+import type { EncodedGroup } from '../../record/group.ts';
+import { StateReads } from '../../state/state-reads.ts';
+import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from '../../../ports/store.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
+import type { LeaderHint } from '../../../ports/cluster-admin.ts';
+import { CqlLeadership, isCorruption } from './cql-leadership.ts';
+import type { Election } from './election.ts';
+import { LeaderTerm } from './leader-term.ts';
+import type { TermParts } from './leader-term.ts';
+import { LogFollower } from './log-follower.ts';
+
+const CLOSED = 'the store is closed';
+
+export interface CqlStoreParts extends Omit<TermParts, 'show' | 'showUpTo'> {
+  readonly tables: CqlTables;
+  readonly pages: LogPages;
+  readonly retries: Retries;
+  readonly followed: FollowedState;
+  readonly election: Election;
+  readonly ask: Ask;
+  readonly logger: Logger;
+  /** Between two looks at the log by a node that does not lead. */
+  readonly followMillis: number;
+  /** Between two looks at who leads. */
+  readonly lookMillis: number;
+  /** How long a grant waits for a leader. */
+  readonly leaderWaitMillis: number;
+  /** Closes the connection to the database. Called once, at the end. */
+  readonly disconnect: () => Promise<void>;
+}
+
+export class CqlStore extends StateReads<FollowedState> implements Store {
+  readonly failed: Promise<never>;
+  readonly #parts: CqlStoreParts;
+  readonly #follower: LogFollower;
+  /** Aborted when closing begins: this node does not begin to lead any more. */
+  readonly #closing = new AbortController();
+  readonly #closed = new AbortController();
+  #rejectFailed!: (error: unknown) => void;
+  #close: Promise<void> | null = null;
+  readonly #leadership: CqlLeadership;
+  #caughtUp = false;
+  readonly #loops: Promise<unknown>;
+
+  constructor(parts: CqlStoreParts) {
+    super(parts.followed);
+    this.#parts = parts;
+    this.#follower = new LogFollower(parts);
+    this.failed = new Promise((_, reject) => {
+      this.#rejectFailed = reject;
+    });
+    // The rejection must not count as unhandled when there is no listener.
+    this.failed.catch(() => undefined);
+    this.#leadership = new CqlLeadership({
+      ...parts,
+      follower: this.#follower,
+      closing: this.#closing.signal,
+      closed: this.#closed.signal,
+      failed: this.#rejectFailed,
+    });
+    const follow = async (): Promise<void> => {
+      if (!this.leads) await this.#follower.follow();
+    };
+    this.#loops = Promise.all([
+      this.#every(parts.lookMillis, 'look up the leader', () => this.#leadership.look()),
+      this.#every(parts.followMillis, 'follow the log', follow),
+    ]);
+  }
+
+  get identity(): StoreIdentity {
+    const { clusterId, lineage } = this.#parts.election.record;
+    return { clusterId, lineage };
+  }
+
+  get appliedEnd(): number {
+    return this.state.end;
+  }
+
+  /** When the newest visible event was created, in microseconds; null: there is none. */
+  get newestEventAt(): number | null {
+    return this.state.newestEventAt;
+  }
+
+  /** Whether this node may decide appends. */
+  get leads(): boolean {
+    return this.#leadership.leads;
+  }
+
+  async grant(signal: AbortSignal): Promise<DecisionGrant> {
+    this.#assertServing();
+    const { election, leaderWaitMillis, retries } = this.#parts;
+    const expired = notServing('no leader is known: the database does not answer, or a new leader is starting');
+    const known = await withAnySignal([signal, this.#closing.signal], (either) => {
+      return withDeadline(
+        retries.clock,
+        leaderWaitMillis,
+        either,
+        () => expired,
+        (own) => {
+          return election.until(() => (this.leads ? this.#leadership.term : this.#otherLeader()), own);
+        },
+      );
+    });
+    this.#assertServing();
+    if (!(known instanceof LeaderTerm)) throw notLeader(known);
+    return { ...known.tail, epoch: known.epoch };
+  }
+
+  async confirm(epoch: number): Promise<CommitOutcome> {
+    this.#assertServing();
+    const { term } = this.#leadership;
+    if (term?.epoch !== epoch || term.isOver) return 'lost-race';
+    return (await this.#leadership.holds(epoch)) ? 'committed' : 'lost-race';
+  }
+
+  refusalAtLevel(): null {
+    return null;
+  }
+
+  async loadForDecision(need: DecisionNeed): Promise<DecisionFacts> {
+    this.#assertServing();
+    const { term } = this.#leadership;
+    // Readers on any node ask for the head of a deleted stream in this way.
+    const needsNoIds = !this.leads && [...need.streams.values()].every((ids) => ids.length === 0);
+    if (needsNoIds) return this.state.factsOf([...need.streams.keys()]).catch(failWithDatabaseAdvice);
+    if (term === null) throw notLeader(this.#parts.election.hint);
+    try {
+      return await term.state.loadForDecision(need);
+    } catch (error) {
+      // A later leader deletes rows that this one looks for. That is not corruption.
+      const isDeposed = term.isOver || (isCorruption(error) && !(await this.#leadership.holds(term.epoch)));
+      throw isDeposed ? notLeader(this.#parts.election.hint) : withDatabaseAdvice(error);
+    }
+  }
+
+  /** The disks are the database's. */
+  refuseAppend(): null {
+    return null;
+  }
+
+  refuseErasure(): StoreError {
+    const message =
+      'events cannot be erased in a store on a CQL database; deleting the stream hides them, but they stay in the database';
+    return new StoreError('INVALID_ARGUMENT', message, { field: 'ranges' });
+  }
+
+  async commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome> {
+    this.#assertServing();
+    const { term } = this.#leadership;
+    const first = group.appends[0];
+    assert(first !== undefined, 'a group has at least one append');
+    if (term?.epoch !== epoch || term.isOver) return 'lost-race';
+    if (first.firstPosition !== term.tail.nextPosition) {
+      term.end(null);
+      return 'lost-race';
+    }
+    return term.commit(group).catch(failWithDatabaseAdvice);
+  }
+
+  async awaitLinearizable(signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    this.#assertServing();
+    const end = await unlessAborted(signal, () => this.#follower.readEnd()).catch(failWithDatabaseAdvice);
+    await this.waitForApplied(end, signal);
+    this.#caughtUp = true;
+  }
+
+  get caughtUp(): boolean {
+    return this.#caughtUp;
+  }
+
+  waitForApplied(end: number, signal: AbortSignal): Promise<void> {
+    // The next periodic poll reports failures.
+    if (end > this.appliedEnd && !this.leads) this.#follower.follow().catch(() => undefined);
+    return this.state.waitFor(end, signal);
+  }
+
+  onApplied(listener: AppliedListener): () => void {
+    return this.#follower.onApplied(listener);
+  }
+
+  gauges(): Promise<ReadonlyMap<string, number>> {
+    const { record, nodes, isInContact } = this.#parts.election;
+    return Promise.resolve(
+      new Map([
+        ['applied_events', this.appliedEnd],
+        ['cql_epoch', record.epoch],
+        ['cql_leading', this.leads ? 1 : 0],
+        ['cql_nodes', nodes.length],
+        ['cql_in_contact', isInContact ? 1 : 0],
+      ]),
+    );
+  }
+
+  close(): Promise<void> {
+    this.#close ??= this.#end();
+    return this.#close;
+  }
+
+  protected override readFailed(error: unknown): unknown {
+    return withDatabaseAdvice(error);
+  }
+
+  async #end(): Promise<void> {
+    this.#closing.abort(notServing(CLOSED));
+    await this.#leadership.resign(this.#parts.leaderWaitMillis);
+    const reason = notServing(CLOSED);
+    this.#closed.abort(reason);
+    this.state.fail(reason);
+    await Promise.all([this.#loops, this.#parts.disconnect()]);
+  }
+
+  /** Null: none is known, or this node is about to lead. */
+  #otherLeader(): LeaderHint | null {
+    const { hint } = this.#parts.election;
+    return hint.leaderId === null || hint.self ? null : hint;
+  }
+
+  /** Runs `work` again and again until the store is closed. A failure only delays it. */
+  async #every(millis: number, task: string, work: () => Promise<void>): Promise<void> {
+    const { signal } = this.#closed;
+    const { logger } = this.#parts;
+    let isFailing = false;
+    while (!signal.aborted) {
+      try {
+        await work();
+        if (isFailing) logger.info('the database is available again', { task });
+        isFailing = false;
+      } catch (error) {
+        const isNews = !isFailing && !this.#closing.signal.aborted;
+        const reason = String(withDatabaseAdvice(error));
+        if (isNews) logger.warn('cannot use the database; retrying', { task, reason });
+        isFailing = true;
+      }
+      await delay(this.#parts.retries.clock, millis, signal).catch(() => undefined);
+    }
+  }
+
+  #assertServing(): void {
+    if (this.#closing.signal.aborted) throw notServing(CLOSED);
+  }
+}

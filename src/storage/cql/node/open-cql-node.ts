@@ -1,0 +1,43 @@
+/**
+ * Opens a node over a CQL database, as the rest of its process sees any member of a cluster.
+ */
+import { randomInt } from 'node:crypto';
+import { systemClock } from '../../../lib/clock.ts';
+import type { CqlTables } from '../control-table.ts';
+import { failWithDatabaseAdvice } from '../database-damage.ts';
+import { INLINE_BYTES_MAX } from '../log/group-rows.ts';
+import type { ReplicatedNode } from '../../../ports/replicated-node.ts';
+import { CqlAdmin } from './cql-admin.ts';
+import { openCqlStore } from './open-cql-store.ts';
+import type { CqlStoreOptions } from './open-cql-store.ts';
+
+/** Ids are random, so two nodes hardly ever have the same. */
+const LARGEST_ID = 2 ** 48 - 2;
+
+export interface CqlNodeOptions extends Omit<CqlStoreOptions, 'node'> {
+  /** For people; need not be unique. */
+  readonly name: string;
+  /** `host:port` at which clients reach this node. */
+  readonly clientAddress: string;
+}
+
+/** Rejects like {@link openCqlStore}. */
+export async function openCqlNode(tables: CqlTables, options: CqlNodeOptions): Promise<ReplicatedNode> {
+  const { name, clientAddress, clock = systemClock } = options;
+  const id = randomInt(1, LARGEST_ID);
+  const node = { id, name, endpoint: clientAddress };
+  const { store, election } = await openCqlStore(tables, { ...options, node }).catch(failWithDatabaseAdvice);
+  const never = new Promise<never>(() => undefined);
+  return {
+    store,
+    admin: new CqlAdmin({ store, election, clock, id }),
+    // Beyond this size, each further page of a group costs a conditional write of its own.
+    groupBytesMax: INLINE_BYTES_MAX,
+    // A node has no data that it could discard, and belongs to no configuration.
+    discarded: never,
+    removed: never,
+    // Closing the store lets another node lead at once.
+    transferLeadership: () => Promise.resolve(),
+    close: () => store.close(),
+  };
+}

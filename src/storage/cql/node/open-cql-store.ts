@@ -1,0 +1,98 @@
+/**
+ * Opens a store over the tables of a CQL database, and assembles its parts.
+ */
+import { randomUUID } from 'node:crypto';
+import { StoreError } from '../../../domain/errors.ts';
+import { assert, defined } from '../../../lib/assert.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import { systemClock } from '../../../lib/clock.ts';
+import { randomFraction } from '../../../lib/random.ts';
+import type { CqlTables, NodeRecord } from '../control-table.ts';
+import { copyNoteIn } from '../copy-claim.ts';
+import { CqlReader } from '../cql-reader.ts';
+import { FollowedState } from '../followed-state.ts';
+import { LogPages } from '../log/log-pages.ts';
+import { readProgress } from '../progress.ts';
+import { askWithin } from '../until-answered.ts';
+import type { IndexShape } from '../../state/event-id-index/index-shape.ts';
+import { silentLogger } from '../../../telemetry/logger.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
+import { CqlStore } from './cql-store.ts';
+import { Election } from './election.ts';
+
+const RECENT_BYTES = 4 * 1024 * 1024;
+
+export interface CqlStoreOptions {
+  readonly node: Omit<NodeRecord, 'beat'>;
+  readonly clock?: Clock;
+  /** Returns numbers from 0 up to, but not including, 1. */
+  readonly random?: () => number;
+  readonly logger?: Logger;
+  readonly idFilterBytes?: number | undefined;
+  /** Memory for the newest pages of the log. */
+  readonly recentBytes?: number;
+  /** See `TermParts`. */
+  readonly idShape?: IndexShape;
+  /** A leader that shows no sign of life for so long is replaced. */
+  readonly leaseMillis?: number;
+  /** How long the database may take to answer. */
+  readonly answerMillis?: number;
+  /** Between two looks at the log by a node that does not lead. */
+  readonly followMillis?: number;
+  /** Closes the connection to the database. */
+  readonly disconnect?: () => Promise<void>;
+}
+
+/** The parts of a store that others use. */
+export interface OpenedCqlStore {
+  readonly store: CqlStore;
+  readonly election: Election;
+}
+
+/**
+ * Opens the store, and creates it if the tables are empty. Rejects with NOT_SERVING when the
+ * database does not answer. The caller closes the connection then.
+ */
+export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions): Promise<OpenedCqlStore> {
+  const { clock = systemClock, random = randomFraction, logger = silentLogger, leaseMillis = 4000 } = options;
+  const { answerMillis = 10_000, followMillis = 50, disconnect = () => Promise.resolve() } = options;
+  assert(options.node.id > 0, 'a node has an id above 0');
+  const retries = { clock, random };
+  const closed = new AbortController();
+  const ask = askWithin(retries, closed.signal, answerMillis);
+  const fresh = { clusterId: randomUUID(), lineage: randomUUID(), epoch: 0, claim: '', leader: 0 };
+  const created = await ask(() => tables.control.create(fresh));
+  // Reading again is safe: a repeated attempt may have found the record of the first one.
+  const record = created.applied ? fresh : defined(await ask(() => tables.control.read()), 'the record of the store');
+  if (copyNoteIn(record) !== null) {
+    const details = { path: 'the keyspace', advice: 'complete it with "graveyar copy"' };
+    throw new StoreError('IDENTITY_CONFLICT', `the keyspace is an incomplete copy: ${details.advice}`, details);
+  }
+  const pages = new LogPages(tables.log, ask, options.recentBytes ?? RECENT_BYTES);
+  const reader = new CqlReader({ pages, table: tables.state, ask });
+  const followed = await FollowedState.open(reader, await ask(() => readProgress(tables.state)), clock);
+  const election = new Election({ control: tables.control, retries, node: options.node, leaseMillis }, record);
+  const store = new CqlStore({
+    tables,
+    pages,
+    reader,
+    retries,
+    clock,
+    followed,
+    election,
+    ask,
+    logger,
+    idFilterBytes: options.idFilterBytes,
+    idShape: options.idShape,
+    answerMillis,
+    idleMillis: 1000,
+    followMillis,
+    lookMillis: leaseMillis / 4,
+    leaderWaitMillis: 2 * leaseMillis,
+    disconnect: async () => {
+      closed.abort(new StoreError('NOT_SERVING', 'the store is closed', { reason: 'the store is closed' }));
+      await disconnect();
+    },
+  });
+  return { store, election };
+}

@@ -1,0 +1,137 @@
+/**
+ * Creates a data directory, or repeats an interrupted creation.
+ *
+ * Invariants: the identity file is written last. A directory that has content but no identity is
+ * refused, unless its creation was interrupted. Layout: FORMAT.md, section "Data directory".
+ */
+import { randomInt, randomUUID } from 'node:crypto';
+
+import { StoreError } from '../../../domain/errors.ts';
+import type { FileSystem } from '../file-system.ts';
+import { IDENTITY_FILE, NEW_IDENTITY_FILE, writeIdentity } from './identity-file.ts';
+import type { Identity } from './identity.ts';
+import { newMember } from './identity.ts';
+import { textFile } from './text-file.ts';
+
+export const LOCK_FILE = 'lock';
+/** Exists from the first to the last step of creation. */
+const CREATING_FILE = 'creating';
+/**
+ * Content of `creating` after a cluster member discarded the directory: the next member waits to be
+ * added to a cluster.
+ */
+const SUCCESSOR = 'successor';
+export const LOG_DIRECTORY = 'log';
+export const STATE_DIRECTORY = 'state';
+/** Names that may exist in an unused directory. The root of an ext4 volume has `lost+found`. */
+const HARMLESS_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, `${CREATING_FILE}.new`, 'lost+found']);
+
+/** Ids are below this: the largest range that node:crypto draws from uniformly. */
+const ID_LIMIT = 2 ** 48 - 1;
+
+/** The paths in a data directory, and the identity of its member. */
+export interface DataDirectoryPaths {
+  readonly path: string;
+  /** Only for the segment log. */
+  readonly logPath: string;
+  /** Only for the key-value store. */
+  readonly statePath: string;
+  readonly identity: Identity;
+}
+
+export interface CreationOptions {
+  /**
+   * Overrides parts of the new identity. Other ids are random; without `clusterId`, the directory
+   * starts its own cluster.
+   */
+  readonly newIdentity?: Partial<Identity>;
+  /**
+   * Creates what every directory must contain, such as an empty log. Runs before the identity is
+   * written, so a log that is missing later is known to be lost. May run again after a crash, with
+   * `log` and `state` emptied.
+   */
+  readonly initialise?: (directory: DataDirectoryPaths) => Promise<void>;
+}
+
+/** The paths in the directory at `path`. */
+export function pathsOf(path: string, identity: Identity): DataDirectoryPaths {
+  return { path, logPath: `${path}/${LOG_DIRECTORY}`, statePath: `${path}/${STATE_DIRECTORY}`, identity };
+}
+
+/** A random id for a member or a log, at least 1. */
+export function newId(): number {
+  return randomInt(1, ID_LIMIT);
+}
+
+/**
+ * Creates the directory at `path`, which must exist and be locked. Throws STORAGE_CORRUPT if it has
+ * other content.
+ */
+export async function createDirectory(
+  fileSystem: FileSystem,
+  path: string,
+  { newIdentity, initialise }: CreationOptions,
+): Promise<Identity> {
+  const interrupted = await textFile(fileSystem, path, CREATING_FILE).read();
+  const identity = {
+    ...newMember({ memberId: newId(), logId: newId(), clusterId: randomUUID() }),
+    ...newIdentity,
+    ...(interrupted === SUCCESSOR ? { clusterId: null } : {}),
+  };
+  const paths = pathsOf(path, identity);
+  if (interrupted !== null) {
+    // An interrupted creation belongs to an identity that was never written.
+    await emptyDirectory(fileSystem, paths.logPath);
+    await emptyDirectory(fileSystem, paths.statePath);
+  } else {
+    await refuseContent(fileSystem, path);
+    await markCreation(fileSystem, path, '');
+  }
+  await fileSystem.makeDirectory(paths.logPath);
+  await fileSystem.makeDirectory(paths.statePath);
+  await fileSystem.syncDirectory(path);
+  await initialise?.(paths);
+  await writeIdentity(fileSystem, path, identity);
+  await removeLeftovers(fileSystem, path);
+  return identity;
+}
+
+/**
+ * Discards all data and marks the directory as not yet created. The next opening empties it and
+ * creates it for a new member, which waits to be added to a cluster. Durable when it resolves.
+ */
+export async function discardDirectory(fileSystem: FileSystem, path: string): Promise<void> {
+  await markCreation(fileSystem, path, SUCCESSOR);
+  await fileSystem.unlink(`${path}/${IDENTITY_FILE}`);
+  await fileSystem.syncDirectory(path);
+}
+
+/**
+ * Removes the files that an interrupted creation or identity write left next to a valid identity.
+ */
+export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
+  await fileSystem.unlink(`${path}/${CREATING_FILE}`);
+  await fileSystem.unlink(`${path}/${NEW_IDENTITY_FILE}`);
+  await fileSystem.syncDirectory(path);
+}
+
+async function refuseContent(fileSystem: FileSystem, path: string): Promise<void> {
+  const names = await fileSystem.list(path);
+  const unexpected = names.find((name) => !HARMLESS_NAMES.has(name));
+  if (unexpected === undefined) return;
+  const advice = `If it is a data directory, restore ${IDENTITY_FILE} from a backup; otherwise use an empty directory.`;
+  const message = `${path} contains ${unexpected} but no ${IDENTITY_FILE}. ${advice}`;
+  throw new StoreError('STORAGE_CORRUPT', message, { path, advice });
+}
+
+async function markCreation(fileSystem: FileSystem, path: string, text: string): Promise<void> {
+  await textFile(fileSystem, path, CREATING_FILE).write(text);
+  const slash = path.lastIndexOf('/');
+  if (slash > 0) await fileSystem.syncDirectory(path.slice(0, slash));
+}
+
+async function emptyDirectory(fileSystem: FileSystem, path: string): Promise<void> {
+  if (!(await fileSystem.exists(path))) return;
+  for (const name of await fileSystem.list(path)) await fileSystem.unlink(`${path}/${name}`);
+  await fileSystem.syncDirectory(path);
+}

@@ -1,0 +1,42 @@
+/**
+ * Rewrites a record without the content of erased events. The events keep their ids, types, places
+ * and times. Used to answer reads until the record is rewritten on disk, and then to rewrite it.
+ */
+import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { RECORD_HEADER_BYTES, StoredRecord } from './record.ts';
+import { writeU32 } from './big-endian.ts';
+import { EVENT_TAG } from './event-fields.ts';
+
+/**
+ * The record after the erasure of the events for whose revisions `isErased` returns true. Returns
+ * the record itself if that changes nothing. Throws STORAGE_CORRUPT.
+ */
+export function eraseEvents(record: StoredRecord, isErased: (revision: number) => boolean): StoredRecord {
+  const parts: Uint8Array[] = [];
+  let changed = false;
+  for (let ordinal = 0; ordinal < record.count; ordinal += 1) {
+    const message = isErased(record.firstRevision + ordinal) ? record.erasedMessage(ordinal) : null;
+    changed ||= message !== null;
+    parts.push(message === null ? record.wire(ordinal, ordinal + 1) : withLength(message));
+  }
+  return changed ? withEvents(record, parts) : record;
+}
+
+/** The record's header and stream id with other events. */
+function withEvents(record: StoredRecord, parts: readonly Uint8Array[]): StoredRecord {
+  const head = record.bytes.subarray(0, RECORD_HEADER_BYTES + record.streamIdLength);
+  const table = new Uint8Array(4 * parts.length);
+  let end = 0;
+  for (const [i, { length }] of parts.entries()) {
+    end += length;
+    writeU32(table, 4 * i, end);
+  }
+  return new StoredRecord(Buffer.concat([head, table, ...parts]));
+}
+
+function withLength(message: Uint8Array): Uint8Array {
+  const part = Buffer.allocUnsafe(1 + varintLength(message.length) + message.length);
+  part[0] = EVENT_TAG;
+  part.set(message, writeVarint(part, 1, message.length));
+  return part;
+}

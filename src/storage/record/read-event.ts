@@ -1,0 +1,132 @@
+/**
+ * Decodes one event; see `event-fields.ts`. Fields that are not asked for are skipped.
+ */
+import type { EventFacts, EventId, RecordedEvent } from '../../domain/event.ts';
+import { FieldCursor } from '../../lib/field-cursor.ts';
+import { readVarint, varintEnd } from '../../lib/varint.ts';
+import { asBuffer, readUtf8 } from './utf8.ts';
+import {
+  CONTENT_TYPE,
+  CREATED_AT,
+  DATA,
+  ERASED,
+  EVENT_ID_LENGTH,
+  EVENT_TAG,
+  ID,
+  METADATA,
+  POSITION,
+  REVISION,
+  STREAM_ID,
+  TAGS,
+  TYPE,
+} from './event-fields.ts';
+
+/**
+ * The offset of the event's message in `bytes`. `at` is the offset of the event's tag, `end` the
+ * offset after the event. Throws a RangeError if there is no event.
+ */
+export function messageStart(bytes: Uint8Array, at: number, end: number): number {
+  const offset = varintEnd(bytes, at + 1);
+  if (bytes[at] !== EVENT_TAG || offset + readVarint(bytes, at + 1) !== end) {
+    throw new RangeError('the event does not begin with its tag and length');
+  }
+  return offset;
+}
+
+/**
+ * The offset of the id's text. The message `bytes[start, end)` must begin with the id; throws a
+ * RangeError otherwise.
+ */
+export function eventIdStart(bytes: Uint8Array, start: number, end: number): number {
+  const at = start + 2;
+  if (bytes[start] !== ID || bytes[start + 1] !== EVENT_ID_LENGTH || at + EVENT_ID_LENGTH > end) {
+    throw new RangeError('the event does not begin with its id');
+  }
+  return at;
+}
+
+/** The id. Throws a RangeError as {@link eventIdStart} does. */
+export function readEventId(bytes: Uint8Array, start: number, end: number): EventId {
+  const at = eventIdStart(bytes, start, end);
+  return asBuffer(bytes).toString('latin1', at, at + EVENT_ID_LENGTH);
+}
+
+/**
+ * The fields that filters use. Stops at the first field after the tags. Throws a RangeError if the
+ * message is damaged.
+ */
+export function readFacts(bytes: Uint8Array, start: number, end: number, streamId: string): EventFacts {
+  const reader = new FieldCursor(bytes, start, end);
+  let type = '';
+  let tags: string[] | undefined;
+  while (reader.step()) {
+    if (reader.tag === TYPE) type = readUtf8(bytes, reader.start, reader.end);
+    else if (reader.tag === TAGS) (tags ??= []).push(readUtf8(bytes, reader.start, reader.end));
+    else if (reader.tag !== ID) break;
+  }
+  return { streamId, type, tags: tags ?? NO_TAGS };
+}
+
+/**
+ * The end of the type of an event without tags, whose type directly follows its id. Returns -1 if
+ * the message does not have this form or is damaged; use {@link readFacts} then.
+ */
+export function plainTypeEnd(bytes: Uint8Array, start: number, end: number): number {
+  const at = plainTypeStart(start);
+  const length = bytes[at + 1] ?? 0x80;
+  const after = at + 2 + length;
+  if (bytes[start] !== ID || bytes[at] !== TYPE || length >= 0x80 || after > end) return -1;
+  return after < end && bytes[after] === TAGS ? -1 : after;
+}
+
+/** The offset where such a type begins. */
+export function plainTypeStart(start: number): number {
+  return start + 2 + EVENT_ID_LENGTH;
+}
+
+const NO_TAGS: readonly string[] = [];
+
+/** The whole event. Data and metadata are views. Throws a RangeError if the message is damaged. */
+export function readEvent(bytes: Uint8Array, start: number, end: number): RecordedEvent {
+  const reader = new FieldCursor(bytes, start, end);
+  const text = (): string => readUtf8(bytes, reader.start, reader.end);
+  let [id, type, contentType, streamId] = ['', '', '', ''];
+  let [data, metadata] = [NO_BYTES, NO_BYTES];
+  let [revision, position, createdAt] = [0, 0, 0];
+  let erased = false;
+  const tags: string[] = [];
+  while (reader.step()) {
+    if (reader.tag === ID) id = text();
+    else if (reader.tag === TYPE) type = text();
+    else if (reader.tag === TAGS) tags.push(text());
+    else if (reader.tag === CONTENT_TYPE) contentType = text();
+    else if (reader.tag === STREAM_ID) streamId = text();
+    else if (reader.tag === REVISION) revision = reader.number;
+    else if (reader.tag === POSITION) position = reader.number;
+    else if (reader.tag === CREATED_AT) createdAt = reader.number;
+    else if (reader.tag === DATA) data = bytes.subarray(reader.start, reader.end);
+    else if (reader.tag === METADATA) metadata = bytes.subarray(reader.start, reader.end);
+    else if (reader.tag === ERASED) erased = reader.number === 1;
+    else throw new RangeError(`an event has no field ${reader.tag >> 3} of this wire type`);
+  }
+  const event = { id, type, data, contentType, metadata, tags, streamId, revision, position, createdAt };
+  return erased ? { ...event, erased } : event;
+}
+
+/**
+ * The message of the same event after its erasure: without content, and marked. Null if the event
+ * is erased already. Throws a RangeError if the message is damaged.
+ */
+export function erasedMessage(bytes: Uint8Array, start: number, end: number): Uint8Array | null {
+  const reader = new FieldCursor(bytes, start, end);
+  const kept: Uint8Array[] = [];
+  while (reader.step()) {
+    if (reader.tag === ERASED) return null;
+    if (KEPT_WHEN_ERASED.has(reader.tag)) kept.push(bytes.subarray(reader.offset, reader.pos));
+  }
+  return Buffer.concat([...kept, Uint8Array.of(ERASED, 1)]);
+}
+
+const KEPT_WHEN_ERASED: ReadonlySet<number> = new Set([ID, TYPE, STREAM_ID, REVISION, POSITION, CREATED_AT]);
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);

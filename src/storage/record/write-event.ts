@@ -1,0 +1,119 @@
+/**
+ * Encodes one event; see `event-fields.ts`.
+ */
+import { CanonicalEvent } from './canonical-event.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
+import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { utf8Length, writeUtf8 } from './utf8.ts';
+import {
+  CONTENT_TYPE,
+  CREATED_AT,
+  DATA,
+  ID,
+  METADATA,
+  POSITION,
+  REVISION,
+  STREAM_ID,
+  TAGS,
+  TYPE,
+} from './event-fields.ts';
+
+/**
+ * The fields that an event gets from its place in the store, and the length of the stream id in
+ * UTF-8.
+ */
+export interface EventPlace {
+  readonly streamId: string;
+  readonly streamIdLength: number;
+  readonly revision: number;
+  readonly position: number;
+  readonly createdAt: number;
+}
+
+/** Length of the RecordedEvent message in bytes, without its tag and length. */
+export function eventLength(event: ProposedEvent, place: EventPlace): number {
+  let length = fieldLength(place.streamIdLength);
+  length += numberLength(place.revision) + numberLength(place.position) + numberLength(place.createdAt);
+  if (event instanceof CanonicalEvent) return length + event.end - event.start;
+  length += textLength(event.id) + textLength(event.type) + textLength(event.contentType);
+  for (const tag of event.tags) length += fieldLength(utf8Length(tag));
+  return length + bytesLength(event.data) + bytesLength(event.metadata);
+}
+
+/** Writes the message at `at`. Returns the offset after it: `at` + {@link eventLength}. */
+export function writeEvent(target: Buffer, at: number, event: ProposedEvent, place: EventPlace): number {
+  if (event instanceof CanonicalEvent) return copyEvent(target, at, event, place);
+  let offset = writeText(target, at, ID, event.id);
+  offset = writeText(target, offset, TYPE, event.type);
+  for (const tag of event.tags) offset = writeField(target, offset, TAGS, tag, utf8Length(tag));
+  offset = writeText(target, offset, CONTENT_TYPE, event.contentType);
+  offset = writePlace(target, offset, place);
+  offset = writeBytes(target, offset, DATA, event.data);
+  return writeBytes(target, offset, METADATA, event.metadata);
+}
+
+/** A request has the same field numbers as a record, so only the order changes. */
+function copyEvent(target: Buffer, at: number, event: CanonicalEvent, place: EventPlace): number {
+  const { source } = event;
+  let offset = copy(target, at, source, event.start, event.dataAt);
+  offset = copy(target, offset, source, event.tagsAt, event.end);
+  offset = copy(target, offset, source, event.contentTypeAt, event.metadataAt);
+  offset = writePlace(target, offset, place);
+  offset = copy(target, offset, source, event.dataAt, event.contentTypeAt);
+  return copy(target, offset, source, event.metadataAt, event.tagsAt);
+}
+
+/** Up to this many bytes, a loop is faster than a call into native code. */
+const SHORT = 64;
+
+function copy(target: Buffer, at: number, source: Buffer, start: number, end: number): number {
+  if (end - start > SHORT) return at + source.copy(target, at, start, end);
+  for (let i = start; i < end; i += 1) target[at + i - start] = source[i] ?? 0;
+  return at + end - start;
+}
+
+function writePlace(target: Buffer, at: number, place: EventPlace): number {
+  let offset = writeField(target, at, STREAM_ID, place.streamId, place.streamIdLength);
+  offset = writeNumber(target, offset, REVISION, place.revision);
+  offset = writeNumber(target, offset, POSITION, place.position);
+  return writeNumber(target, offset, CREATED_AT, place.createdAt);
+}
+
+function fieldLength(length: number): number {
+  return 1 + varintLength(length) + length;
+}
+
+function textLength(text: string): number {
+  return text === '' ? 0 : fieldLength(utf8Length(text));
+}
+
+function numberLength(value: number): number {
+  return value === 0 ? 0 : 1 + varintLength(value);
+}
+
+function bytesLength(bytes: Uint8Array): number {
+  return bytes.length === 0 ? 0 : fieldLength(bytes.length);
+}
+
+function writeField(target: Buffer, at: number, tag: number, text: string, length: number): number {
+  target[at] = tag;
+  return writeUtf8(target, writeVarint(target, at + 1, length), text, length);
+}
+
+function writeText(target: Buffer, at: number, tag: number, text: string): number {
+  return text === '' ? at : writeField(target, at, tag, text, utf8Length(text));
+}
+
+function writeNumber(target: Buffer, at: number, tag: number, value: number): number {
+  if (value === 0) return at;
+  target[at] = tag;
+  return writeVarint(target, at + 1, value);
+}
+
+function writeBytes(target: Buffer, at: number, tag: number, bytes: Uint8Array): number {
+  if (bytes.length === 0) return at;
+  target[at] = tag;
+  const offset = writeVarint(target, at + 1, bytes.length);
+  target.set(bytes, offset);
+  return offset + bytes.length;
+}

@@ -1,0 +1,474 @@
+/**
+ * The event state: the data behind all reads and decisions, kept in an ordered key-value store and
+ * changed only by applying log entries. Knows keys and records. Must not know the log, Raft or the
+ * engine.
+ *
+ * Invariants: one atomic write contains an entry's changes and the applied index. Positions are
+ * dense. A read sees the events below the {@link EventState.appliedEnd} of its beginning.
+ * Durability comes from the log; see {@link EventState.flush}.
+ */
+import type { DecisionFacts, DecisionNeed, StreamHead } from '../../domain/append.ts';
+import { assert } from '../../lib/assert.ts';
+import { systemClock } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { WorkSlices } from '../../lib/flow/work-slices.ts';
+import { EventIdIndex } from './event-id-index/event-id-index.ts';
+import { assertPossible, DEFAULT_SHAPE } from './event-id-index/index-shape.ts';
+import type { IndexShape } from './event-id-index/index-shape.ts';
+import type { EncodedGroup, ItemGroup } from '../record/group.ts';
+import { corruption } from '../corruption.ts';
+import type { KeyValue, KeyValueReader } from '../key-value/key-value.ts';
+import { LimitedReader } from '../key-value/limited-reader.ts';
+import { kindRange, metaKeys, retentionKey } from './keys.ts';
+import { recordsIn } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
+import type { ReadDirection, StoreTail } from '../../ports/store.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
+import { encodeApplied, encodePosition } from './values.ts';
+import type { AppliedState } from './values.ts';
+import { Erasures, erasuresIn, writeErasures } from './erasures.ts';
+import { HistoryChecksum } from './history-checksum.ts';
+import { loadDecisionFacts } from './decision-facts.ts';
+import { EventReads } from './read/event-reads.ts';
+import type { ReclaimableState } from './reclaimable-state.ts';
+import { readAllBackwards, readAllForwards } from './read/read-all.ts';
+import { assertSameRecords, itemsBehind, recordsBehind } from './repeated-records.ts';
+import { RecentHeads } from './recent-heads.ts';
+import { Retentions, retentionsIn } from './retentions.ts';
+import {
+  FORMAT_WITHOUT_EMPTY_RUNS,
+  FORMAT_WITHOUT_STREAM_RUNS,
+  readMeta,
+  writeFirstMeta,
+  writeFormat,
+} from './state-meta.ts';
+import type { StateMeta } from './state-meta.ts';
+import type { StateView, TagKeys } from './state-view.ts';
+import { findLargeWords, writeGroup, writeHeads } from './write-group.ts';
+
+/** The parts of a log entry that concern the state. */
+export interface StateEntry {
+  readonly index: number;
+  readonly term: number;
+  /** Null for an entry without appends, which only advances the applied index. */
+  readonly group: EncodedGroup | null;
+  /** The configuration in force from this entry on; opaque here. */
+  readonly confState?: Uint8Array;
+}
+
+/** The log position that a snapshot of another member's state represents. */
+export interface InstalledSnapshot {
+  readonly index: number;
+  readonly term: number;
+  /** The configuration as of `index`; opaque here. */
+  readonly confState: Uint8Array;
+  /** Number of events as of `index`. */
+  readonly nextPosition: number;
+}
+
+export interface EventStateOptions {
+  /** Determines the age of events. Default: the system clock. */
+  readonly clock?: Clock;
+  /** Memory for the filters of the event id index, in bytes. Default: 128 MiB. */
+  readonly idFilterBytes?: number | undefined;
+}
+
+/** What {@link EventState.open} has read. */
+interface OpenedState {
+  readonly meta: StateMeta;
+  readonly retentions: Retentions;
+  readonly erasures: Erasures;
+  readonly tagKeys: TagKeys;
+}
+
+export class EventState {
+  /** The reads for users, which leave out removed events. */
+  readonly reads: EventReads;
+  readonly #keyValue: KeyValue;
+  /** For reads that no append waits for. */
+  readonly #reader: LimitedReader;
+  readonly #retentions: Retentions;
+  readonly #erasures: Erasures;
+  readonly #tagKeys: TagKeys;
+  readonly #eventIds: EventIdIndex;
+  /** For the preparation of large writes. */
+  readonly #slices: WorkSlices;
+  readonly #recentHeads = new RecentHeads();
+  readonly #clusterId: Uint8Array | null;
+  #confState: Uint8Array | null;
+  #applied: AppliedState;
+  readonly #history: HistoryChecksum;
+  #consistentFrom: number;
+  #allowsEmptyRuns = false;
+  /** The write in progress. Stays set after a failure, because nothing may be applied then. */
+  #applying: Promise<void> | null = null;
+
+  private constructor(
+    keyValue: KeyValue,
+    { meta, retentions, erasures, tagKeys }: OpenedState,
+    { clock = systemClock, idFilterBytes }: EventStateOptions,
+  ) {
+    this.#keyValue = keyValue;
+    this.#slices = new WorkSlices(clock);
+    this.#reader = new LimitedReader(keyValue);
+    this.#retentions = retentions;
+    this.#erasures = erasures;
+    this.#tagKeys = tagKeys;
+    this.#eventIds = new EventIdIndex(keyValue, meta.eventIds.shape, meta.eventIds.progress, idFilterBytes);
+    this.#clusterId = meta.clusterId;
+    this.#confState = meta.confState;
+    this.#applied = meta.applied;
+    this.#consistentFrom = meta.consistentFrom;
+    const { summedFrom, nextPosition, sum } = meta.applied;
+    this.#history = new HistoryChecksum({ from: summedFrom, end: nextPosition, sum });
+    const applied = {
+      view: () => this.#view(this.#reader),
+      lastCreatedAt: () => this.#applied.lastCreatedAt,
+      untilVisible: (position: number) => this.#untilVisible(position),
+    };
+    this.reads = new EventReads(applied, retentions, erasures, clock);
+  }
+
+  /**
+   * Opens the state in `keyValue` and takes ownership of it. An empty store becomes an empty state.
+   * Throws STORAGE_FORMAT_TOO_NEW and STORAGE_CORRUPT.
+   *
+   * @param place Names the state in errors, for example its path.
+   * @param shape For the event id index of a new state.
+   */
+  static async open(
+    keyValue: KeyValue,
+    place = 'the event state',
+    shape: IndexShape = DEFAULT_SHAPE,
+    options: EventStateOptions = {},
+  ): Promise<EventState> {
+    assertPossible(shape);
+    const meta = (await readMeta(keyValue, place)) ?? (await writeFirstMeta(keyValue, shape));
+    if (meta.format < FORMAT_WITHOUT_EMPTY_RUNS) {
+      await keyValue.write((batch) => {
+        writeFormat(batch, FORMAT_WITHOUT_EMPTY_RUNS);
+      });
+    }
+    const textTags = await keyValue.scan(kindRange('textTag'), { limit: 1, keysOnly: true });
+    const opened = {
+      meta,
+      retentions: await Retentions.open(keyValue),
+      erasures: await Erasures.open(keyValue),
+      tagKeys: { haveText: textTags.length > 0 },
+    };
+    const state = new EventState(keyValue, opened, options);
+    await state.#verifyRecovered();
+    await state.#restoreEventIds();
+    return state;
+  }
+
+  /** Index and term of the last applied entry; both are 0 before the first. */
+  get appliedIndex(): number {
+    return this.#applied.index;
+  }
+
+  get appliedTerm(): number {
+    return this.#applied.term;
+  }
+
+  /** Number of events visible to reads. */
+  get appliedEnd(): number {
+    return this.#applied.nextPosition;
+  }
+
+  /**
+   * Every `$erasure` event below this position has been carried out on this member: the erased
+   * content is in no file of its data directory. Survives restarts.
+   */
+  get erasedThrough(): number {
+    return this.#erasures.any ? this.#erasures.through : this.appliedEnd;
+  }
+
+  /** Approximate memory of the erasures that this member has not carried out yet. */
+  get erasureBytes(): number {
+    return this.#erasures.bytes;
+  }
+
+  /**
+   * Index of the entry that must be applied for the state to be consistent. Before that, it may
+   * have records of a snapshot without the events that explain why others are missing. If a read
+   * began on a consistent state and this number is still the same, the read has seen no such
+   * records.
+   */
+  get consistentFrom(): number {
+    return this.#consistentFrom;
+  }
+
+  /**
+   * Whether {@link consistentFrom} is applied. If not, the state must be neither read nor
+   * reclaimed.
+   */
+  get isConsistent(): boolean {
+    return this.#applied.index >= this.#consistentFrom;
+  }
+
+  /** Whether the content of any event was ever erased, or is about to be. */
+  get hasErasures(): boolean {
+    return this.#erasures.any || this.#erasures.through > 0;
+  }
+
+  get clusterId(): Uint8Array | null {
+    return this.#clusterId;
+  }
+
+  get confState(): Uint8Array | null {
+    return this.#confState;
+  }
+
+  /** Checksum of the applied events; see {@link HistoryChecksum}. */
+  get history(): Pick<HistoryChecksum, 'current' | 'at'> {
+    return this.#history;
+  }
+
+  /** The position and time from which decisions continue. */
+  tail(): StoreTail {
+    return { nextPosition: this.#applied.nextPosition, lastCreatedAt: this.#applied.lastCreatedAt };
+  }
+
+  /**
+   * Applies entries in one atomic write. They must be in order and follow the last applied entry.
+   * Records that a snapshot already brought are skipped; they must be identical.
+   *
+   * Resolves with the appends that became visible. They are durable only later (see {@link flush}).
+   * Do not call it again before it has settled. A failure is final.
+   */
+  apply(entries: readonly StateEntry[]): Promise<readonly StoredAppend[]> {
+    return this.#alone(() => this.#apply(entries));
+  }
+
+  /**
+   * Adds records before the log entries that carry them, or what is left of them after their
+   * removal: the end position advances, the applied index does not. `group` must be committed and
+   * begin at or below `appliedEnd`; existing records are skipped. `consistentFrom` is the index of
+   * the newest entry that may have removed or erased records of the group. Otherwise like
+   * {@link apply}.
+   */
+  applyRecords(group: ItemGroup, consistentFrom = 0): Promise<readonly StoredAppend[]> {
+    return this.#alone(() => {
+      const { nextPosition, lastCreatedAt } = this.#applied;
+      this.#consistentFrom = Math.max(this.#consistentFrom, consistentFrom);
+      return this.#write([], [itemsBehind(group, nextPosition, lastCreatedAt)], this.#applied, 'regrouped');
+    });
+  }
+
+  /**
+   * Completes the installation of a snapshot whose records are all present: advances the applied
+   * index to the snapshot's and adopts its configuration, in one atomic write. The snapshot's index
+   * must be above the applied one. Otherwise like {@link apply}.
+   */
+  async install(snapshot: InstalledSnapshot): Promise<void> {
+    const { index, term, confState } = snapshot;
+    await this.#alone(() => {
+      assert(
+        index > this.#applied.index,
+        () => `cannot install a snapshot at entry ${index}: entry ${this.#applied.index} is already applied`,
+      );
+      assert(this.#applied.nextPosition >= snapshot.nextPosition, () => {
+        return `cannot install a snapshot of ${snapshot.nextPosition} events: only ${this.#applied.nextPosition} are present`;
+      });
+      return this.#write([confState], [], { ...this.#applied, index, term });
+    });
+  }
+
+  /**
+   * Sets a configuration that no entry carries. A store that predates cluster members starts with
+   * one.
+   */
+  async configure(confState: Uint8Array): Promise<void> {
+    await this.#alone(() => this.#write([confState], [], this.#applied));
+  }
+
+  async #alone<T>(work: () => Promise<T>): Promise<T> {
+    assert(this.#applying === null, 'apply must not be called during another apply, and not after a failure');
+    const applying = work();
+    this.#applying = applying.then(() => undefined);
+    // The caller gets the failure, and so does everyone who waits for this write.
+    this.#applying.catch(() => undefined);
+    const result = await applying;
+    this.#applying = null;
+    return result;
+  }
+
+  async #apply(entries: readonly StateEntry[]): Promise<readonly StoredAppend[]> {
+    if (entries.length === 0) return [];
+    const { index } = this.#applied;
+    entries.forEach((entry, i) => {
+      assert(entry.index === index + 1 + i, () => `entry ${entry.index} cannot be applied after entry ${index + i}`);
+    });
+    const groups = entries.flatMap(({ group }) => (group === null ? [] : [group]));
+    const configurations = entries.flatMap(({ confState }) => (confState === undefined ? [] : [confState]));
+    const last = entries.at(-1) ?? this.#applied;
+    return this.#write(configurations, groups, { ...this.#applied, index: last.index, term: last.term });
+  }
+
+  /**
+   * Writes groups, configurations and the applied state atomically. `next` has the new index and
+   * term; the positions follow from the groups.
+   */
+  async #write(
+    configurations: readonly Uint8Array[],
+    groups: readonly (EncodedGroup | ItemGroup)[],
+    next: AppliedState,
+    grouping: 'as-logged' | 'regrouped' = 'as-logged',
+  ): Promise<readonly StoredAppend[]> {
+    const begin = this.#applied.nextPosition;
+    const fresh: { readonly bytes: Uint8Array; readonly appends: readonly PageItem[] }[] = [];
+    let { nextPosition, lastCreatedAt } = this.#applied;
+    for (const group of groups) {
+      const { repeated, appends } = recordsBehind<PageItem>(group.appends, nextPosition);
+      if (repeated.length > 0)
+        await assertSameRecords(
+          recordsIn(repeated).filter((one) => one.firstPosition < begin),
+          this.#view(),
+        );
+      const last = appends.at(-1);
+      if (last === undefined) continue;
+      fresh.push({ bytes: group.bytes, appends });
+      nextPosition = last.firstPosition + last.count;
+      lastCreatedAt = last.createdAt;
+      if (grouping === 'as-logged' && repeated.length === 0) this.#history.add(group.bytes, nextPosition);
+      else this.#history.restart(nextPosition);
+    }
+    const { from: summedFrom, sum } = this.#history.current;
+    const applied = { ...next, nextPosition, lastCreatedAt, summedFrom, sum };
+    const confState = configurations.at(-1) ?? this.#confState;
+    const items = fresh.flatMap((group) => group.appends);
+    const appends = recordsIn(items);
+    const eventIds = await this.#eventIds.prepare(items);
+    const finding = findLargeWords(appends, this.#slices);
+    const words = finding === null ? null : await finding;
+    const heads = new Map<string, StreamHead>();
+    const system = appends.filter(({ isSystem }) => isSystem);
+    const retentions = retentionsIn(system);
+    const erasures = erasuresIn(system);
+    const raisesFormat = eventIds.hasEmptyRuns && !this.#allowsEmptyRuns && (await this.#hasOlderFormat());
+    await this.#keyValue.write((batch) => {
+      for (const group of fresh) writeGroup(batch, group, heads, words);
+      writeHeads(batch, heads);
+      for (const [streamId, value] of retentions) batch.put(retentionKey(streamId), value);
+      writeErasures(batch, erasures);
+      eventIds.write(batch);
+      if (raisesFormat) writeFormat(batch, FORMAT_WITHOUT_STREAM_RUNS);
+      if (confState !== null && confState !== this.#confState) batch.put(metaKeys.confState, confState);
+      if (!this.isConsistent) batch.put(metaKeys.consistentFrom, encodePosition(this.#consistentFrom));
+      batch.put(metaKeys.applied, encodeApplied(applied));
+    });
+    this.#applied = applied;
+    this.#recentHeads.take(heads);
+    this.#retentions.take(retentions);
+    this.#erasures.take(erasures);
+    this.#confState = confState;
+    this.#allowsEmptyRuns ||= eventIds.hasEmptyRuns;
+    eventIds.done();
+    return appends;
+  }
+
+  /** Reads the format again, because the key-value store may have raised it further. */
+  async #hasOlderFormat(): Promise<boolean> {
+    const meta = await readMeta(this.#keyValue, 'the event state');
+    return (meta?.format ?? 0) < FORMAT_WITHOUT_STREAM_RUNS;
+  }
+
+  /**
+   * Makes everything applied so far durable. The log may then be compacted up to the `appliedIndex`
+   * from before the call.
+   */
+  flush(): Promise<void> {
+    return this.#keyValue.flush();
+  }
+
+  /** See `Store`. */
+  loadForDecision(need: DecisionNeed): Promise<DecisionFacts> {
+    const eventIds = { index: this.#eventIds, settle: () => this.#applying };
+    return loadDecisionFacts(this.#view(), need, this.#recentHeads, this.#retentions, eventIds);
+  }
+
+  /**
+   * Everything stored from the item that contains `from` on, in bounded chunks: records with their
+   * removed events, and what is left of reclaimed ones. The last item may extend beyond
+   * `appliedEnd` of the call.
+   */
+  records(from: number, direction: ReadDirection): AsyncIterable<readonly PageItem[]> {
+    const view = this.#view();
+    return direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from);
+  }
+
+  /** The state as its reclaimer sees it, which gives back the space of removed events. */
+  get reclaimable(): ReclaimableState {
+    return {
+      keyValue: this.#keyValue,
+      retentions: this.#retentions,
+      erasures: this.#erasures,
+      tagKeys: this.#tagKeys,
+      eventIds: this.#eventIds,
+      view: () => this.#view(this.#reader),
+      lastCreatedAt: () => this.#applied.lastCreatedAt,
+      untilVisible: (position) => this.#untilVisible(position),
+      consistentFrom: () => this.#consistentFrom,
+      isConsistent: () => this.isConsistent,
+    };
+  }
+
+  async gauges(): Promise<ReadonlyMap<string, number>> {
+    return new Map([
+      ...(await this.#keyValue.gauges()),
+      ['event_id_filter_bytes', this.#eventIds.filterBytes],
+      ['erasure_bytes', this.#erasures.bytes],
+    ]);
+  }
+
+  /** Makes everything durable and closes the key-value store. Idempotent. */
+  close(): Promise<void> {
+    return this.#keyValue.close();
+  }
+
+  #view(keyValue: KeyValueReader = this.#keyValue): StateView {
+    const erasures = this.#erasures.forRead();
+    return {
+      keyValue,
+      end: this.#applied.nextPosition,
+      tagKeys: this.#tagKeys,
+      visible: (appends, head) => this.reads.visible(appends, erasures, head),
+      forgottenBelow: (streamIds) => this.#retentions.forgottenBelow(streamIds),
+    };
+  }
+
+  /**
+   * Reads back everything that the engine recovered from its journal, and one chunk beyond it,
+   * without gaps. This detects an engine that forgot a data file and with it writes older than the
+   * journal.
+   */
+  async #verifyRecovered(): Promise<void> {
+    let bytes = 0;
+    for await (const appends of this.records(Number.MAX_SAFE_INTEGER, 'backwards')) {
+      for (const append of appends) bytes += append.bytes.length;
+      if (bytes > this.#keyValue.recoveredBytes) return;
+    }
+  }
+
+  /**
+   * Loads the ids of the newest events, which the index keeps in memory: at most those of one run.
+   */
+  async #restoreEventIds(): Promise<void> {
+    const from = this.#eventIds.firstMissing;
+    if (from > this.appliedEnd)
+      throw corruption('event id index', `it covers ${from} events, but the state has only ${this.appliedEnd}`);
+    if (from === this.appliedEnd) return;
+    for await (const appends of this.records(from, 'forwards')) {
+      for (const append of appends) this.#eventIds.restore(append);
+    }
+  }
+
+  /**
+   * Waits until a position that a read found is visible: the engine shows a write shortly before it
+   * settles.
+   */
+  async #untilVisible(position: number): Promise<void> {
+    if (position >= this.appliedEnd) await this.#applying;
+  }
+}

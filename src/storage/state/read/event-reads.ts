@@ -1,0 +1,245 @@
+/**
+ * The reads that the event state offers to its users. They leave out removed events. Contracts:
+ * `Store` (`store.ts`).
+ *
+ * Invariant: a read sees the events below the count at its beginning. Events removed since then may
+ * already be missing.
+ */
+import type { StreamHead } from '../../../domain/append.ts';
+import { streamTombstoned } from '../../../domain/errors.ts';
+import type { Query } from '../../../domain/query/query.ts';
+import { decodeRetention, streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
+import type { VisibleFrom } from '../../../domain/removal/retention.ts';
+import {
+  isSystemStream,
+  metadataStreamOf,
+  METADATA_EVENT_TYPE,
+  subjectOf,
+  SYSTEM_PREFIX,
+} from '../../../domain/removal/stream-metadata.ts';
+import { defined } from '../../../lib/assert.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import { recordsIn } from '../../record/removed-records.ts';
+import type { ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+import type { ErasedForRead, Erasures } from '../erasures.ts';
+import { findInherited, inheritedBackwards, isInheritedAt } from '../inherited.ts';
+import { listStreams } from './list-streams.ts';
+import { newestMetadata } from './newest-metadata.ts';
+import { positionAtTime } from './position-at-time.ts';
+import { readAllBackwards, readAllForwards } from './read-all.ts';
+import { readPrefix } from './read-prefix.ts';
+import { readQuery } from './read-query.ts';
+import { placeOf, readStreamBackwards, readStreamForwards } from './read-stream.ts';
+import type { Retentions } from '../retentions.ts';
+import { readHeads } from '../state-view.ts';
+import type { StateView } from '../state-view.ts';
+import { visibleAppends, visibleBounds } from './visible-appends.ts';
+import type { RemovalView } from './visible-appends.ts';
+
+/** The prefixes under which there may be many system streams, and what sorts after their ids. */
+const SYSTEM_RANGE = /^\$(?:\$|group-)/u;
+const RANGE_END = '\u{10ffff}\u{10ffff}';
+
+/** Stream heads that a listing reads at once, at least as many as a page of it has. */
+const HEADS_AT_ONCE = 2048;
+
+/** Access to the applied state. */
+export interface AppliedReader {
+  view(): StateView;
+  /** When the newest event was created. Microseconds since the epoch. */
+  lastCreatedAt(): number;
+  /**
+   * Waits until a position that a read found is visible: the engine shows a write shortly before it
+   * settles.
+   */
+  untilVisible(position: number): Promise<void>;
+}
+
+export class EventReads {
+  readonly #applied: AppliedReader;
+  readonly #retentions: Retentions;
+  readonly #erasures: Erasures;
+  readonly #clock: Clock;
+  /** See {@link findInherited}. Null: not known for good. */
+  #inheritedEnd: number | null = null;
+
+  constructor(applied: AppliedReader, retentions: Retentions, erasures: Erasures, clock: Clock) {
+    this.#applied = applied;
+    this.#retentions = retentions;
+    this.#erasures = erasures;
+    this.#clock = clock;
+  }
+
+  get removals(): number {
+    return this.#retentions.changes + this.#erasures.changes;
+  }
+
+  async stream(streamId: string): Promise<StreamSummary | null> {
+    const head = await this.#liveHead(streamId);
+    if (head === null) return null;
+    const { streamNumber, lastRevision, lastPosition } = head;
+    return { streamId, lastRevision, firstPosition: streamNumber, lastPosition };
+  }
+
+  async positionOf(streamId: string, revision: number): Promise<number | null> {
+    const head = await this.#head(streamId);
+    // Members forget events at different times, but must give the same answer.
+    const [forgottenBelow = 0] = await this.#retentions.forgottenBelow([streamId]);
+    if (head === null || revision < forgottenBelow) return null;
+    const found = await placeOf(this.#applied.view(), { streamId, head }, revision);
+    return found === null ? null : found.place.firstPosition + revision - found.firstRevision;
+  }
+
+  async *readAll(from: number, direction: ReadDirection, streamPrefix = ''): AsyncGenerator<readonly StoredAppend[]> {
+    const view = this.#applied.view();
+    if (streamPrefix !== '' && !streamPrefix.startsWith(SYSTEM_PREFIX)) {
+      yield* readPrefix(view, streamPrefix, from, direction);
+      return;
+    }
+    const chunks = direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from);
+    for await (const chunk of chunks) yield await view.visible(recordsIn(chunk));
+  }
+
+  async *readStream(streamId: string, from: number, direction: ReadDirection): AsyncGenerator<readonly StoredAppend[]> {
+    const head = await this.#liveHead(streamId);
+    if (head === null) return;
+    const view = this.#applied.view();
+    const stream = { streamId, head };
+    const [retention] = await this.#retentions.of([streamId]);
+    const kept = visibleFrom(defined(retention, 'a retention'), head.lastRevision, this.#nowMicros()).revision;
+    const inherits = isSystemStream(streamId) && (await isInheritedAt(view, head.streamNumber));
+    const first = inherits ? 0 : kept;
+    if (direction === 'forwards') {
+      for await (const chunk of readStreamForwards(view, stream, Math.max(from, first)))
+        yield await view.visible(chunk, head);
+      return;
+    }
+    if (from < first) return;
+    let next = from;
+    for await (const chunk of readStreamBackwards(view, stream, from)) {
+      const shown = await view.visible(chunk, head);
+      yield shown;
+      next = (shown.at(-1)?.firstRevision ?? next + 1) - 1;
+      // Removed events are the oldest ones, so only inherited ones are left before them.
+      if (shown.length < chunk.length) break;
+    }
+    if (inherits && next >= 0) yield* inheritedBackwards(view, stream, next);
+  }
+
+  readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
+    return readQuery(this.#applied.view(), query, from, direction);
+  }
+
+  positionAtTime(micros: number): Promise<number> {
+    return positionAtTime(this.#applied.view(), micros);
+  }
+
+  async listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]> {
+    const found: StreamSummary[] = [];
+    // System streams are listed if they begin below this position. Null: none has come up yet.
+    let systemEnd = prefix.startsWith(SYSTEM_PREFIX) ? Infinity : null;
+    let last = after;
+    // There may be millions of deleted streams between two others.
+    for (let count = limit; found.length < limit; count = Math.min(2 * count, HEADS_AT_ONCE)) {
+      const some = await listStreams(this.#applied.view().keyValue, prefix, last, count);
+      await this.#applied.untilVisible(Math.max(-1, ...some.map(({ lastPosition }) => lastPosition)));
+      const retentions = await this.#retentions.of(some.map(({ streamId }) => streamId));
+      if (some.some(({ streamId }) => isSystemStream(streamId))) systemEnd ??= await this.#findInherited();
+      found.push(
+        ...some.filter(({ streamId, lastRevision, firstPosition }, i) => {
+          if (isSystemStream(streamId) && firstPosition >= (systemEnd ?? 0)) return false;
+          return streamExists(defined(retentions[i], 'a retention for each stream'), lastRevision);
+        }),
+      );
+      last = some.at(-1)?.streamId ?? last;
+      const range = systemEnd === 0 ? SYSTEM_RANGE.exec(last ?? '') : null;
+      if (range !== null) last = range[0] + RANGE_END;
+      if (some.length < count) break;
+    }
+    return found.slice(0, limit);
+  }
+
+  async metadata(streamId: string): Promise<StreamDocument | null> {
+    await this.#assertNoTombstone(streamId);
+    const newest = await newestMetadata(this.#applied.view(), metadataStreamOf(streamId));
+    if (newest === null) return null;
+    await this.#applied.untilVisible(newest.firstPosition);
+    const subject = await this.#head(streamId);
+    const [retention] = await this.#retentions.of([streamId]);
+    const deleted = subject !== null && !streamExists(defined(retention, 'a retention'), subject.lastRevision);
+    const event = newest.event(newest.count - 1);
+    const { removedBelow } = decodeRetention(event.metadata);
+    return event.type === METADATA_EVENT_TYPE
+      ? { data: event.data, revision: event.revision, deleted, removedBelow }
+      : null;
+  }
+
+  /** Leaves removed events, and the content of erased ones, out of what a read has fetched. */
+  visible(
+    appends: readonly StoredAppend[],
+    erasures: ErasedForRead,
+    head?: Pick<StreamHead, 'lastRevision'>,
+  ): Promise<readonly StoredAppend[]> {
+    const removals = this.#removalView();
+    if (head !== undefined) removals.lastRevisions = () => Promise.resolve([head.lastRevision]);
+    return visibleAppends(appends, removals, erasures);
+  }
+
+  async expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>> {
+    if (!streamIds.some(this.#retentions.mayLimit)) return new Map();
+    const retentions = await this.#retentions.of(streamIds);
+    const limited = streamIds.filter((_, i) => retentions[i]?.maxCount !== null || retentions[i].maxAge !== null);
+    return limited.length === 0 ? new Map() : visibleBounds([...new Set(limited)], this.#removalView());
+  }
+
+  async #findInherited(): Promise<number> {
+    if (this.#inheritedEnd !== null) return this.#inheritedEnd;
+    const { end, isFinal } = await findInherited(this.#applied.view());
+    if (isFinal) this.#inheritedEnd = end;
+    return end;
+  }
+
+  #removalView(): RemovalView {
+    return {
+      mayLimit: this.#retentions.mayLimit,
+      of: (streamIds) => this.#retentions.of(streamIds),
+      lastRevisions: async (streamIds) => {
+        const heads = await readHeads(this.#applied.view().keyValue, streamIds);
+        await this.#applied.untilVisible(Math.max(...heads.map((head) => head?.lastPosition ?? 0)));
+        // A stream loses its head when it is tombstoned. Then its last revision does not matter.
+        return heads.map((head) => head?.lastRevision ?? 0);
+      },
+      nowMicros: () => this.#nowMicros(),
+    };
+  }
+
+  /**
+   * The time that decides how old events are. Never before the newest event: by then, members may
+   * have reclaimed what is too old.
+   */
+  #nowMicros(): number {
+    return Math.max(this.#clock.nowMicros(), this.#applied.lastCreatedAt());
+  }
+
+  /** The head of a stream; null if the stream does not exist or is deleted. */
+  async #liveHead(streamId: string): Promise<StreamHead | null> {
+    await this.#assertNoTombstone(subjectOf(streamId) ?? streamId);
+    const head = await this.#head(streamId);
+    if (head === null) return null;
+    const [retention] = await this.#retentions.of([streamId]);
+    return streamExists(defined(retention, 'a retention'), head.lastRevision) ? head : null;
+  }
+
+  async #assertNoTombstone(streamId: string): Promise<void> {
+    if (!this.#retentions.any) return;
+    const [retention] = await this.#retentions.of([streamId]);
+    if (retention?.state === 'tombstoned') throw streamTombstoned(streamId);
+  }
+
+  async #head(streamId: string): Promise<StreamHead | null> {
+    const [head = null] = await readHeads(this.#applied.view().keyValue, [streamId]);
+    if (head !== null) await this.#applied.untilVisible(head.lastPosition);
+    return head;
+  }
+}

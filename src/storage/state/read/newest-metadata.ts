@@ -1,0 +1,26 @@
+/**
+ * Finds the newest event of a metadata stream. Reclaiming removes all others.
+ */
+import { corruption } from '../../corruption.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { readHeads, itemWith } from '../state-view.ts';
+import type { StateView } from '../state-view.ts';
+
+/**
+ * The newest record of the metadata stream; null if the store has written none. Throws
+ * STORAGE_CORRUPT.
+ */
+export async function newestMetadata(view: StateView, metadataStreamId: string): Promise<StoredRecord | null> {
+  for (let before = -1; ;) {
+    const [head = null] = await readHeads(view.keyValue, [metadataStreamId]);
+    if (head === null) return null;
+    const { lastPosition } = head;
+    const newest = await itemWith(view, lastPosition);
+    if (newest instanceof StoredRecord) return newest.isSystem ? newest : null;
+    if (lastPosition === before) {
+      throw corruption(`record at position ${lastPosition}`, 'it is removed, but holds the newest metadata');
+    }
+    // A newer event may have replaced it meanwhile. Then the head has changed.
+    before = lastPosition;
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Reads the appends that may match a query. The type and tag indexes list the pages, and the caller
+ * tests the events in them. An index may list a page without a match, but must never miss one with
+ * a match; `graveyar check` verifies that.
+ */
+import type { Query } from '../../../domain/query/query.ts';
+import { pageKey } from '../keys.ts';
+import { recordsIn } from '../../record/removed-records.ts';
+import type { ReadDirection } from '../../../ports/store.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+import { ChunkSize } from './chunk-size.ts';
+import { itemSource } from './item-source.ts';
+import { rankOf, UnionSource } from './page-source.ts';
+import type { PageSource } from './page-source.ts';
+import { itemsInPages, pageWith } from '../state-view.ts';
+import type { StateView } from '../state-view.ts';
+
+/**
+ * Yields the appends of all pages that may contain a match, in chunks, starting at the append that
+ * contains `from` or the nearest one in the direction. Chunks may be empty, so that a reader can
+ * stop while nothing is found.
+ */
+export function readQuery(
+  view: StateView,
+  query: Query,
+  from: number,
+  direction: ReadDirection,
+): AsyncGenerator<readonly StoredAppend[]> {
+  const items = query.items.map((item) => itemSource(view, direction, item));
+  const [only] = items;
+  return readPages(view, items.length === 1 && only !== undefined ? only : new UnionSource(items), from, direction);
+}
+
+/** Like {@link readQuery}, for the pages of any source. */
+export async function* readPages(
+  view: StateView,
+  source: PageSource,
+  from: number,
+  direction: ReadDirection,
+): AsyncGenerator<readonly StoredAppend[]> {
+  const reverse = direction === 'backwards';
+  if (reverse ? view.end === 0 : from >= view.end) return;
+  const inRange = ({ firstPosition, count }: StoredAppend): boolean =>
+    reverse ? firstPosition <= from : firstPosition + count > from;
+  const size = new ChunkSize();
+  const first = reverse ? Math.min(from, view.end - 1) : await pageWith(view, from);
+  let next: number | null = rankOf(direction, first);
+  while (next !== null) {
+    const batch = await source.read(next);
+    next = batch.next;
+    if (batch.ranks.length === 0) yield [];
+    for (let at = 0; at < batch.ranks.length;) {
+      const positions = batch.ranks.slice(at, at + size.limit).map((rank) => rankOf(direction, rank));
+      at += positions.length;
+      let bytes = 0;
+      const values = await view.keyValue.getMany(positions.map(pageKey));
+      const pages = positions.map((position, i) => ({ position, value: values[i] ?? null }));
+      for await (const items of itemsInPages(view, pages, reverse)) {
+        for (const item of items) bytes += item.bytes.length;
+        yield (await view.visible(recordsIn(items))).filter(inRange);
+      }
+      size.learn(positions.length, bytes);
+    }
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * Reads one stream in the order of revisions, forwards or backwards. The stream index locates the
+ * pages of its records, and the pages are fetched together. Every revision is accounted for: a gap
+ * is reported as STORAGE_CORRUPT unless the stream's retention allows members to forget the events.
+ * There may be older records before a gap: those that the member already had when it got the later
+ * ones by snapshot.
+ */
+import type { StreamHead } from '../../../domain/append.ts';
+import { corruption } from '../../corruption.ts';
+import type { KeyValueEntry } from '../../key-value/key-value.ts';
+import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
+import type { KeyRange } from '../keys.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem, RecordStub } from '../../record/removed-records.ts';
+import { decodePlace } from '../values.ts';
+import type { RecordPlace } from '../values.ts';
+import { ChunkSize } from './chunk-size.ts';
+import { currentItems, itemsAt } from '../state-view.ts';
+import type { StateView } from '../state-view.ts';
+
+/** A record of the stream, or what is left of it. */
+type StreamItem = StoredRecord | RecordStub;
+
+/** A stream with events. */
+export interface FoundStream {
+  readonly streamId: string;
+  readonly head: StreamHead;
+}
+
+/**
+ * Locates the record that contains a revision, removed or not. Null if the stream has no such
+ * revision, or if this member has forgotten it.
+ */
+export async function placeOf(
+  view: StateView,
+  stream: FoundStream,
+  revision: number,
+): Promise<{ readonly firstRevision: number; readonly place: RecordPlace } | null> {
+  if (revision > stream.head.lastRevision) return null;
+  const [entry] = await view.keyValue.scan(revisions(stream.head, 0, revision), { limit: 1, reverse: true });
+  if (entry !== undefined) {
+    const { firstRevision } = readStreamIndexKey(entry.key);
+    const place = decodePlace(entry.value);
+    if (revision < firstRevision + place.count) return { firstRevision, place };
+  }
+  await assertForgotten(view, stream, revision);
+  return null;
+}
+
+/**
+ * Reads forwards from the append that contains revision `from`, or from the first one that is left.
+ * Empty if the stream ends before it.
+ */
+export async function* readStreamForwards(
+  view: StateView,
+  stream: FoundStream,
+  from: number,
+): AsyncGenerator<readonly StoredRecord[]> {
+  const { head } = stream;
+  if (from > head.lastRevision) return;
+  const start = from === 0 ? 0 : ((await placeOf(view, stream, from))?.firstRevision ?? from);
+  let next = start;
+  for await (const items of itemChunks(view, head, start, head.lastRevision, false)) {
+    for (const item of items) {
+      if (item.firstRevision < next) throw hole(stream, next);
+      if (item.firstRevision > next) await assertForgotten(view, stream, item.firstRevision - 1);
+      next = item.firstRevision + item.count;
+    }
+    yield items.filter((item) => item instanceof StoredRecord);
+  }
+  if (next <= head.lastRevision) await assertForgotten(view, stream, head.lastRevision);
+}
+
+/**
+ * Reads backwards from the append that contains `from`, or from the stream's last one. Later
+ * appends come first. Ends at the first removed record, or at forgotten events, because everything
+ * before them is removed too.
+ */
+export async function* readStreamBackwards(
+  view: StateView,
+  stream: FoundStream,
+  from: number,
+): AsyncGenerator<readonly StoredRecord[]> {
+  const { head } = stream;
+  const last = Math.min(from, head.lastRevision);
+  let end: number | null = null;
+  for await (const items of itemChunks(view, head, 0, last, true)) {
+    const records: StoredRecord[] = [];
+    for (const item of items) {
+      const itemEnd = item.firstRevision + item.count;
+      if (end !== null && itemEnd > end) throw hole(stream, end);
+      const isBehindGap = itemEnd < (end ?? last + 1);
+      if (isBehindGap) await assertForgotten(view, stream, (end ?? last + 1) - 1);
+      end = item.firstRevision;
+      if (isBehindGap || !(item instanceof StoredRecord)) {
+        yield records;
+        return;
+      }
+      records.push(item);
+    }
+    yield records;
+  }
+  if (end !== 0) await assertForgotten(view, stream, end === null ? last : end - 1);
+}
+
+/** The index keys of the stream's records that begin at first <= revision <= last. */
+function revisions({ streamNumber }: StreamHead, first: number, last: number): KeyRange {
+  return { gte: streamIndexKey(streamNumber, first), lt: streamIndexKey(streamNumber, last + 1) };
+}
+
+/** The records of the stream that begin at first <= revision <= last, in chunks. */
+async function* itemChunks(
+  view: StateView,
+  head: StreamHead,
+  first: number,
+  last: number,
+  reverse: boolean,
+): AsyncGenerator<StreamItem[]> {
+  const size = new ChunkSize();
+  let range = revisions(head, first, last);
+  for (;;) {
+    const limit = size.limit;
+    const entries = await view.keyValue.scan(range, { limit, reverse });
+    let bytes = 0;
+    for await (const items of itemsOf(view, head, entries)) {
+      for (const item of items) bytes += item.bytes.length;
+      yield items;
+    }
+    const final = entries.at(-1);
+    if (final === undefined || entries.length < limit) return;
+    size.learn(entries.length, bytes);
+    range = reverse ? { gte: range.gte, lt: final.key } : { gte: keyAfter(final.key), lt: range.lt };
+  }
+}
+
+/**
+ * The records that index entries point to. Records from small pages come together, each large
+ * record alone. Leaves out records that were forgotten since the entries were read.
+ */
+async function* itemsOf(
+  view: StateView,
+  head: StreamHead,
+  entries: readonly KeyValueEntry[],
+): AsyncGenerator<StreamItem[]> {
+  const places = entries.map(({ key, value }) => ({ key, place: decodePlace(value) }));
+  const positions = [...new Set(places.map(({ place }) => place.pagePosition))];
+  const values = await view.keyValue.getMany(positions.map(pageKey));
+  const pages = new Map(positions.map((position, i) => [position, values[i] ?? null]));
+  const small = new Map<number, ReadonlyMap<number, PageItem>>();
+  let chunk: StreamItem[] = [];
+  for (const { key, place } of places) {
+    const value = pages.get(place.pagePosition) ?? null;
+    const isSmall = value !== null && value.length > 0;
+    let items = small.get(place.pagePosition);
+    if (items === undefined) {
+      if (!isSmall && chunk.length > 0) {
+        yield chunk;
+        chunk = [];
+      }
+      const found = isSmall ? itemsAt(place.pagePosition, value) : await currentItems(view, place.pagePosition, value);
+      items = new Map(found.map((item) => [item.firstPosition, item]));
+      if (isSmall) small.set(place.pagePosition, items);
+    }
+    const item = items.get(place.firstPosition);
+    if (item === undefined || item instanceof RemovedRange || item.streamNumber !== head.streamNumber) {
+      await assertDropped(view, key, place);
+      continue;
+    }
+    chunk.push(item);
+    if (isSmall) continue;
+    yield chunk;
+    chunk = [];
+  }
+  if (chunk.length > 0) yield chunk;
+}
+
+/** Throws STORAGE_CORRUPT if an index entry without a record still exists. */
+async function assertDropped(view: StateView, key: Uint8Array, { firstPosition }: RecordPlace): Promise<void> {
+  const [entry = null] = await view.keyValue.getMany([key]);
+  if (entry === null) return;
+  throw corruption(`record at position ${firstPosition}`, 'the stream index points to it, but it is not there');
+}
+
+/** Throws STORAGE_CORRUPT unless members may have forgotten all revisions up to this one. */
+async function assertForgotten(view: StateView, stream: FoundStream, revision: number): Promise<void> {
+  const [forgottenBelow = 0] = await view.forgottenBelow([stream.streamId]);
+  if (revision >= forgottenBelow) throw hole(stream, revision);
+}
+
+function hole({ streamId }: FoundStream, revision: number): Error {
+  return corruption(`stream ${JSON.stringify(streamId)}`, `its revision ${revision} is missing from the stream index`);
+}

@@ -1,0 +1,100 @@
+/**
+ * The state's own entries: format version, applied state, configuration, and progress of the event
+ * id index. Read once when the state is opened. Refuses newer formats.
+ */
+import { StoreError } from '../../domain/errors.ts';
+import { readU32, writeU32 } from '../record/big-endian.ts';
+import { corruption } from '../corruption.ts';
+import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';
+import { metaKeys } from './keys.ts';
+import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';
+import type { IndexProgress, IndexShape } from './event-id-index/index-shape.ts';
+import { decodeApplied, decodePosition, encodeApplied } from './values.ts';
+import type { AppliedState } from './values.ts';
+
+/**
+ * The version of keys, values, pages, records and groups together. Increased with every change that
+ * older code cannot read.
+ */
+export const STATE_FORMAT = 4;
+/** A state keeps an old format until a write needs a later one, so older versions can open it. */
+export const FORMAT_WITHOUT_EMPTY_RUNS = 2;
+export const FORMAT_WITHOUT_STREAM_RUNS = 3;
+
+export interface StateMeta {
+  readonly format: number;
+  readonly applied: AppliedState;
+  readonly clusterId: Uint8Array | null;
+  readonly confState: Uint8Array | null;
+  /** See `EventState.consistentFrom`. */
+  readonly consistentFrom: number;
+  /** The shape of the event id index and its progress. */
+  readonly eventIds: { readonly shape: IndexShape; readonly progress: IndexProgress };
+}
+
+const NOTHING_APPLIED: AppliedState = {
+  index: 0,
+  term: 0,
+  nextPosition: 0,
+  lastCreatedAt: 0,
+  summedFrom: 0,
+  sum: 0,
+};
+const EVERYTHING = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
+
+/**
+ * Reads the entries; null for an empty store. `place` names the state in errors, for example its
+ * path.
+ */
+export async function readMeta(keyValue: KeyValue, place: string): Promise<StateMeta | null> {
+  const { format: formatKey, applied: appliedKey } = metaKeys;
+  const { clusterId: clusterIdKey, confState: confStateKey, eventIds: eventIdsKey } = metaKeys;
+  const keys = [formatKey, appliedKey, clusterIdKey, confStateKey, eventIdsKey, metaKeys.consistentFrom];
+  const values = await keyValue.getMany(keys);
+  const [format = null, applied = null, clusterId = null, confState = null, eventIds = null, from = null] = values;
+  if (format === null) {
+    const [entry] = await keyValue.scan(EVERYTHING, { limit: 1, keysOnly: true });
+    if (entry !== undefined) throw corruption(place, 'it has entries but no format version');
+    return null;
+  }
+  if (format.length !== 4) throw corruption(place, `its format version has ${format.length} bytes`);
+  const found = readU32(format, 0);
+  if (found > STATE_FORMAT) {
+    const message = `${place} has format ${found}, but this version of graveyar reads only up to ${STATE_FORMAT}: start the newer version that wrote it`;
+    throw new StoreError('STORAGE_FORMAT_TOO_NEW', message, { path: place, found, supported: STATE_FORMAT });
+  }
+  if (found === 0) throw corruption(place, 'its format version is 0');
+  if (applied === null) throw corruption(place, 'its applied state is missing');
+  if (eventIds === null) throw corruption(place, 'the progress of its event id index is missing');
+  const consistentFrom = from === null ? 0 : decodePosition(from);
+  const progress = decodeProgress(eventIds);
+  return { format: found, applied: decodeApplied(applied), clusterId, confState, consistentFrom, eventIds: progress };
+}
+
+/** Turns an empty store into an empty event state, whose event id index has the given shape. */
+export async function writeFirstMeta(keyValue: KeyValue, shape: IndexShape): Promise<StateMeta> {
+  await keyValue.write((batch) => {
+    writeFormat(batch, FORMAT_WITHOUT_EMPTY_RUNS);
+    batch.put(metaKeys.applied, encodeApplied(NOTHING_APPLIED));
+    batch.put(metaKeys.eventIds, encodeProgress(shape, NOTHING_INDEXED));
+  });
+  const eventIds = { shape, progress: NOTHING_INDEXED };
+  return {
+    format: FORMAT_WITHOUT_EMPTY_RUNS,
+    applied: NOTHING_APPLIED,
+    clusterId: null,
+    confState: null,
+    consistentFrom: 0,
+    eventIds,
+  };
+}
+
+/**
+ * Marks a state as one of this format, so that versions that do not know the format refuse it. The
+ * entries of older formats stay valid.
+ */
+export function writeFormat(batch: WriteBatch, format: number): void {
+  const value = new Uint8Array(4);
+  writeU32(value, 0, format);
+  batch.put(metaKeys.format, value);
+}

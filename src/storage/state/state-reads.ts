@@ -1,0 +1,117 @@
+/**
+ * The reads of a store, which its event state implements. The store itself decides what is visible
+ * and who may decide appends.
+ *
+ * Invariant: no read returns anything from a state that is not consistent. While the state is
+ * inconsistent, because a snapshot brings removed records, reads are refused, and those in progress
+ * end.
+ */
+import { notServing } from '../../domain/errors.ts';
+import type { Query } from '../../domain/query/query.ts';
+import type { VisibleFrom } from '../../domain/removal/retention.ts';
+import type { EventReads } from './read/event-reads.ts';
+import type { EventState } from './event-state.ts';
+import type { ReadDirection, StreamDocument, StreamSummary } from '../../ports/store.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
+
+/** A state that can be read. See `EventState` for the contracts. */
+export interface ReadableState {
+  readonly reads: EventReads;
+  readonly isConsistent: boolean;
+  readonly consistentFrom: number;
+}
+
+/** The common part of all stores with an event state. Contracts: `Store` (`store.ts`). */
+export abstract class StateReads<S extends ReadableState = EventState> {
+  protected readonly state: S;
+
+  protected constructor(state: S) {
+    this.state = state;
+  }
+
+  /** Called before every read. Throws if reads are not allowed. */
+  protected assertReadable(): void {
+    // Most stores are readable as long as they are open.
+  }
+
+  /** Called with the error of every failed read. Returns the error for the caller. */
+  protected readFailed(error: unknown): unknown {
+    return error;
+  }
+
+  stream(streamId: string): Promise<StreamSummary | null> {
+    return this.#read(() => this.state.reads.stream(streamId));
+  }
+
+  positionOf(streamId: string, revision: number): Promise<number | null> {
+    return this.#read(() => this.state.reads.positionOf(streamId, revision));
+  }
+
+  readAll(from: number, direction: ReadDirection, streamPrefix?: string): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readAll(from, direction, streamPrefix));
+  }
+
+  readStream(streamId: string, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readStream(streamId, from, direction));
+  }
+
+  readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readQuery(query, from, direction));
+  }
+
+  get removals(): number {
+    return this.state.reads.removals;
+  }
+
+  expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>> {
+    return this.#read(() => this.state.reads.expiries(streamIds));
+  }
+
+  metadata(streamId: string): Promise<StreamDocument | null> {
+    return this.#read(() => this.state.reads.metadata(streamId));
+  }
+
+  positionAtTime(micros: number): Promise<number> {
+    return this.#read(() => this.state.reads.positionAtTime(micros));
+  }
+
+  listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]> {
+    return this.#read(() => this.state.reads.listStreams(prefix, after, limit));
+  }
+
+  async #read<T>(read: () => Promise<T>): Promise<T> {
+    const isCurrent = this.#begin();
+    try {
+      const result = await read();
+      if (isCurrent()) return result;
+    } catch (error) {
+      if (isCurrent()) throw this.readFailed(error);
+    }
+    throw catchingUp();
+  }
+
+  async *#chunks<T>(read: () => AsyncIterable<T>): AsyncGenerator<T> {
+    const isCurrent = this.#begin();
+    try {
+      for await (const chunk of read()) {
+        if (!isCurrent()) break;
+        yield chunk;
+      }
+    } catch (error) {
+      if (isCurrent()) throw this.readFailed(error);
+    }
+    if (!isCurrent()) throw catchingUp();
+  }
+
+  /** Begins a read. The returned function tells whether the state has been consistent since. */
+  #begin(): () => boolean {
+    this.assertReadable();
+    const { isConsistent, consistentFrom } = this.state;
+    if (!isConsistent) throw catchingUp();
+    return () => this.state.consistentFrom === consistentFrom;
+  }
+}
+
+function catchingUp(): Error {
+  return notServing('this member is catching up from a snapshot: ask another member, or try again later');
+}

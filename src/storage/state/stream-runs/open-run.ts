@@ -1,0 +1,158 @@
+/**
+ * The newest entries of the stream index and the newest stream heads, in memory. One buffer holds
+ * them in the layout of the journal (FORMAT.md, "Runs of the stream index"), so an entry needs no
+ * object of its own.
+ *
+ * Invariants: bytes that were added never change. The entries of a stream's index ascend. Must not
+ * know the engine.
+ */
+import { Buffer } from 'node:buffer';
+import { assert } from '../../../lib/assert.ts';
+import { readU16, readU64, writeU16 } from '../../record/big-endian.ts';
+import { corruption } from '../../corruption.ts';
+import type { KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
+import { keyKinds, keyText } from '../keys.ts';
+import type { KeyRange } from '../keys.ts';
+import { INDEX_KEY_BYTES, pack, PLACE_BYTES } from './pack.ts';
+
+const LENGTH_BYTES = 2;
+const HEAD_BYTES = 24;
+
+/** The bytes that the entries take in a run. */
+export function journalBytes(entries: readonly KeyValueEntry[]): number {
+  return entries.reduce((sum, { key, value }) => sum + LENGTH_BYTES + key.length + value.length, 0);
+}
+
+export class OpenRun {
+  readonly #bytes: Buffer;
+  #end = 0;
+  #writes = 0;
+  /** Where the entries of each stream's index begin, by stream number. */
+  readonly #index = new Map<number, number[]>();
+  /** Where the newest head of each stream begins, by its key with one character per byte. */
+  readonly #heads = new Map<string, number>();
+
+  constructor(capacity: number) {
+    this.#bytes = Buffer.allocUnsafeSlow(capacity);
+  }
+
+  /** The number of calls of {@link add}. */
+  get writes(): number {
+    return this.#writes;
+  }
+
+  get streams(): number {
+    return this.#index.size;
+  }
+
+  get freeBytes(): number {
+    return this.#bytes.length - this.#end;
+  }
+
+  /** Encodes entries for the journal and for the next {@link add}. They must fit. */
+  encode(entries: readonly KeyValueEntry[]): Uint8Array {
+    const bytes = this.#bytes;
+    let at = this.#end;
+    for (const { key, value } of entries) {
+      assert(value.length === valueBytes(key[0]), 'an entry of the stream index, or a head');
+      writeU16(bytes, at, key.length);
+      bytes.set(key, at + LENGTH_BYTES);
+      bytes.set(value, at + LENGTH_BYTES + key.length);
+      at += LENGTH_BYTES + key.length + value.length;
+    }
+    return bytes.subarray(this.#end, at);
+  }
+
+  /** Makes the entries of a journal value visible. It must fit. Throws STORAGE_CORRUPT. */
+  add(encoded: Uint8Array): void {
+    const bytes = this.#bytes;
+    if (encoded.buffer !== bytes.buffer) bytes.set(encoded, this.#end);
+    const end = this.#end + encoded.length;
+    for (let at = this.#end; at < end;) {
+      const [keyAt, keyBytes] = [at + LENGTH_BYTES, readU16(bytes, at)];
+      const kind = bytes[keyAt];
+      const next = keyAt + keyBytes + valueBytes(kind);
+      const isOfIndex = kind === keyKinds.streamIndex && keyBytes === INDEX_KEY_BYTES;
+      if (next > end || !(isOfIndex || (kind === keyKinds.streamHead && keyBytes > 0))) {
+        throw corruption('the journal of the stream index', `its write ${this.#writes} is malformed`);
+      }
+      if (isOfIndex) this.#addToIndex(readU64(bytes, keyAt + 1), at);
+      else this.#heads.set(bytes.toString('latin1', keyAt, keyAt + keyBytes), at);
+      at = next;
+    }
+    this.#end = end;
+    this.#writes += 1;
+  }
+
+  /** The value of a head or of an entry of the stream index; undefined if it is not here. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    if (key[0] === keyKinds.streamHead) {
+      const at = this.#heads.get(keyText(key));
+      return at === undefined ? undefined : this.#entry(at).value;
+    }
+    const starts = this.#index.get(readU64(key, 1)) ?? [];
+    const at = starts[this.#countBelow(starts, key)];
+    return at !== undefined && this.#compare(at, key) === 0 ? this.#entry(at).value : undefined;
+  }
+
+  /** The first heads of a range. Looks at all heads. */
+  scanHeads(range: KeyRange, { limit, reverse = false }: ScanOptions): KeyValueEntry[] {
+    const [gte, lt] = [keyText(range.gte), keyText(range.lt)];
+    const names = [...this.#heads.keys()].filter((name) => name >= gte && name < lt).sort();
+    return (reverse ? names.reverse() : names).slice(0, limit).map((name) => this.#entry(this.#heads.get(name) ?? 0));
+  }
+
+  /** The first entries of a range of the stream index. */
+  scanIndex({ gte, lt }: KeyRange, { limit, reverse = false }: ScanOptions): KeyValueEntry[] {
+    const [first, last] = [readU64(gte, 1), lt[0] === keyKinds.streamIndex ? readU64(lt, 1) : Infinity];
+    const streams = first === last ? [first] : [...this.#index.keys()].filter((one) => one >= first && !(one > last));
+    const entries: KeyValueEntry[] = [];
+    for (const streamNumber of streams.sort((a, b) => (reverse ? b - a : a - b))) {
+      const starts = this.#index.get(streamNumber) ?? [];
+      const [from, to] = [this.#countBelow(starts, gte), this.#countBelow(starts, lt)];
+      for (let i = 0; i < to - from; i++) {
+        if (entries.push(this.#entry(starts[reverse ? to - 1 - i : from + i] ?? 0)) === limit) return entries;
+      }
+    }
+    return entries;
+  }
+
+  /** Writes every head, and the entries of each stream in packs of at most `entriesMax`. */
+  merge(batch: WriteBatch, entriesMax: number): void {
+    const entryAt = (at: number): KeyValueEntry => this.#entry(at);
+    const packs = [...this.#index.values()].flatMap((starts) => pack(starts.map(entryAt), entriesMax));
+    for (const { key, value } of [...packs, ...Array.from(this.#heads.values(), entryAt)]) batch.put(key, value);
+  }
+
+  #addToIndex(streamNumber: number, at: number): void {
+    const starts = this.#index.get(streamNumber);
+    if (starts === undefined) this.#index.set(streamNumber, [at]);
+    else starts.push(at);
+  }
+
+  /** How many of a stream's entries have a smaller key. */
+  #countBelow(starts: readonly number[], key: Uint8Array): number {
+    let [low, high] = [0, starts.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#compare(starts[middle] ?? 0, key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #compare(at: number, key: Uint8Array): number {
+    return this.#bytes.compare(key, 0, key.length, at + LENGTH_BYTES, at + LENGTH_BYTES + INDEX_KEY_BYTES);
+  }
+
+  #entry(at: number): KeyValueEntry {
+    const bytes = this.#bytes;
+    const keyAt = at + LENGTH_BYTES;
+    const valueAt = keyAt + readU16(bytes, at);
+    return { key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, valueAt + valueBytes(bytes[keyAt])) };
+  }
+}
+
+function valueBytes(kind: number | undefined): number {
+  return kind === keyKinds.streamIndex ? PLACE_BYTES : HEAD_BYTES;
+}

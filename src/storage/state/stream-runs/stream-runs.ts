@@ -1,0 +1,201 @@
+/**
+ * A key-value store that collects entries of the stream index and stream heads in memory, and
+ * merges them into its engine in runs. A stream then costs the engine two keys for each run instead
+ * of two for each append. Its users see single entries, as in the engine alone.
+ *
+ * Invariants: each write stores its collected entries in one journal entry, atomically with its
+ * other changes. So a crash loses nothing that the engine would have kept. Collected entries become
+ * visible when their write settles, and never before its other changes. Writes run one at a time.
+ * Must not know records or the log. Layout: FORMAT.md, "Runs of the stream index".
+ */
+import { Buffer } from 'node:buffer';
+import { assert } from '../../../lib/assert.ts';
+import { corruption } from '../../corruption.ts';
+import { readMeta, STATE_FORMAT, writeFormat } from '../state-meta.ts';
+import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
+import { mergeEntries } from '../../key-value/merge-entries.ts';
+import { keyKinds, kindRange, positionOfKey, streamJournalKey } from '../keys.ts';
+import type { KeyRange } from '../keys.ts';
+import { journalBytes, OpenRun } from './open-run.ts';
+import { StoredPacks } from './stored-packs.ts';
+
+/** A run is merged before it would exceed `bytes`, or once it has reached another limit. */
+export interface RunLimits {
+  readonly bytes: number;
+  readonly streams: number;
+  readonly writes: number;
+  /** Entries in one pack. */
+  readonly packEntries: number;
+}
+
+/** About 14,000 appends. The other limits bound how long a merge blocks the main thread. */
+const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, packEntries: 32 };
+/** An upper bound on the writes of a stored run, which may have had other limits. */
+const JOURNAL_MAX = 65_536;
+const NOTHING = new Uint8Array(0);
+
+/** A null value deletes the key. */
+type Change = readonly [key: Uint8Array, value: Uint8Array | null];
+
+/**
+ * Narrower than `KeyValue` in three ways. The entries of a stream's index must be put once, in
+ * ascending order. A write must not both put and delete such entries or heads. And a scan finds
+ * them only if its range lies within their kind.
+ */
+export class StreamRuns implements KeyValue {
+  readonly recoveredBytes: number;
+  readonly #engine: KeyValue;
+  readonly #limits: RunLimits;
+  readonly #packs: StoredPacks;
+  #run: OpenRun;
+  /** Resolves when all writes have settled. */
+  #written: Promise<void> = Promise.resolve();
+
+  private constructor(engine: KeyValue, limits: RunLimits, run: OpenRun) {
+    this.recoveredBytes = engine.recoveredBytes;
+    this.#engine = engine;
+    this.#limits = limits;
+    this.#packs = new StoredPacks(engine);
+    this.#run = run;
+  }
+
+  /**
+   * Takes ownership of the engine and reads its journal. Writes nothing. Closes the engine if it
+   * rejects: with STORAGE_CORRUPT, STORAGE_FORMAT_TOO_NEW or STORAGE_IO.
+   *
+   * @param place Names the state in errors, for example its path.
+   */
+  static async open(engine: KeyValue, place: string, limits = LIMITS): Promise<StreamRuns> {
+    try {
+      const journal = await engine.scan(kindRange('streamJournal'), { limit: JOURNAL_MAX });
+      // A newer format may have another journal.
+      if (journal.length > 0) await readMeta(engine, place);
+      const run = new OpenRun(Math.max(limits.bytes, journalBytes(journal)));
+      for (const { key, value } of journal) {
+        if (positionOfKey(key) !== run.writes)
+          throw corruption(place, `write ${run.writes} of its stream index journal is missing`);
+        run.add(value);
+      }
+      return new StreamRuns(engine, limits, run);
+    } catch (error) {
+      await engine.close().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
+    if (!keys.some(isCollected)) return this.#engine.getMany(keys);
+    // Memory first: what leaves it is in the engine by then.
+    const values = keys.map((key) => (isCollected(key) ? this.#run.get(key) : undefined));
+    const missing = (inIndex: boolean): Uint8Array[] =>
+      keys.filter((key, i) => values[i] === undefined && isOfIndex(key) === inIndex);
+    const [places, others] = await Promise.all([
+      this.#packs.getMany(missing(true)),
+      this.#engine.getMany(missing(false)),
+    ]);
+    let [place, other] = [0, 0];
+    return keys.map((key, i) => values[i] ?? (isOfIndex(key) ? places[place++] : others[other++]) ?? null);
+  }
+
+  scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
+    const { gte, lt } = range;
+    const isWithinKind = isCollected(gte) && Buffer.compare(lt, Uint8Array.of((gte[0] ?? 0) + 1)) <= 0;
+    return isWithinKind ? this.#scanBoth(range, options) : this.#engine.scan(range, options);
+  }
+
+  write(fill: (batch: WriteBatch) => void): Promise<void> {
+    const collected: KeyValueEntry[] = [];
+    const changes: Change[] = [];
+    fill({
+      put: (key, value) => (isCollected(key) ? collected.push({ key, value }) : changes.push([key, value])),
+      delete: (key) => changes.push([key, null]),
+    });
+    const deletes = changes.some(([key]) => isCollected(key));
+    assert(!deletes || collected.length === 0, 'a write puts entries of streams, or deletes them');
+    const writing = this.#written.then(() => (deletes ? this.#delete(changes) : this.#put(collected, changes)));
+    this.#written = writing.catch(() => undefined);
+    return writing;
+  }
+
+  async flush(): Promise<void> {
+    await this.#written;
+    await this.#engine.flush();
+  }
+
+  async compact(range: KeyRange): Promise<void> {
+    await this.#written;
+    await this.#engine.compact(range);
+  }
+
+  renew(): Promise<void> {
+    return this.#engine.renew();
+  }
+
+  approximateSize(range: KeyRange): Promise<number> {
+    return this.#engine.approximateSize(range);
+  }
+
+  gauges(): Promise<ReadonlyMap<string, number>> {
+    return this.#engine.gauges();
+  }
+
+  async close(): Promise<void> {
+    await this.#written;
+    await this.#engine.close();
+  }
+
+  async #scanBoth(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
+    const inIndex = isOfIndex(range.gte);
+    const recent = inIndex ? this.#run.scanIndex(range, options) : this.#run.scanHeads(range, options);
+    const entries = mergeEntries(recent, await (inIndex ? this.#packs : this.#engine).scan(range, options), options);
+    return options.keysOnly === true ? entries.map(({ key }) => ({ key, value: NOTHING })) : entries;
+  }
+
+  async #put(collected: readonly KeyValueEntry[], changes: readonly Change[]): Promise<void> {
+    if (collected.length === 0) return this.#engine.write((batch) => replay(batch, changes));
+    const bytes = journalBytes(collected);
+    const { streams, writes, freeBytes } = this.#run;
+    if (bytes > freeBytes || streams >= this.#limits.streams || writes >= this.#limits.writes) await this.#merge(bytes);
+    const run = this.#run;
+    const encoded = run.encode(collected);
+    await this.#engine.write((batch) => {
+      replay(batch, changes);
+      batch.put(streamJournalKey(run.writes), encoded);
+      if (run.writes === 0) writeFormat(batch, STATE_FORMAT);
+    });
+    run.add(encoded);
+  }
+
+  /** Entries are deleted in the engine only, so the run is merged first. */
+  async #delete(changes: readonly Change[]): Promise<void> {
+    if (this.#run.writes > 0) await this.#merge(0);
+    const indexKeys = changes.flatMap(([key]) => (isOfIndex(key) ? [key] : []));
+    const others = changes.filter(([key]) => !isOfIndex(key));
+    await this.#packs.delete(indexKeys, (batch) => replay(batch, others));
+  }
+
+  /** Moves the run into the engine, and begins one with room for at least `bytes`. */
+  async #merge(bytes: number): Promise<void> {
+    const run = this.#run;
+    await this.#engine.write((batch) => {
+      run.merge(batch, this.#limits.packEntries);
+      for (let write = 0; write < run.writes; write++) batch.delete(streamJournalKey(write));
+    });
+    this.#run = new OpenRun(Math.max(this.#limits.bytes, bytes));
+  }
+}
+
+function isOfIndex(key: Uint8Array): boolean {
+  return key[0] === keyKinds.streamIndex;
+}
+
+function isCollected(key: Uint8Array): boolean {
+  return isOfIndex(key) || key[0] === keyKinds.streamHead;
+}
+
+function replay(batch: WriteBatch, changes: readonly Change[]): void {
+  for (const [key, value] of changes) {
+    if (value === null) batch.delete(key);
+    else batch.put(key, value);
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * Writes a group to the event state, page by page. Needs no reads, because everything was decided
+ * before. FORMAT.md documents the keys. The same group makes the same changes on every replica.
+ */
+import type { StreamHead } from '../../domain/append.ts';
+import type { WorkSlices } from '../../lib/flow/work-slices.ts';
+import type { EncodedGroup, ItemGroup } from '../record/group.ts';
+import type { WriteBatch } from '../key-value/key-value.ts';
+import { largeRecordKey, pageKey, streamHeadKey, streamIndexKey, tagKey, typeKey } from './keys.ts';
+import { INLINE_PAGE_BYTES, pagesOf } from '../record/page.ts';
+import type { Page } from '../record/page.ts';
+import { RecordStub, RemovedRange } from '../record/removed-records.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
+import { encodeHead, encodePlace } from './values.ts';
+
+const EMPTY = new Uint8Array(0);
+
+/** The types and tags of an append's events. */
+export interface Words {
+  readonly types: Set<string>;
+  readonly tags: Set<string>;
+}
+
+/** Finding the words of an append with fewer events takes less than a slice. */
+const LARGE_EVENTS = 512;
+const STEP_EVENTS = 32;
+
+/**
+ * Finds the words of large appends ahead of their write, which is synchronous. Null when there are
+ * no large appends.
+ */
+export function findLargeWords(
+  appends: readonly StoredAppend[],
+  slices: WorkSlices,
+): Promise<ReadonlyMap<StoredAppend, Words>> | null {
+  const large = appends.filter(({ count }) => count >= LARGE_EVENTS);
+  return large.length === 0 ? null : findWords(large, slices);
+}
+
+async function findWords(
+  appends: readonly StoredAppend[],
+  slices: WorkSlices,
+): Promise<ReadonlyMap<StoredAppend, Words>> {
+  const found = new Map<StoredAppend, Words>();
+  for (const append of appends) {
+    const words = { types: new Set<string>(), tags: new Set<string>() };
+    for (let from = 0; from < append.count; from += STEP_EVENTS) {
+      addFacts(append, words.types, words.tags, from, Math.min(from + STEP_EVENTS, append.count));
+      if (slices.over) await slices.next();
+    }
+    found.set(append, words);
+  }
+  return found;
+}
+
+/**
+ * Writes everything of the group except its event ids and stream heads. It collects the heads in
+ * `heads` by stream id; the last one wins. `found` has the result of {@link findLargeWords}.
+ */
+export function writeGroup(
+  batch: WriteBatch,
+  group: EncodedGroup | ItemGroup,
+  heads: Map<string, StreamHead>,
+  found: ReadonlyMap<StoredAppend, Words> | null = null,
+): void {
+  for (const page of pagesOf(group)) writePage(batch, page, heads, found);
+}
+
+/** Writes the heads of streams. */
+export function writeHeads(batch: WriteBatch, heads: ReadonlyMap<string, StreamHead>): void {
+  for (const [streamId, head] of heads) batch.put(streamHeadKey(streamId), encodeHead(head));
+}
+
+function writePage(
+  batch: WriteBatch,
+  page: Page,
+  heads: Map<string, StreamHead>,
+  found: ReadonlyMap<StoredAppend, Words> | null,
+): void {
+  const [first] = page.appends;
+  // A stub stays in its page, as when this member had reclaimed the record itself.
+  const isLarge = page.bytes.length > INLINE_PAGE_BYTES && !(first instanceof RecordStub);
+  const large = isLarge ? first : undefined;
+  batch.put(pageKey(page.position), large === undefined ? page.bytes : EMPTY);
+  if (large !== undefined) batch.put(largeRecordKey(page.position), large.bytes);
+  // A large append has a page for itself.
+  const known = large === undefined || found === null ? undefined : found.get(large as StoredAppend);
+  const words = known ?? { types: new Set<string>(), tags: new Set<string>() };
+  for (const append of page.appends) {
+    if (append instanceof RemovedRange) continue;
+    const { streamNumber, firstRevision, firstPosition, count } = append;
+    batch.put(
+      streamIndexKey(streamNumber, firstRevision),
+      encodePlace({ firstPosition, count, pagePosition: page.position }),
+    );
+    if (known === undefined && !(append instanceof RecordStub)) addFacts(append, words.types, words.tags);
+    heads.set(append.streamId, {
+      streamNumber,
+      lastRevision: firstRevision + count - 1,
+      lastPosition: firstPosition + count - 1,
+    });
+  }
+  for (const type of words.types) batch.put(typeKey(type, page.position), EMPTY);
+  for (const tag of words.tags) batch.put(tagKey(tag, page.position), EMPTY);
+}
+
+/** Adds the distinct types and tags of the events from `from` up to, but not including, `to`. */
+export function addFacts(
+  append: StoredAppend,
+  types: Set<string>,
+  tags: Set<string>,
+  from = 0,
+  to = append.count,
+): void {
+  for (let ordinal = from; ordinal < to; ordinal += 1) {
+    if (ordinal > 0 && append.repeatsFacts(ordinal)) continue;
+    const facts = append.facts(ordinal);
+    types.add(facts.type);
+    for (const tag of facts.tags) tags.add(tag);
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Metrics of consumer groups. Only the leader has them.
+ */
+import { Gauge } from 'prom-client';
+import type { GroupStats } from '../../domain/consumer-group.ts';
+import { METRIC_PREFIX } from './metrics-registry.ts';
+import type { MetricsRegistry } from './metrics-registry.ts';
+
+/** The numbers of one consumer group. */
+export interface GroupMeasurement extends GroupStats {
+  readonly name: string;
+  readonly consumers: number;
+}
+
+const GAUGES: Readonly<Record<string, readonly [help: string, value: (group: GroupMeasurement) => number]>> = {
+  consumers: ['Consumers of the consumer group.', ({ consumers }) => consumers],
+  in_flight: ['Events that consumers hold.', ({ inFlight }) => inFlight],
+  delayed: ['Refused events that wait for a retry.', ({ delayed }) => delayed],
+  parked: ['Parked events.', ({ parked }) => parked],
+  redeliveries: ['Redeliveries since the consumer group last started to run.', (group) => group.redeliveries],
+  lag_events: ['Events that the consumer group still has to handle.', ({ lagEvents }) => lagEvents],
+  lag_seconds: ['Age of the oldest event that is not settled.', ({ lagMillis }) => lagMillis / 1000],
+  lag_is_upper_bound: ['1 while not all events of the lag are counted.', (group) => Number(group.lagIsUpperBound)],
+};
+
+/** Registers the metrics. `read` is called once for each scrape. */
+export function createGroupMetrics(
+  { registry }: MetricsRegistry,
+  read: () => Promise<readonly GroupMeasurement[]>,
+): void {
+  let reading: Promise<readonly GroupMeasurement[]> | null = null;
+  // The gauges of a scrape are collected together, and share one reading.
+  const shared = (): Promise<readonly GroupMeasurement[]> =>
+    (reading ??= read().finally(() => {
+      reading = null;
+    }));
+  for (const [name, [help, value]] of Object.entries(GAUGES)) {
+    new Gauge({
+      name: `${METRIC_PREFIX}consumer_group_${name}`,
+      help,
+      labelNames: ['group'],
+      registers: [registry],
+      async collect() {
+        const groups = await shared();
+        this.reset();
+        for (const group of groups) this.set({ group: group.name }, value(group));
+      },
+    });
+  }
+  new Gauge({
+    name: `${METRIC_PREFIX}consumer_group_stalled`,
+    help: '1 for each consumer group that cannot go on, with the reason.',
+    labelNames: ['group', 'reason'],
+    registers: [registry],
+    async collect() {
+      const groups = await shared();
+      this.reset();
+      for (const { name, stall } of groups) if (stall !== null) this.set({ group: name, reason: stall.reason }, 1);
+    },
+  });
+}

@@ -1,0 +1,34 @@
+/**
+ * Metrics of subscriptions: their number, the length of the longest live queue, and how often
+ * consumers fell behind.
+ */
+import { Counter, Gauge } from 'prom-client';
+import { METRIC_PREFIX } from './metrics-registry.ts';
+import type { MetricsRegistry } from './metrics-registry.ts';
+import type { SubscriptionObserver } from '../subscription-observer.ts';
+
+/** Creates the observer and registers its metrics. */
+export function createSubscriptionMetrics({ registry }: MetricsRegistry): SubscriptionObserver {
+  const registers = [registry];
+  const gauge = (name: string, help: string): Gauge => new Gauge({ name: METRIC_PREFIX + name, help, registers });
+  const subscribers = gauge('subscribers', 'Open subscriptions.');
+  const depthAppends = gauge('subscription_queue_appends', 'Appends in the longest live queue.');
+  const depthBytes = gauge('subscription_queue_bytes', 'Bytes in the largest live queue.');
+  const fellBehind = new Counter({
+    name: `${METRIC_PREFIX}subscriptions_fell_behind_total`,
+    help: 'How often a consumer was too slow for live events and fell back to reading from disk.',
+    registers,
+  });
+  return {
+    subscribers: (count) => {
+      subscribers.set(count);
+    },
+    fellBehind: () => {
+      fellBehind.inc();
+    },
+    queueDepth: (appends, bytes) => {
+      depthAppends.set(appends);
+      depthBytes.set(bytes);
+    },
+  };
+}

@@ -1,0 +1,115 @@
+/**
+ * Copies a store record by record, as a snapshot does, and builds the indexes of the target anew.
+ * Must not know the engines.
+ *
+ * Invariants: the source is not changed. The target is completed only when it has every event of a
+ * stopped source, and all of them were read back and compared. A run may end at any moment.
+ */
+import { itemsBehind } from '../../storage/state/repeated-records.ts';
+import { joinGroup } from '../../storage/record/group.ts';
+import { StoredRecord, verifyRecord } from '../../storage/record/record.ts';
+import { batchesOf, endOf } from '../../ports/record-source.ts';
+import type { RecordSink, RecordSource } from '../../ports/record-source.ts';
+import type { PageItem } from '../../storage/record/removed-records.ts';
+import { CopyRefused } from './ports.ts';
+import type { CopyPurpose, CopySource, CopyTarget } from './ports.ts';
+import { recordsOf } from './stored-items.ts';
+import { verifyCopy } from './verify-copy.ts';
+
+/** Below the size at which a CQL database needs several writes for a group. */
+const GROUP_BYTES = 384 * 1024;
+/** A long removed range ends its group: a CQL log finds a page by the start of its group. */
+const GROUP_POSITIONS = 4096;
+
+export interface CopyOptions {
+  /** Leave the target incomplete, so that a later run can add newer events. */
+  readonly partial: boolean;
+  readonly keepsIdentity: boolean;
+  /** The source must have at least this many events. Null: unknown. */
+  readonly events: number | null;
+  readonly signal: AbortSignal;
+  /** Reports how many events a phase has processed, and its total. */
+  readonly onProgress: (phase: 'copied' | 'verified', done: number, total: number) => void;
+  /** A group ends when it has this size. */
+  readonly groupBytes?: number;
+}
+
+/** The result of a run. `--json` prints these names. */
+export interface CopyReport {
+  /** Positions of the target, including those of removed events. */
+  readonly events: number;
+  /** How many of them this run has added. */
+  readonly copied: number;
+  /** Whether servers can start on the target. */
+  readonly complete: boolean;
+}
+
+/**
+ * Begins or continues a copy. Rejects with CopyRefused, with errors of the engines, and with the
+ * signal's reason. The caller closes the source.
+ */
+export async function copyStore(
+  source: CopySource,
+  openTarget: (purpose: CopyPurpose) => Promise<CopyTarget>,
+  options: CopyOptions,
+): Promise<CopyReport> {
+  await checkSource(source, options);
+  const target = await openTarget({ replica: source.replica, kept: options.keepsIdentity ? source.identity : null });
+  try {
+    const { end } = source;
+    const resumedAt = target.state.appliedEnd;
+    if (resumedAt > end) {
+      throw new CopyRefused(
+        `the target has ${resumedAt} events, but the source only ${end}: the source was rolled back`,
+      );
+    }
+    const pair = { source, state: target.state, resumedAt, signal: options.signal };
+    const verify = (from: number, to: number): ReturnType<typeof verifyCopy> =>
+      verifyCopy(pair, from, to, (position) => {
+        options.onProgress('verified', position - from, to - from);
+      });
+    // Do not append to a target whose history differs from the source's.
+    await verifyCopy(pair, Math.max(0, resumedAt - 1), resumedAt, () => undefined);
+    await addMissing(recordsOf(source), target, options);
+    await target.flush();
+    const { hasErasures } = await verify(target.verified, end);
+    // New erasures may cover content that an earlier run has copied.
+    if (hasErasures) await verify(0, target.verified);
+    await target.noteVerified();
+    if (!options.partial) {
+      await source.assertStopped();
+      await target.complete();
+    }
+    return { events: end, copied: end - resumedAt, complete: !options.partial };
+  } finally {
+    await target.close();
+  }
+}
+
+async function checkSource(source: CopySource, { partial, events }: CopyOptions): Promise<void> {
+  if (events !== null && source.end < events) {
+    throw new CopyRefused(`the source has only ${source.end} of ${events} events: let it catch up with its cluster`);
+  }
+  if (partial) return;
+  if (source.mayLag && events === null) {
+    throw new CopyRefused(
+      'the source is one of several members, and the others may have later events: stop all clients, and pass the number of events in "graveyar cluster status" of the leader as --events',
+    );
+  }
+  await source.assertStopped();
+}
+
+async function addMissing(source: RecordSource, sink: RecordSink, options: CopyOptions): Promise<void> {
+  const { signal, onProgress, groupBytes = GROUP_BYTES } = options;
+  const from = sink.tail().nextPosition;
+  const isFull = (last: PageItem, bytes: number): boolean =>
+    bytes >= groupBytes || endOf(last) - sink.tail().nextPosition >= GROUP_POSITIONS;
+  onProgress('copied', 0, source.end - from);
+  for await (const items of batchesOf(source, from, isFull)) {
+    signal.throwIfAborted();
+    for (const item of items) if (item instanceof StoredRecord) verifyRecord(item);
+    const { nextPosition, lastCreatedAt } = sink.tail();
+    await sink.add(itemsBehind(joinGroup(items), nextPosition, lastCreatedAt));
+    onProgress('copied', sink.tail().nextPosition - from, source.end - from);
+  }
+}

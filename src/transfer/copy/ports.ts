@@ -1,0 +1,87 @@
+/**
+ * The two ends of a copy, independent of their engines, and the note that marks a target as
+ * incomplete.
+ */
+import { z } from 'zod';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { corruption } from '../../storage/corruption.ts';
+import type { EventState } from '../../storage/state/event-state.ts';
+import type { KeyValueReader } from '../../storage/key-value/key-value.ts';
+import type { RecordSink } from '../../ports/record-source.ts';
+
+/** A copy must not begin, continue or be completed. The message says why, and what to do. */
+export class CopyRefused extends Error {
+  override readonly name = 'CopyRefused';
+}
+
+/** A store that is only read. */
+export interface CopySource {
+  readonly identity: StoreIdentity;
+  /** Names the replica. Replicas of one store differ in what they have reclaimed. */
+  readonly replica: string;
+  readonly reader: KeyValueReader;
+  /** Number of events when the source was opened. All of them are committed. */
+  readonly end: number;
+  /** Whether other members may have later events. */
+  readonly mayLag: boolean;
+  /** Rejects with CopyRefused if this replica has events beyond `end`, or may get them. */
+  assertStopped(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** A store being written. No server starts on it before {@link CopyTarget.complete}. */
+export interface CopyTarget extends RecordSink {
+  /** Only for reading. */
+  readonly state: EventState;
+  /** The events below this position were verified by an earlier run. */
+  readonly verified: number;
+  /** Durably records that all events are verified. */
+  noteVerified(): Promise<void>;
+  /** Lets servers start, in one atomic step. */
+  complete(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** What a target is opened for. */
+export interface CopyPurpose {
+  /** See `CopySource.replica`. */
+  readonly replica: string;
+  /** The identity of the source, if the target keeps it. Null: the target gets a new one. */
+  readonly kept: StoreIdentity | null;
+}
+
+const NOTE = z.object({ replica: z.string(), keepsIdentity: z.boolean(), verified: z.int().nonnegative() });
+
+/** The note of an incomplete target, as JSON. */
+export function encodeNote({ replica, kept }: CopyPurpose, verified: number): string {
+  return JSON.stringify({ replica, keepsIdentity: kept !== null, verified });
+}
+
+/**
+ * The verified position in the note of a target; `text` is null if it has none. Throws CopyRefused
+ * unless the target is an incomplete copy for this purpose.
+ */
+export function verifiedIn(text: string | null, { replica, kept }: CopyPurpose): number {
+  if (text === null) {
+    throw new CopyRefused(
+      'the target has a store already: a copy into it was completed, or a server has used it; copy into a new directory or keyspace',
+    );
+  }
+  const note = decodeNote(text);
+  if (note.replica !== replica) {
+    throw new CopyRefused(`the target is an incomplete copy of ${note.replica}, but the source is ${replica}`);
+  }
+  if (note.keepsIdentity !== (kept !== null)) {
+    const how = note.keepsIdentity ? 'with' : 'without';
+    throw new CopyRefused(`this copy was begun ${how} --keep-identity, and must be continued ${how} it`);
+  }
+  return note.verified;
+}
+
+function decodeNote(text: string): z.output<typeof NOTE> {
+  try {
+    return NOTE.parse(JSON.parse(text));
+  } catch {
+    throw corruption('note of the incomplete copy', 'it cannot be read');
+  }
+}

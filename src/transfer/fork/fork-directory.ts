@@ -1,0 +1,195 @@
+/**
+ * Turns a copied data directory into an independent cluster, offline. The events stay; everything
+ * that ties the copy to the original cluster is removed. The fork never contacts the original
+ * members, because its configuration does not contain them.
+ *
+ * Invariant: the directory is marked while a fork is in progress, and no member starts on a marked
+ * directory. To finish an interrupted fork, run it again.
+ */
+import { randomUUID } from 'node:crypto';
+import { StoreError } from '../../domain/errors.ts';
+import { assert } from '../../lib/assert.ts';
+import { EntryType } from '../../raft/messages.ts';
+import { corruption } from '../../storage/corruption.ts';
+import { newId } from '../../storage/files/directory/create-directory.ts';
+import { DataDirectory } from '../../storage/files/directory/data-directory.ts';
+import type { Identity } from '../../storage/files/directory/identity.ts';
+import { newMember } from '../../storage/files/directory/identity.ts';
+import { EventState } from '../../storage/state/event-state.ts';
+import type { StateEntry } from '../../storage/state/event-state.ts';
+import { decodeGroup } from '../../storage/record/group.ts';
+import type { KeyValue } from '../../storage/key-value/key-value.ts';
+import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
+import { inspectRaftLog } from '../../storage/log/raft-log/inspect.ts';
+import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
+import { openState } from '../../storage/rocks/open-state.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../cluster/membership/configuration.ts';
+import { newClusterKey } from '../../cluster/membership/cluster-secrets.ts';
+import type { MemberInfo } from '../../cluster/membership/member.ts';
+import { decodeReason } from '../../cluster/quarantine.ts';
+import { recoverLog, singleVoter } from '../../cluster/recover-log.ts';
+
+export interface ForkOptions {
+  /** Name of the only member of the fork. */
+  readonly name: string;
+  /** See `Identity.owner`. */
+  readonly owner: string | null;
+  /** Default: a new one. The lineage is new in any case. */
+  readonly clusterId?: string | undefined;
+}
+
+/** The result of a fork. */
+export interface Fork {
+  readonly clusterId: string;
+  readonly lineage: string;
+  readonly memberId: number;
+  /** Count of events. */
+  readonly events: number;
+}
+
+/** Summary of a data directory, for choosing between several copies. */
+export interface DirectorySummary extends Pick<Identity, 'memberId' | 'clusterId' | 'owner' | 'generation' | 'damage'> {
+  readonly lineage: string | null;
+  /**
+   * Term and index of the last entry of the log: the copy with the highest pair has every
+   * acknowledged event.
+   */
+  readonly term: number;
+  readonly lastIndex: number;
+  /** Count of events that are applied. */
+  readonly events: number;
+  /** False: the member was receiving a snapshot, and the rest of it is missing. */
+  readonly complete: boolean;
+}
+
+/** Approximate size of one batch of applied entries, in bytes. */
+const APPLY_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Turns the directory at `path` into that of a cluster with a single voter, and with a new member
+ * id, cluster id, lineage and owner. All entries of its log become part of the history, even those
+ * not known to be committed, because they may have been acknowledged.
+ *
+ * Rejects with STORAGE_LOCKED when another process has the directory open, IDENTITY_CONFLICT when
+ * it belongs to no cluster, STORAGE_CORRUPT when it is damaged, STORAGE_FORMAT_TOO_NEW or
+ * STORAGE_IO.
+ */
+export async function forkDirectory(path: string, options: ForkOptions): Promise<Fork> {
+  const directory = await DataDirectory.open({ path });
+  try {
+    const { identity } = directory;
+    assertForkable(path, { damage: identity.damage, complete: true });
+    if (identity.clusterId === null) {
+      const advice = 'use the data directory of a cluster member';
+      throw new StoreError('IDENTITY_CONFLICT', `${path} belongs to no cluster: ${advice}`, { path, advice });
+    }
+    const { name, owner, clusterId = randomUUID() } = options;
+    const self = { id: newId(), name, peerAddress: '', clientAddress: '' };
+    const lineage = randomUUID();
+    const events = await rewrite(directory, self, clusterId, lineage);
+    const forked = newMember({ memberId: self.id, clusterId, logId: identity.logId });
+    await directory.replaceIdentity({ ...forked, owner });
+    return { clusterId, lineage, memberId: self.id, events };
+  } finally {
+    await directory.close();
+  }
+}
+
+/** Throws STORAGE_CORRUPT when a directory with this summary lacks events. */
+export function assertForkable(
+  path: string,
+  { damage, complete }: Pick<DirectorySummary, 'damage' | 'complete'>,
+): void {
+  const advice = "fork a copy of another member's data directory";
+  const refuse = (problem: string): StoreError =>
+    new StoreError('STORAGE_CORRUPT', `${path} is ${problem}; ${advice}`, { path, advice });
+  // A directory that was set back may be the newest one that is left, and its data is intact.
+  const kind = damage === null ? null : decodeReason(damage).kind;
+  if (kind === 'damaged' || kind === 'diverged-state') throw refuse(`damaged: ${damage ?? ''}`);
+  if (!complete) throw refuse('incomplete: the copy was made while the member was receiving a snapshot');
+}
+
+/**
+ * Summarises the directory at `path` without changing it. Rejects as {@link forkDirectory} does.
+ */
+export async function summariseDirectory(path: string): Promise<DirectorySummary> {
+  const directory = await DataDirectory.open({ path });
+  try {
+    const { statePath, logPath, identity } = directory;
+    const { memberId, clusterId, owner, generation, damage } = identity;
+    const keyValue = await openState(statePath, { readOnly: true });
+    try {
+      const state = await EventState.open(keyValue, statePath);
+      const applied = { index: state.appliedIndex };
+      const { problems, lastTerm, lastIndex } = await inspectRaftLog(nodeFileSystem, logPath, identity.logId, applied);
+      const [problem] = problems;
+      if (problem !== undefined) throw corruption(logPath, problem);
+      const lineage = state.confState === null ? clusterId : decodeConfiguration(state.confState).lineage;
+      const log = { term: lastTerm, lastIndex };
+      const content = { events: state.appliedEnd, complete: state.consistentFrom <= lastIndex };
+      return { memberId, clusterId, lineage, owner, generation, damage, ...log, ...content };
+    } finally {
+      await keyValue.close();
+    }
+  } finally {
+    await directory.close();
+  }
+}
+
+/**
+ * Applies the whole log and writes a configuration with `self` as the only member. Returns the
+ * number of events.
+ */
+async function rewrite(
+  directory: DataDirectory,
+  self: MemberInfo,
+  clusterId: string,
+  lineage: string,
+): Promise<number> {
+  const { statePath, logPath, identity } = directory;
+  const keyValue: KeyValue = await openState(statePath);
+  try {
+    const state = await EventState.open(keyValue, statePath);
+    const places = {
+      fileSystem: nodeFileSystem,
+      logPath,
+      logId: identity.logId,
+      createLog: false,
+      statePath,
+      clusterId: identity.clusterId,
+      joinCluster: () => Promise.resolve(),
+    };
+    const log = await recoverLog(places, state, self);
+    try {
+      assertForkable(statePath, { damage: null, complete: state.consistentFrom <= log.lastIndex() });
+      // From here on the state differs from that of the original member.
+      await directory.replaceIdentity({ ...identity, forking: true });
+      await applyAll(log, state);
+      const configuration = singleVoter(clusterId, self, lineage, { key: newClusterKey(), invitations: [] });
+      await state.configure(encodeConfiguration(configuration));
+      await state.flush();
+      // Without a log, new members get a snapshot. The log would bring them the configuration
+      // changes, and so the members, of the original cluster.
+      await log.compact(state.appliedIndex, configuration.confState);
+      return state.appliedEnd;
+    } finally {
+      await log.close();
+    }
+  } finally {
+    await keyValue.close();
+  }
+}
+
+/** Configuration changes only advance the applied index: the fork gets its own configuration. */
+async function applyAll(log: RaftLogStore, state: EventState): Promise<void> {
+  while (state.appliedIndex < log.lastIndex()) {
+    const entries = log.entries(state.appliedIndex + 1, log.lastIndex() + 1, APPLY_BYTES);
+    assert(typeof entries !== 'string', () => `the log lacks entry ${state.appliedIndex + 1}`);
+    await state.apply(
+      entries.map(({ index, term, type, data }): StateEntry => {
+        const hasGroup = type === EntryType.Normal && data.length > 0;
+        return { index, term, group: hasGroup ? decodeGroup(data) : null };
+      }),
+    );
+  }
+}

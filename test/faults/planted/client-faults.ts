@@ -1,0 +1,33 @@
+/**
+ * Faults in how the SDK matches answers with appends, caught by random runs against a model of the
+ * server.
+ */
+import type { PlantedFault } from '../fault.ts';
+
+export const CLIENT_FAULTS: readonly PlantedFault[] = [
+  {
+    name: 'answers-taken-in-order',
+    mistake: 'an answer of a shared call settles the oldest append, not the one with its correlation id',
+    find: 'const append = this.#appends.sent(correlationId);',
+    replace: 'const append = this.#appends.oldest;',
+    caughtBy: { scenario: 'appends that share a call are independent' },
+  },
+  {
+    name: 'unknown-outcome-retried-last',
+    mistake: 'after a reconnection, a session sends the append with the unknown outcome behind the later ones',
+    find: 'if (error instanceof UnavailableError) {',
+    replace: `if (error instanceof UnavailableError) {
+        this.#queue.remove(pending);
+        this.#queue.add({ ...pending, correlationId: this.#queue.nextId });`,
+    caughtBy: { scenario: 'a session keeps its order over broken calls' },
+  },
+  {
+    name: 'failure-shared-with-neighbours',
+    mistake: 'a rejected append ends the call that it shares with others',
+    find: 'append.reject(serviceError(code, message, status));',
+    replace: `const error = serviceError(code, message, status);
+      append.reject(error);
+      this.#ended(error);`,
+    caughtBy: { scenario: 'appends that share a call are independent' },
+  },
+];

@@ -1,0 +1,80 @@
+/**
+ * Faults in the engine over a CQL database.
+ */
+import type { PlantedFault } from '../fault.ts';
+
+const LOG = { scenario: 'leaders share the log of a CQL database' } as const;
+const STORE = { scenario: 'nodes share a CQL database' } as const;
+
+export const CQL_FAULTS: readonly PlantedFault[] = [
+  {
+    name: 'cql-unheard-commit-lost',
+    mistake: 'a commit whose answer was lost counts as a lost race, although the group is in the log',
+    find: ': await this.#has(bucket, begin, group.id, signal);',
+    replace: ': false;',
+    caughtBy: LOG,
+  },
+  {
+    name: 'cql-any-group-ours',
+    mistake: 'a group at the expected position counts as ours, whoever wrote it',
+    find: 'return row.group === id;',
+    replace: 'return row.group !== "";',
+    caughtBy: LOG,
+  },
+  {
+    name: 'cql-mark-set-back',
+    mistake: 'a new leader writes back the mark that it read before the earlier epoch ended',
+    find: 'const change = isFull ? { epoch, start: next, next, mark } : { epoch, next };',
+    replace: 'const change = isFull ? { epoch, start: next, next, mark } : { epoch, next, mark };',
+    caughtBy: LOG,
+  },
+  {
+    name: 'cql-indexes-missing',
+    mistake: 'a new leader does not write the indexes that the earlier one did not get to',
+    find: '{ pages, table: tables.log, ask }, state.appliedEnd, log.next)',
+    replace: '{ pages, table: tables.log, ask }, log.next, log.next)',
+    caughtBy: STORE,
+  },
+  {
+    name: 'cql-wall-clock-stamps',
+    mistake: 'the stamps of index writes come from a clock, even one that all nodes share',
+    find: 'ordered.slice(at, at + SLICE_ROWS), stamp)',
+    replace: 'ordered.slice(at, at + SLICE_ROWS), Number(process.hrtime.bigint() / 1000n))',
+    caughtBy: STORE,
+  },
+  {
+    name: 'cql-commit-without-condition',
+    mistake: 'a group is written without a condition',
+    find: 'const condition = isFull ? null : { epoch, next: begin };',
+    replace: 'const condition = isFull ? null : {};',
+    caughtBy: STORE,
+  },
+  {
+    name: 'cql-epoch-only',
+    mistake: 'the condition of a commit has the epoch, but not the end of the log',
+    find: 'const condition = isFull ? null : { epoch, next: begin };',
+    replace: 'const condition = isFull ? null : { epoch };',
+    caughtBy: STORE,
+  },
+  {
+    name: 'cql-deletes-unfenced',
+    mistake: 'rows are deleted before a mark that no longer needs them is saved',
+    find: 'if (value === null) this.#deletes.push({ place: placeOf(key), stamp });',
+    replace: 'if (value === null) void this.#delete([{ place: placeOf(key), stamp }]);',
+    caughtBy: STORE,
+  },
+  {
+    name: 'cql-driver-retries',
+    mistake: 'the driver repeats a failed statement, and reports only how the last attempt ended',
+    find: 'const attempt = ask();',
+    replace: 'const attempt = ask().catch(() => ask());',
+    caughtBy: STORE,
+  },
+  {
+    name: 'cql-full-bucket-unsettled',
+    mistake: 'a new leader finds the end of the log with a plain read, which completes no write',
+    find: '(bucket: number) => table.settledTail(bucket)',
+    replace: '(bucket: number) => table.tail(bucket)',
+    caughtBy: LOG,
+  },
+];

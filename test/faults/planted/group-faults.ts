@@ -1,0 +1,56 @@
+/**
+ * Faults in how consumer groups deliver events, caught by random runs of a dispatcher, or by
+ * simulations of whole nodes.
+ */
+import type { PlantedFault } from '../fault.ts';
+
+const LIVES = { scenario: 'consumer groups keep their promises' } as const;
+
+export const GROUP_FAULTS: readonly PlantedFault[] = [
+  {
+    name: 'held-event-not-in-checkpoint',
+    mistake: 'a checkpoint covers events that consumers hold, so a crash loses them',
+    find: "else if (state !== 'parking') open.push({ place, attempts, delayMillis });",
+    replace: "else if (state !== 'parking' && state !== 'sent') open.push({ place, attempts, delayMillis });",
+    caughtBy: LIVES,
+  },
+  {
+    name: 'event-overtakes-retry',
+    mistake: 'while an event waits for its retry, the next one of its stream is delivered',
+    find: "entry.state = 'delayed';",
+    replace: `entry.state = 'delayed';
+    this.#queue.remove(entry);`,
+    caughtBy: LIVES,
+  },
+  {
+    name: 'stream-moves-with-event-in-flight',
+    mistake: 'a new consumer gets the next event of a stream while the old consumer still holds one',
+    find: `lane.isQueued = false;
+      this.#enqueue(lane);`,
+    replace: `lane.isQueued = false;
+      if (lane.entries[0]?.state === 'sent') lane.entries.shift();
+      this.#enqueue(lane);`,
+    caughtBy: LIVES,
+  },
+  {
+    name: 'postponed-events-skipped',
+    mistake: 'a stream counts as caught up although more of its events were postponed meanwhile',
+    find: 'postponed.last = place;',
+    replace: 'void place;',
+    caughtBy: LIVES,
+  },
+  {
+    name: 'in-flight-limit-ignored',
+    mistake: 'a consumer gets all events that it asks for, beyond the limit of the consumer group',
+    find: 'if (credits === 0 || room <= 0 || held.size >= this.#settings.inFlightMax) return null;',
+    replace: 'if (credits === 0 || room <= 0) return null;',
+    caughtBy: LIVES,
+  },
+  {
+    name: 'checkpoint-before-restore',
+    mistake: 'a new leader writes checkpoints before it knows the open events of the last one',
+    find: 'await runner.#feed.restore(journal.checkpoint, journal.createdAt);',
+    replace: 'void runner.#feed.restore({ ...journal.checkpoint, open: [] }, 0);',
+    caughtBy: { seeds: 60, nodes: 'whole' },
+  },
+];

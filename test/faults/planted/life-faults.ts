@@ -1,0 +1,37 @@
+/**
+ * Faults in how events are removed and erased, caught by simulations of whole nodes.
+ */
+import type { PlantedFault } from '../fault.ts';
+
+const whole = (seeds: number): PlantedFault['caughtBy'] => ({ seeds, nodes: 'whole' });
+
+export const LIFE_FAULTS: readonly PlantedFault[] = [
+  {
+    name: 'served-while-snapshot-arrives',
+    mistake: 'a member serves and reclaims while a snapshot brings records without what explains the gaps',
+    find: 'this.#consistentFrom = Math.max(this.#consistentFrom, consistentFrom);',
+    replace: 'this.#consistentFrom = Math.max(this.#consistentFrom, Math.min(consistentFrom, 0));',
+    caughtBy: whole(100),
+  },
+  {
+    name: 'gap-taken-for-damage',
+    mistake: 'a stream may lack only its oldest events, so a member that was behind is quarantined',
+    find: 'if (revision >= forgottenBelow) throw hole(stream, revision);',
+    replace: 'if (revision >= forgottenBelow || revision > 0) throw hole(stream, revision);',
+    caughtBy: whole(100),
+  },
+  {
+    name: 'truncated-events-forgotten',
+    mistake: 'reclaiming leaves no trace of truncated events, although the stream still exists',
+    find: "if (lastRevision >= forgottenBelow) return 'ids';",
+    replace: "if (lastRevision >= Math.max(forgottenBelow, retention.removedBelow)) return 'ids';",
+    caughtBy: whole(100),
+  },
+  {
+    name: 'erased-content-left-in-log',
+    mistake: 'an erasure counts as carried out while the log still has the content',
+    find: 'await forgetLog(signal);',
+    replace: 'void forgetLog;',
+    caughtBy: whole(50),
+  },
+];

@@ -1,0 +1,157 @@
+/**
+ * Concurrent clients of simulated nodes. Each sends an append again under the same ids while its
+ * outcome is unknown, at any member. Members may return only errors after which a client can
+ * continue.
+ */
+import { RecordingClient } from '../../../support/client/recording-client.ts';
+import type { HistoryRecorder, StoreAccess } from '../../../support/client/recording-client.ts';
+import { Workload } from '../../../support/client/workload.ts';
+import type { AppendIntent, ReadIntent } from '../../../support/client/workload.ts';
+import type { Answer, HistoryLine } from '../../../support/history/history.ts';
+import type { SeededRandom } from '../../../support/seeded-random.ts';
+import { Violation } from '../../virtual/violation.ts';
+import { callMember, machineAfter } from './client-call.ts';
+import type { WholeMachine } from '../machine.ts';
+import { appendAt, appendOf, readAt } from './pipeline-calls.ts';
+import type { WholeWorld } from '../world.ts';
+
+const CALL_TIMEOUT_MICROS = 600_000;
+const ATTEMPTS = 4;
+/** Clients have network numbers from here on, machines lower ones. */
+const FIRST_CLIENT = 1000;
+
+export class WholeClients implements HistoryRecorder {
+  readonly lines: HistoryLine[] = [];
+  readonly #world: WholeWorld;
+  readonly #random: SeededRandom;
+  readonly #workload: Workload;
+  #names = 0;
+  #busy = 0;
+  #stopped = false;
+  #acknowledged = 0;
+
+  constructor(world: WholeWorld, random: SeededRandom) {
+    this.#world = world;
+    this.#random = random;
+    this.#workload = new Workload(random.fork('workload'), world.profile.streams);
+  }
+
+  /** Number of operations that have not ended. */
+  get busy(): number {
+    return this.#busy;
+  }
+
+  get acknowledged(): number {
+    return this.#acknowledged;
+  }
+
+  start(): void {
+    const { restMicros, clients } = this.#world.profile;
+    for (let i = 0; i < clients; i++) {
+      const client = new RecordingClient(this.#access(FIRST_CLIENT + i), this.#workload, this);
+      client
+        .run(
+          () => this.#rest(1, 2 * restMicros),
+          () => this.#stopped,
+        )
+        .catch((error: unknown) => {
+          this.#world.violated(error);
+        });
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Appends an event without conditions. Resolves with whether it was acknowledged. */
+  async probe(): Promise<boolean> {
+    const client = new RecordingClient(this.#access(FIRST_CLIENT - 1), this.#workload, this);
+    return (await client.perform(this.#workload.plain())).result === 'ok';
+  }
+
+  now(): number {
+    return this.#world.scheduler.now;
+  }
+
+  newClient(): number {
+    return ++this.#names;
+  }
+
+  add(line: HistoryLine): void {
+    const { trace } = this.#world;
+    this.lines.push(line);
+    if (line.op !== 'read' && line.result === 'ok') this.#acknowledged++;
+    trace.note(`${line.op} ${line.result ?? 'unknown'}`, Number(line.client), line.call, this.lines.length);
+    if (trace.verbose) trace.line(`client ${JSON.stringify(line)}`);
+  }
+
+  #access(client: number): StoreAccess {
+    const counted = async (operation: Promise<Answer | null>): Promise<Answer | null> => {
+      this.#busy++;
+      const answer = await operation;
+      this.#busy--;
+      return answer;
+    };
+    return {
+      append: (intent) => counted(this.#append(client, intent)),
+      read: (intent) => counted(this.#read(client, intent)),
+    };
+  }
+
+  async #append(client: number, intent: AppendIntent): Promise<Answer | null> {
+    const append = appendOf(intent, this.#world.profile.dataBytesMax);
+    let machine = this.#choose();
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const ask = (target: WholeMachine): Promise<Answer> =>
+        callMember(this.#world, client, target, CALL_TIMEOUT_MICROS, (pipeline, signal) =>
+          appendAt(pipeline, append, intent, signal),
+        );
+      const asking = [ask(machine)];
+      // Some requests are sent twice at the same time, as a retrying proxy would do.
+      if (this.#random.chance(0.15)) asking.push(ask(this.#random.chance(0.7) ? machine : this.#choose()));
+      const ends = asking.map((one) =>
+        one.then(
+          (answer) => ({ answer }),
+          (error: unknown) => ({ error }),
+        ),
+      );
+      for (const end of [await Promise.race(ends), ...(await Promise.all(ends))]) {
+        if ('answer' in end) return end.answer;
+        machine = machineAfter(this.#world, end.error, machine) ?? this.#choose();
+      }
+      await this.#rest(1_000, 100_000);
+    }
+    return null;
+  }
+
+  async #read(client: number, intent: ReadIntent): Promise<Answer | null> {
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const machine = this.#choose();
+      try {
+        const { dataBytesMax } = this.#world.profile;
+        return await callMember(this.#world, client, machine, 2 * CALL_TIMEOUT_MICROS, (pipeline, signal) =>
+          readAt(pipeline, intent, dataBytesMax, signal),
+        );
+      } catch (error) {
+        machineAfter(this.#world, error, machine);
+        await this.#rest(1_000, 100_000);
+      }
+    }
+    return null;
+  }
+
+  #choose(): WholeMachine {
+    const machines = [...this.#world.machines.values()];
+    const leaders = machines.filter((machine) => machine.leads);
+    const chosen = this.#random.pick(this.#random.chance(0.5) && leaders.length > 0 ? leaders : machines);
+    if (chosen === undefined) throw new Violation('machines', 'there are none');
+    return chosen;
+  }
+
+  #rest(low: number, high: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#world.scheduler.after(this.#random.between(low, high), resolve);
+    });
+  }
+}

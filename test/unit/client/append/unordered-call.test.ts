@@ -1,0 +1,70 @@
+// Appends that share a call which ends early.
+import { EventEmitter } from 'node:events';
+import type { ClientDuplexStream } from '@grpc/grpc-js';
+import { expect, it } from 'vitest';
+import { UnorderedCall } from '../../../../src/client/append/unordered-call.ts';
+import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
+import { encodeAnswers } from '../../../../src/wire/append-lists.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+import { resultAt } from '../../../support/pipeline/scripted-pipeline.ts';
+
+const nothing = (): void => undefined;
+
+interface Started {
+  readonly clock: ManualClock;
+  readonly shared: UnorderedCall;
+  /** The answer to the append that was made as number `id`, from 1. */
+  readonly answer: (id: number) => void;
+  /** The server ends the call with this status. */
+  readonly end: (code: number) => void;
+}
+
+function start(): Started {
+  const clock = new ManualClock();
+  const call = Object.assign(new EventEmitter(), { write: nothing, end: nothing, cancel: nothing });
+  return {
+    clock,
+    shared: new UnorderedCall(call as unknown as ClientDuplexStream<Buffer, Buffer>, clock),
+    answer: (correlationId) => {
+      const result = { $case: 'success', success: resultAt(0) } as const;
+      call.emit('data', encodeAnswers([{ correlationId, result }]));
+    },
+    end: (code) => {
+      call.emit('error', Object.assign(new Error(`status ${code}`), { code, details: '' }));
+    },
+  };
+}
+
+it.each([
+  ['before any answer applies to its appends', false, 8],
+  ['after an answer does not mean that the others were refused', true, 14],
+])('a status %s', async (_name, isAnswered, code) => {
+  const { shared, answer, end } = start();
+  const appends = [1, 2].map(() => shared.append(new Uint8Array(8), 60_000, undefined));
+  const outcomes = Promise.allSettled(appends);
+  await yieldToEventLoop();
+  if (isAnswered) answer(1);
+  end(8);
+  const [first, second] = await outcomes;
+  expect(first?.status).toBe(isAnswered ? 'fulfilled' : 'rejected');
+  expect(second).toMatchObject({ reason: { code } });
+});
+
+it('gets no further appends once an abort finds that the server was silent for 10 s', async () => {
+  const { clock, shared, answer } = start();
+  const callers = [1, 2, 3, 4].map(() => new AbortController());
+  const appends = callers.map(({ signal }) => shared.append(new Uint8Array(8), 60_000, signal));
+  const outcomes = Promise.allSettled(appends);
+  await yieldToEventLoop();
+  clock.advance(1);
+  answer(1);
+  clock.advance(9_999);
+  callers[1]?.abort();
+  expect(shared.isOpen).toBe(true);
+  clock.advance(1);
+  callers[2]?.abort();
+  expect(shared.isOpen).toBe(false);
+  // The call goes on for the others.
+  answer(4);
+  expect((await outcomes).map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected', 'fulfilled']);
+});

@@ -1,0 +1,62 @@
+// Which member a client calls next. No connection is opened.
+import { describe, expect, it } from 'vitest';
+import { Endpoints } from '../../../../src/client/connection/endpoints.ts';
+import { NotLeaderError, UnavailableError } from '../../../../src/client/errors.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+
+function endpointsOf(...addresses: string[]): Endpoints {
+  const clock = new ManualClock();
+  return new Endpoints(addresses, { tls: null, clock, connectMillis: Infinity, discover: true, useProxy: false });
+}
+
+/** The address of the next append after the current one failed. */
+function afterFailure(endpoints: Endpoints, error: Error = new UnavailableError('UNAVAILABLE', 'gone')): string {
+  endpoints.failed(endpoints.next('append'), error);
+  return endpoints.next('append').address;
+}
+
+describe('a discovered member', () => {
+  it.each([
+    ['db.example:4000', ['[::]:4000']],
+    ['db.example:4000', ['0.0.0.0:4000', '127.0.0.1:4000', 'localhost:4000']],
+    // A tunnel to a server that listens on its own machine only.
+    ['127.0.0.1:5000', ['127.0.0.1:4000']],
+  ])('is not used when its address leads to another machine than for %s', (configured, reported) => {
+    const endpoints = endpointsOf(configured);
+    endpoints.learn(reported, endpoints.next('read'));
+    expect(afterFailure(endpoints)).toBe(configured);
+  });
+
+  it.each([
+    ['db-1.example:4000', 'db-2.example:4000'],
+    ['127.0.0.1:4000', '127.0.0.1:4010'],
+  ])('is used after %s failed', (configured, other) => {
+    const endpoints = endpointsOf(configured);
+    endpoints.learn([configured, other], endpoints.next('read'));
+    expect(afterFailure(endpoints)).toBe(other);
+  });
+});
+
+describe('a redirect', () => {
+  const to = (endpoint: string): Error => new NotLeaderError('not the leader', { leaderId: '1', endpoint });
+
+  it('to a local address of another machine is not followed; a member must forward the append', () => {
+    const endpoints = endpointsOf('db.example:4000');
+    expect(endpoints.requiresLeader).toBe(true);
+    expect(afterFailure(endpoints, to('[::]:4000'))).toBe('db.example:4000');
+    expect(endpoints.requiresLeader).toBe(false);
+  });
+
+  it('leaves the configured address to try, if the leader cannot be reached', () => {
+    const endpoints = endpointsOf('db-1.example:4000');
+    expect(endpoints.isOnly(endpoints.next('append'))).toBe(true);
+    expect(afterFailure(endpoints, to('db-2.example:4000'))).toBe('db-2.example:4000');
+    expect(endpoints.isOnly(endpoints.next('append'))).toBe(false);
+    expect(afterFailure(endpoints)).toBe('db-1.example:4000');
+  });
+
+  it('is followed on the same machine, and to another one', () => {
+    expect(afterFailure(endpointsOf('127.0.0.1:4000'), to('127.0.0.1:4010'))).toBe('127.0.0.1:4010');
+    expect(afterFailure(endpointsOf('127.0.0.1:4000'), to('db.example:4000'))).toBe('db.example:4000');
+  });
+});

@@ -1,0 +1,57 @@
+// The values of the compatible protocol: ids, positions, times, stream names and versions.
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { describeVersion } from '../../../../src/domain/expected-version.ts';
+import { readExpectedVersion, versionNumber } from '../../../../src/grpc/kurrent/values/expected-version.ts';
+import { readPosition, wirePosition } from '../../../../src/grpc/kurrent/values/position.ts';
+import { readStreamName, writeStreamName } from '../../../../src/grpc/kurrent/values/stream-name.ts';
+import { ticks } from '../../../../src/grpc/kurrent/values/ticks.ts';
+import { readUuid, writeUuid } from '../../../../src/grpc/kurrent/values/uuid.ts';
+import { anyText } from '../../../support/texts.ts';
+
+describe('values of the compatible protocol', () => {
+  it('accept ids without hyphens', () => {
+    const id = '01234567-89ab-cdef-0123-456789abcdef';
+    expect(readUuid(writeUuid(id.replaceAll('-', ''), false), 'id')).toBe(id);
+  });
+
+  it('keep ids in both forms', () => {
+    fc.assert(
+      fc.property(fc.uuid(), fc.boolean(), (id, structured) => {
+        expect(readUuid(writeUuid(id, structured), 'id')).toBe(id);
+      }),
+    );
+    const least = { mostSignificantBits: -1n, leastSignificantBits: 0n };
+    expect(writeUuid('ffffffff-ffff-ffff-0000-000000000000', true)).toEqual({
+      value: { $case: 'structured', structured: least },
+    });
+    expect(() => readUuid(undefined, 'id')).toThrow('id: must be set');
+  });
+
+  it('number positions from 1, so that 0 is before the first event', () => {
+    expect(wirePosition(0)).toEqual({ commitPosition: 1n, preparePosition: 1n });
+    expect(readPosition({ commitPosition: 0n, preparePosition: 0n })).toBe(-1);
+    const position = fc.maxSafeNat();
+    fc.assert(fc.property(position, (own) => readPosition(wirePosition(own)) === own));
+  });
+
+  it('count time in ticks of 100 ns', () => {
+    expect([ticks(0), ticks(1), ticks(1_700_000_000_123_456)]).toEqual(['0', '10', '17000000001234560']);
+  });
+
+  it('keep stream names, which are UTF-8', () => {
+    fc.assert(fc.property(anyText, (name) => readStreamName(writeStreamName(name)) === name));
+    expect(() => readStreamName({ streamName: Buffer.from([0xff]) })).toThrow('UTF-8');
+    expect(() => readStreamName(undefined)).toThrow('must be set');
+  });
+
+  it('have a number for each expected version', () => {
+    const numbers = (['noStream', 'any', 'streamExists'] as const).map(($case) =>
+      versionNumber(describeVersion(readExpectedVersion({ $case }))),
+    );
+    expect(numbers).toEqual([-1, -2, -4]);
+    const revision = readExpectedVersion({ $case: 'revision', revision: 7n });
+    expect(versionNumber(describeVersion(revision))).toBe(7);
+    expect(() => readExpectedVersion(undefined)).toThrow('no field set');
+  });
+});

@@ -1,0 +1,148 @@
+// The stream `$audit` and the lines about appends and reads: nothing twice, and bounded.
+import { expect, it, onTestFinished } from 'vitest';
+import { StoreError } from '../../../../src/domain/errors.ts';
+import type { RecordedEvent } from '../../../../src/domain/event.ts';
+import { readMetadataRules } from '../../../../src/domain/removal/stream-metadata.ts';
+import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
+import type { CallerPipeline } from '../../../../src/pipeline/event-pipeline.ts';
+import { AUDIT_STREAM, AuditTrail, DIFFERENT_MAX, PART_BYTES } from '../../../../src/security/audit/audit-trail.ts';
+import type { AuditStreamOptions } from '../../../../src/security/audit/audit-trail.ts';
+import { MemoryStore } from '../../../support/store/memory-store.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import type { LogFields } from '../../../../src/telemetry/logger.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+
+const { signal } = new AbortController();
+const DAY_MILLIS = 24 * 3600 * 1000;
+/** For busy machines. */
+const PATIENCE = { timeout: 20_000 };
+
+type Wrap = (pipeline: CallerPipeline) => Pick<CallerPipeline, 'append' | 'metadata'>;
+
+async function scene(stream: Partial<AuditStreamOptions> | null, wrap: Wrap = (pipeline) => pipeline) {
+  const store = await MemoryStore.open();
+  const pipeline = createPipeline(store);
+  const clock = new ManualClock();
+  const lines: LogFields[] = [];
+  const logger = { ...silentLogger, info: (_: string, fields: LogFields = {}) => void lines.push(fields) };
+  const events: RecordedEvent[] = [];
+  const follower = pipeline.follow(AUDIT_STREAM, (event) => void events.push(event));
+  const options =
+    stream === null ? null : { retentionMillis: 90 * DAY_MILLIS, leads: () => true, send: null, ...stream };
+  const trail = new AuditTrail({ pipeline: wrap(pipeline), clock, logger, stream: options });
+  onTestFinished(async () => {
+    trail.stop();
+    follower.stop();
+    await pipeline.stop();
+  });
+  const stored = (): unknown[] => events.map(({ data }) => JSON.parse(new TextDecoder().decode(data)) as unknown);
+  return { trail, clock, lines, stored, pipeline };
+}
+
+it('makes one event of equal entries, and keeps it for the retention', async () => {
+  const { trail, clock, lines, stored, pipeline } = await scene({});
+  for (const user of ['ann', 'bob', 'ann']) trail.record({ user }, true);
+  clock.advance(1_000);
+  await expect.poll(stored, PATIENCE).toEqual([
+    { user: 'ann', count: 2 },
+    { user: 'bob', count: 1 },
+  ]);
+  expect(lines).toEqual([]);
+  const metadata = await pipeline.metadata(AUDIT_STREAM, { kind: 'local' }, signal);
+  expect(readMetadataRules(metadata?.data ?? new Uint8Array(0)).maxAgeSeconds).toBe((90 * DAY_MILLIS) / 1000);
+});
+
+it('stores nothing twice when the outcome of an append was unknown', async () => {
+  let failures = 0;
+  const { trail, clock, stored } = await scene({}, (pipeline) => ({
+    metadata: (...args) => pipeline.metadata(...args),
+    append: async (append, own) => {
+      const result = await pipeline.append(append, own);
+      if (append.streams[0]?.streamId !== AUDIT_STREAM || ++failures > 2) return result;
+      throw new StoreError('OUTCOME_UNKNOWN', 'unknown', { reason: 'unknown' });
+    },
+  }));
+  trail.record({ user: 'ann' }, true);
+  await expect
+    .poll(() => {
+      clock.advance(1_000);
+      return failures;
+    }, PATIENCE)
+    .toBe(3);
+  trail.record({ user: 'bob' }, true);
+  await expect
+    .poll(() => {
+      clock.advance(1_000);
+      return stored();
+    }, PATIENCE)
+    .toEqual([
+      { user: 'ann', count: 1 },
+      { user: 'bob', count: 1 },
+    ]);
+});
+
+it('sends the entries of a follower to the leader in parts, and stores none twice if an answer is lost', async () => {
+  const leader = await scene({});
+  const sizes: number[] = [];
+  const { trail, clock } = await scene({
+    leads: () => false,
+    send: async (entries) => {
+      await leader.trail.append(entries);
+      sizes.push(entries.reduce((bytes, { id, json }) => bytes + id.length + json.length, 0));
+      if (sizes.length === 2) throw new Error('the connection broke');
+    },
+  });
+  const entries = Array.from({ length: 300 }, (_, index) => ({ target: String(index).padEnd(500) }));
+  for (const entry of entries) trail.record(entry, true);
+  await expect
+    .poll(() => {
+      clock.advance(1_000);
+      return leader.stored();
+    }, PATIENCE)
+    .toEqual(entries.map((entry) => ({ ...entry, count: 1 })));
+  expect(sizes.length).toBeGreaterThan(3);
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(PART_BYTES);
+});
+
+it('stores nothing on a follower that cannot send to the leader', async () => {
+  const asked: string[] = [];
+  const { trail, clock, lines } = await scene({ leads: () => false }, (pipeline) => ({
+    metadata: (...args) => pipeline.metadata(...args),
+    append: (append, own) => {
+      asked.push('append');
+      return pipeline.append(append, own);
+    },
+  }));
+  trail.record({ user: 'ann' }, true);
+  trail.record({ user: 'bob' }, false);
+  clock.advance(1_000);
+  await expect.poll(() => lines, PATIENCE).toEqual([{ user: 'bob', count: 1 }]);
+  expect(asked).toEqual([]);
+});
+
+it('counts what is too much for one second, and still has room for refusals', async () => {
+  const { trail, clock, stored } = await scene({});
+  for (let i = 0; i < DIFFERENT_MAX + 5; i++) trail.record({ target: i }, false);
+  trail.record({ outcome: 'denied' }, true);
+  clock.advance(1_000);
+  await expect.poll(() => stored().length, PATIENCE).toBe(DIFFERENT_MAX + 2);
+  expect(stored().slice(-2)).toEqual([
+    { outcome: 'denied', count: 1 },
+    { outcome: 'left out: too many', count: 5 },
+  ]);
+});
+
+it('writes the last lines when it stops', async () => {
+  const { trail, lines } = await scene(null);
+  trail.record({ target: 's' }, false);
+  trail.stop();
+  expect(lines).toEqual([{ target: 's', count: 1 }]);
+});
+
+it('stores the last entries at once when it is flushed', async () => {
+  const { trail, stored } = await scene({});
+  trail.record({ user: 'ann' }, true);
+  await trail.flush();
+  trail.stop();
+  await expect.poll(stored, PATIENCE).toEqual([{ user: 'ann', count: 1 }]);
+});

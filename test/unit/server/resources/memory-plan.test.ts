@@ -1,0 +1,46 @@
+// The memory of a server is divided once, at every size.
+import { describe, expect, it } from 'vitest';
+import { limits } from '../../../../src/domain/limits.ts';
+import {
+  availableMemory,
+  MEMORY_LIMIT_MIN,
+  planMemory,
+  TABLE_INDEX_BYTES,
+  TABLES_MIN,
+  WRITE_BUFFERS,
+} from '../../../../src/server/resources/memory-plan.ts';
+
+const MiB = 1024 * 1024;
+/** The measured memory of an idle server. */
+const AT_REST = 150 * MiB;
+const CALL_BYTES = 16 * 1024;
+
+describe('the memory plan', () => {
+  it.each([256, 512, 1_024, 2_048, 4_096, 8_192, 16_384, 262_144])('divides %i MiB, and no more', (size) => {
+    const plan = planMemory(size * MiB);
+    const { requests, responses, appends, subscriptions, replication, snapshots, idFilters, garbage } = plan;
+    const { writeBuffer, calls, erasures, consumerGroups, semiSpace, windows } = plan;
+    const events = [requests, responses, appends, subscriptions, consumerGroups, replication];
+    const shares = [...events, snapshots, idFilters, erasures, garbage, windows, plan.tableIndexes];
+    const sum = shares.reduce((all, share) => all + share, WRITE_BUFFERS * writeBuffer + calls * CALL_BYTES);
+    expect(AT_REST + sum + 2 * semiSpace).toBeLessThan(plan.total);
+  });
+
+  it('keeps no more tables open than their indexes have memory for', () => {
+    expect(planMemory(1_024 * MiB).tables).toBe(TABLES_MIN);
+    const { tables, tableIndexes } = planMemory(8_192 * MiB);
+    expect(tables).toBeGreaterThan(1_000);
+    expect((tables - TABLES_MIN) * TABLE_INDEX_BYTES).toBeLessThanOrEqual(tableIndexes);
+  });
+
+  it('admits the largest event at the minimum memory, and the largest append from 1 GiB', () => {
+    expect(planMemory(MEMORY_LIMIT_MIN).requestBytesMax).toBeGreaterThan(limits.eventBytes + MiB);
+    expect(planMemory(1_024 * MiB).requestBytesMax).toBe(limits.requestBytes);
+    expect(planMemory(1_000 * MiB).requestBytesMax).toBeLessThan(limits.requestBytes);
+  });
+
+  it('reads the memory limit of this process', () => {
+    expect(availableMemory()).toBeGreaterThan(MEMORY_LIMIT_MIN);
+    expect(Number.isSafeInteger(availableMemory())).toBe(true);
+  });
+});

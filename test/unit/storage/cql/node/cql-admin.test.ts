@@ -1,0 +1,37 @@
+// What a node over a CQL database tells about its cluster, and what it refuses.
+import { expect, it } from 'vitest';
+import { CqlAdmin } from '../../../../../src/storage/cql/node/cql-admin.ts';
+import { openCqlNode } from '../../../../../src/storage/cql/node/open-cql-node.ts';
+import { memoryTables } from '../../../../support/cql/memory-tables.ts';
+import { eventually } from '../../../../support/eventually.ts';
+
+it('lists the nodes, names the leader, and refuses to change members', async () => {
+  const tables = memoryTables();
+  const open = (name: string): ReturnType<typeof openCqlNode> => {
+    return openCqlNode(tables, { name, clientAddress: `${name}:4000`, leaseMillis: 400, followMillis: 5 });
+  };
+  const one = await open('a');
+  await one.admin.waitForLeader(AbortSignal.timeout(20_000));
+  const other = await open('b');
+  const known = await other.admin.waitForLeader(AbortSignal.timeout(20_000));
+  expect(known).toMatchObject({ endpoint: 'a:4000', self: false });
+  expect(one.admin.leader()).toMatchObject({ leaderId: known.leaderId, self: true });
+  await eventually('both to be listed', () => other.admin.status().members.length === 2);
+  expect(other.admin.status()).toMatchObject({
+    role: 'follower',
+    leaderId: known.leaderId,
+    members: [
+      { name: 'a', role: 'leader' },
+      { name: 'b', role: 'voter' },
+    ],
+  });
+  expect(other.admin).toBeInstanceOf(CqlAdmin);
+  const { signal } = new AbortController();
+  await expect(one.admin.remove(1, signal)).rejects.toMatchObject({ code: 'MEMBERSHIP_REFUSED' });
+  await expect(one.admin.transferLeadership(null, signal)).rejects.toMatchObject({ code: 'MEMBERSHIP_REFUSED' });
+
+  // The next one takes over at once when the leader closes.
+  await one.close();
+  await eventually('the other node to lead', () => other.admin.leader().self);
+  await other.close();
+});

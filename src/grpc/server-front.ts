@@ -1,6 +1,7 @@
 /**
  * Chooses what serves the connections of a server: its own thread, or workers.
  */
+import { defined } from '../lib/assert.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { ConnectionGateOptions } from '../net/connection-gate.ts';
@@ -8,9 +9,10 @@ import type { TlsSource } from '../net/tls/tls-source.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import { openTransport } from './grpc-js/call-transport.ts';
 import type { TransportSettings } from './grpc-js/call-transport.ts';
-import { directInterceptor } from './calls/start-call.ts';
+import { startCall } from './calls/start-call.ts';
+import type { CallHandlers } from './calls/start-call.ts';
+import type { CallReceiver } from './grpc-js/library-call.ts';
 import type { ServerMemory } from './calls/limits/server-memory.ts';
-import type { CallHandlers } from './workers/relayed-calls.ts';
 import { WorkerPool } from './workers/worker-pool.ts';
 import type { WorkerPlan } from './workers/worker-pool.ts';
 
@@ -48,8 +50,9 @@ export function openFront(
   };
   const shared = { clock, tls: source ?? null, handshakeRefused, ...handlers };
   if (workers === null) {
-    const interceptor = directInterceptor(handlers.methods, handlers);
-    const { accept, shutDown } = openTransport({ ...settings, ...shared, interceptor, turns: handlers.context.turns });
+    const byPath = new Map(handlers.methods.map((method) => [method.path, method]));
+    const receive: CallReceiver = (call, { path }) => startCall(call, defined(byPath.get(path), 'a method'), handlers);
+    const { accept, shutDown } = openTransport({ ...settings, ...shared, receive, turns: handlers.context.turns });
     return { connections: { accepted: accept }, start: (listen) => listen(), shutDown, stop: () => Promise.resolve() };
   }
   const pool = new WorkerPool(workers, { ...shared, settings, onFatal });

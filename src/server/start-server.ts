@@ -9,6 +9,7 @@ import type { Risk } from '../config/exposure.ts';
 import type { Settings } from '../config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
 import { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
+import { reportMissingHooks } from '../grpc/grpc-js/missing-hooks.ts';
 import { createGrpcServer } from '../grpc/grpc-server.ts';
 import type { GrpcServer } from '../grpc/grpc-server.ts';
 import { kurrentMethods } from '../grpc/kurrent/methods.ts';
@@ -124,6 +125,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
 
     const served = { pipeline, groups, node, tls, access, risks };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
+    await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);

@@ -19,6 +19,6 @@ export function deadlineForGrpc(clock: Clock, deadline: number): number {
 /**
  * The deadline of a call that has just arrived, on the monotonic clock. `deadline`: from grpc-js.
  */
-export function deadlineFromGrpc(clock: Clock, deadline: Date | number): number {
-  return clock.monotonicMillis() + (Number(deadline) - clock.nowMicros() / 1000);
+export function deadlineFromGrpc(clock: Clock, deadline: number): number {
+  return clock.monotonicMillis() + (deadline - clock.nowMicros() / 1000);
 }

@@ -2,7 +2,6 @@
  * Admits calls: authenticates the caller and checks the rule of the method, before a request is
  * read. Exists only if callers must authenticate.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError, permissionDenied, unauthenticated } from '../../domain/errors.ts';
 import type { GroupSource } from '../../domain/consumer-group.ts';
@@ -13,10 +12,11 @@ import type { GroupGuard } from '../../security/group-guard.ts';
 import type { ClusterAction, GroupAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
-import { callerOf, streamOf } from '../calls/call-stream.ts';
+import { callerOf } from '../calls/call.ts';
 import type { CallSession } from '../calls/call-stream.ts';
 import { certificateNames } from './certificate-names.ts';
 import type { MethodRule } from './method-rules.ts';
+import type { Call } from '../calls/call.ts';
 
 /** A call whose caller may call the method. */
 export class AdmittedCall {
@@ -114,7 +114,7 @@ export class CallGate {
   admit(
     { rule, authorization, forwarded, client }: CallFacts & { readonly rule: MethodRule | null },
     method: string,
-    base: ServerInterceptingCallInterface,
+    base: Call,
   ): AdmittedCall | Promise<AdmittedCall> {
     const call = { method, forwarded, client, audited: rule?.audited ?? false, isLogged: false };
     if (rule === null) throw permissionDenied('', method, 'the server');
@@ -132,7 +132,7 @@ export class CallGate {
       throw error;
     };
     const admit = (caller: Caller): AdmittedCall => {
-      const { session } = streamOf(base);
+      const { session } = base.stream;
       if (session !== undefined) this.#authenticated(session);
       const action = actionOf(rule);
       if (action !== null) this.#access.checkAction(caller, action, call);
@@ -149,8 +149,8 @@ export class CallGate {
     }
   }
 
-  #addressOf(base: ServerInterceptingCallInterface): string {
-    const { session } = streamOf(base);
+  #addressOf(base: Call): string {
+    const { session } = base.stream;
     if (session === undefined) return '';
     let address = this.#addresses.get(session);
     if (address === undefined) {

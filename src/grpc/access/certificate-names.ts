@@ -2,11 +2,10 @@
  * The names in a client certificate that a user may have: DNS names and e-mail addresses of the
  * subject's alternative names, then the subject's common name.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import type { Call } from '../calls/call.ts';
 
 /** Empty if the client has presented no certificate that a trusted authority has signed. */
-export function certificateNames(call: ServerInterceptingCallInterface): readonly string[] {
-  const { sslPeerCertificate: certificate } = call.getAuthContext();
+export function certificateNames({ certificate }: Call): readonly string[] {
   if (certificate === undefined) return [];
   const { subject, subjectaltname = '' } = certificate as {
     readonly subject?: { readonly CN?: string | readonly string[] };

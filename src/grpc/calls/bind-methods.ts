@@ -1,10 +1,9 @@
 /**
  * Binds the methods of a generated service to the functions that create their calls.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { MethodRule } from '../access/method-rules.ts';
 import type { CallContext } from './call-context.ts';
-import type { MethodShape } from '../grpc-js/call-transport.ts';
+import type { Call, MethodShape } from './call.ts';
 import type { DirectMethod } from './start-call.ts';
 import type { ErrorStatus } from './identified-call.ts';
 import type { ServerCall } from './server-call.ts';
@@ -24,7 +23,7 @@ export function bindMethods<Name extends string>(
   return (Object.keys(service) as Name[]).map((key) => {
     const { path, requestStream, responseStream } = service[key];
     const name = path.slice(1);
-    const create = (base: ServerInterceptingCallInterface): ServerCall => {
+    const create = (base: Call): ServerCall => {
       const call = factories[key](base, context, name);
       call.rule = rules[key];
       if (errorStatus !== undefined) call.errorStatus = errorStatus;

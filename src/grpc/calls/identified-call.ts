@@ -2,15 +2,15 @@
  * The part of a call that knows its headers and its caller. It admits the call before a request is
  * read.
  */
-import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import type { Metadata } from '@grpc/grpc-js';
 import { isSet, textOf } from '../../wire/call-facts.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { AUTHORIZATION, CLIENT, FORWARDED, REQUIRE_LEADER } from '../../wire/headers.ts';
 import { callStatus } from '../../wire/status.ts';
 import type { CallStatus, EncodedFailure } from '../../wire/status.ts';
-import { streamOf } from './call-stream.ts';
 import type { AdmittedCall, CallGate } from '../access/call-gate.ts';
 import type { MethodRule } from '../access/method-rules.ts';
+import type { Call } from './call.ts';
 
 /** A call, as the functions of methods see it. */
 export interface ServedCall extends CallFacts {
@@ -78,12 +78,7 @@ export abstract class IdentifiedCall implements ServedCall {
   }
 
   /** Takes the headers, and begins the call if the gate admits it. No gate admits every call. */
-  protected receive(
-    metadata: Metadata,
-    gate: CallGate | null,
-    method: string,
-    base: ServerInterceptingCallInterface,
-  ): void {
+  protected receive(metadata: Metadata, gate: CallGate | null, method: string, base: Call): void {
     this.#metadata = metadata;
     if (gate === null) {
       this.begin();
@@ -93,7 +88,7 @@ export abstract class IdentifiedCall implements ServedCall {
       this.#admitted = admitted;
       if (this.ended) return;
       try {
-        admitted.enter(streamOf(base).session ?? null);
+        admitted.enter(base.stream.session ?? null);
       } catch (error) {
         refuse(error);
         return;

@@ -1,7 +1,5 @@
 /**
- * One call from its arrival to its status: the part that all kinds of calls share. It uses the call
- * interface that grpc-js gives to interceptors. The library's streams around it would cost more
- * than the call's own work, and would read ahead without a configurable limit.
+ * One call from its arrival to its status: the part that all kinds of calls share.
  *
  * Invariants: a call ends exactly once, with a status or because the caller went away; nothing is
  * sent after the end; the observer and the context are notified once of the start and once of the
@@ -9,7 +7,7 @@
  */
 import { constants } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
-import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import type { Metadata } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { forEachArriving } from '../../lib/flow/for-each-arriving.ts';
@@ -17,13 +15,13 @@ import { deadlineFromGrpc } from '../../wire/call-deadline.ts';
 import { IdentifiedCall } from './identified-call.ts';
 import type { KeepingCall } from './limits/kept-requests.ts';
 import type { CallContext, LiveCall } from './call-context.ts';
-import { callerOf, decodeWith, dropStream, isCallerGone, isKeptOpen, streamOf, writeFramed } from './call-stream.ts';
-import type { MessageDecoder } from './call-stream.ts';
+import { dropStream, isCallerGone, isKeptOpen } from './call-stream.ts';
+import { callerOf } from './call.ts';
+import type { Call, MessageDecoder } from './call.ts';
 import { COPIES } from './limits/request-intake.ts';
 import type { IntakeCall } from './limits/request-intake.ts';
 import { UNCOUNTED_RESPONSE_BYTES } from './limits/response-memory.ts';
 import type { ReadingCall } from './limits/response-memory.ts';
-import { asBuffer } from '../../wire/request-reader.ts';
 import { OK, sendable } from '../../wire/status.ts';
 
 /**
@@ -36,14 +34,14 @@ const CALLER_GONE = new StoreError('CANCELLED', 'the caller went away', {
   reason: 'the caller cancelled or disconnected',
 });
 
-/** A call of one method. It is also the listener that gets the events of grpc-js. */
+/** A call of one method. It is also the listener that gets the events of its {@link Call}. */
 export abstract class ServerCall extends IdentifiedCall implements LiveCall, IntakeCall, KeepingCall, ReadingCall {
   readonly expiresAt: number | null = null;
   readonly readAheadBytes: number = 0;
   readonly deadline: number;
   protected readonly context: CallContext;
   protected readonly method: string;
-  readonly #base: ServerInterceptingCallInterface;
+  readonly #base: Call;
   readonly #startedAt: number;
   readonly #caller: object;
   #controller: AbortController | null = null;
@@ -57,13 +55,13 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   #closed = false;
 
   /** `method` is the full name. */
-  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, startedAt: number) {
+  constructor(base: Call, context: CallContext, method: string, startedAt: number) {
     super();
     this.#base = base;
     this.context = context;
     this.method = method;
     this.#startedAt = startedAt;
-    this.deadline = deadlineFromGrpc(context.clock, base.getDeadline());
+    this.deadline = deadlineFromGrpc(context.clock, base.deadline);
     this.#caller = callerOf(base);
     context.places.enter(this.#caller);
     context.observer.callStarted(method);
@@ -80,7 +78,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
 
   /** The headers have arrived. */
   onReceiveMetadata(metadata: Metadata): void {
-    if (this.context.gate !== null && this.rule?.needs === 'nothing') this.context.expendable.add(streamOf(this.#base));
+    if (this.context.gate !== null && this.rule?.needs === 'nothing') this.context.expendable.add(this.#base.stream);
     this.receive(metadata, this.context.gate, this.method, this.#base);
   }
 
@@ -129,7 +127,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   decodeWith(decoder: MessageDecoder): void {
-    decodeWith(this.#base, decoder);
+    this.#base.decodeWith(decoder);
   }
 
   /** Ends the call with the error, on behalf of the server. */
@@ -143,12 +141,12 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
    */
   cutOff(reason: string): void {
     this.fail(new StoreError('OVERLOADED', reason, { queue: 'memory for responses', limit: 0 }));
-    streamOf(this.#base).close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    this.#base.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 
   /** See `StalledCall`. */
   giveWay(): void {
-    dropStream(streamOf(this.#base));
+    dropStream(this.#base.stream);
     this.#close();
   }
 
@@ -165,7 +163,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
       memory.requests.charge(bytes);
       this.#held += bytes;
     }
-    memory.intake.delivered(streamOf(this.#base));
+    memory.intake.delivered(this.#base.stream);
   }
 
   /**
@@ -213,7 +211,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   get isHeldBack(): boolean {
-    return this.context.memory?.intake.holdsBack(streamOf(this.#base)) === true;
+    return this.context.memory?.intake.holdsBack(this.#base.stream) === true;
   }
 
   /** Releases the memory of a request of this length, which was counted with {@link hold}. */
@@ -241,11 +239,11 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   get host(): string {
-    return this.#base.getHost();
+    return this.#base.host;
   }
 
   protected get peer(): string {
-    return this.#base.getPeer();
+    return this.#base.peer;
   }
 
   /**
@@ -260,7 +258,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
    * {@link onCancel}.
    */
   protected get isCallerGone(): boolean {
-    return isCallerGone(streamOf(this.#base));
+    return isCallerGone(this.#base.stream);
   }
 
   protected readMore(): void {
@@ -279,8 +277,8 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
       this.#taken(counted);
       flushed();
     };
-    if (framed) writeFramed(this.#base, message, taken);
-    else this.#base.sendMessage(asBuffer(message), taken);
+    if (framed) this.#base.sendFramed(message, taken);
+    else this.#base.sendMessage(message, taken);
   }
 
   /**
@@ -381,13 +379,13 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.context.places.leave(this.#caller);
     this.context.stalled.remove(this);
     this.#taken(this.#untaken);
-    const stream = streamOf(this.#base);
+    const { stream } = this.#base;
     if (isKeptOpen(stream)) this.context.expendable.add(stream);
   }
 
   /** Tells a client that is still sending requests to stop. */
   #stopIntake(): void {
-    this.context.memory?.intake.ended(streamOf(this.#base));
+    this.context.memory?.intake.ended(this.#base.stream);
   }
 
   #deadlinePassed(): boolean {

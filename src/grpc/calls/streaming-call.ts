@@ -2,12 +2,12 @@
  * Calls with one request and a stream of responses. At most one response is being sent while the
  * next one is produced, so a slow client uses bounded memory.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { CallContext } from './call-context.ts';
 import { ServerCall } from './server-call.ts';
 import type { ServedCall } from './identified-call.ts';
+import type { Call } from './call.ts';
 
 /** A type or tag of a compiled query takes as much memory as a message of this length. */
 const QUERY_WORD_BYTES = 100;
@@ -34,12 +34,7 @@ export interface StreamingMethod<Request, Message> {
 export class StreamingCall<Request, Message> extends ServerCall {
   readonly #definition: StreamingMethod<Request, Message>;
 
-  constructor(
-    base: ServerInterceptingCallInterface,
-    context: CallContext,
-    method: string,
-    definition: StreamingMethod<Request, Message>,
-  ) {
+  constructor(base: Call, context: CallContext, method: string, definition: StreamingMethod<Request, Message>) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#definition = definition;
     context.add(this);

@@ -1,11 +1,11 @@
 /**
  * Calls with one request and one response.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { CallContext } from './call-context.ts';
 import { LARGE_REQUEST_BYTES } from '../native/append/prepared-events.ts';
 import { ServerCall } from './server-call.ts';
 import type { ServedCall } from './identified-call.ts';
+import type { Call } from './call.ts';
 
 /** A method with one request and one response. */
 export interface UnaryMethod<Request, Response> {
@@ -38,7 +38,7 @@ export function runMethod<Request, Response>(
 }
 
 /** Creates the calls of a method. `name` is the method's full name. */
-export type CallFactory = (base: ServerInterceptingCallInterface, context: CallContext, name: string) => ServerCall;
+export type CallFactory = (base: Call, context: CallContext, name: string) => ServerCall;
 
 /** Creates the calls of a unary method. */
 export function unary<Request, Response>(definition: UnaryMethod<Request, Response>): CallFactory {
@@ -52,12 +52,7 @@ export class UnaryCall<Request, Response> extends ServerCall {
   override readonly expiresAt: number;
   readonly #definition: UnaryMethod<Request, Response>;
 
-  constructor(
-    base: ServerInterceptingCallInterface,
-    context: CallContext,
-    method: string,
-    definition: UnaryMethod<Request, Response>,
-  ) {
+  constructor(base: Call, context: CallContext, method: string, definition: UnaryMethod<Request, Response>) {
     const now = context.clock.monotonicMillis();
     super(base, context, method, now);
     this.#definition = definition;

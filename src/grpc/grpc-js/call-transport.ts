@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { Server } from '@grpc/grpc-js';
-import type { MethodDefinition, ServerInterceptor, ServerOptions } from '@grpc/grpc-js';
+import type { MethodDefinition, ServerOptions } from '@grpc/grpc-js';
 import { limits } from '../../domain/limits.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -12,17 +12,12 @@ import { speaksTls } from '../../net/tls/speaks-tls.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
 import { followClientCertificates } from './client-certificates.ts';
 import type { CallTurns } from '../calls/limits/call-turns.ts';
+import type { MethodShape } from '../calls/call.ts';
+import { interceptWith } from './library-call.ts';
+import type { CallReceiver } from './library-call.ts';
 import { receiveCalls } from './new-calls.ts';
 import { UploadWindows } from './upload-windows.ts';
 import { serverCredentials } from './tls-credentials.ts';
-
-/** A method, as the generated code describes it. */
-export interface MethodShape {
-  /** For example "/graveyar.v1.EventStore/AppendEvent". */
-  readonly path: string;
-  readonly requestStream: boolean;
-  readonly responseStream: boolean;
-}
 
 /** See `GrpcServerOptions`. */
 export interface TransportSettings {
@@ -34,8 +29,7 @@ export interface TransportSettings {
 
 export interface TransportOptions extends TransportSettings {
   readonly methods: readonly MethodShape[];
-  /** Must answer every call of these methods itself. */
-  readonly interceptor: ServerInterceptor;
+  readonly receive: CallReceiver;
   readonly tls: TlsSource | null;
   readonly clock: Clock;
   readonly turns: CallTurns;
@@ -57,7 +51,7 @@ const KEEPALIVE_TIMEOUT_MILLIS = 20_000;
 /** Creates a transport, which has no listening socket. */
 export function openTransport(options: TransportOptions): CallTransport {
   const { turns } = options;
-  const server = new Server({ ...channelOptions(options), interceptors: [options.interceptor] });
+  const server = new Server({ ...channelOptions(options), interceptors: [interceptWith(options.receive)] });
   registerMethods(server, options.methods);
   receiveCalls(server, turns, new UploadWindows(options.clock, options.uploadWindowBytes));
   const injector = server.createConnectionInjector(serverCredentials(options.tls));

@@ -6,7 +6,7 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
-import type { CallStream } from '../calls/call-stream.ts';
+import { beginInTurn } from '../calls/start-call.ts';
 import type { CallTurns } from '../calls/limits/call-turns.ts';
 import { dropLongTimeout } from '../calls/long-timeouts.ts';
 import type { Headers } from '../calls/long-timeouts.ts';
@@ -29,7 +29,9 @@ const HEADERS_TOO_LARGE = {
  * many already wait (RESOURCE_EXHAUSTED). To be called before the server gets its credentials.
  */
 export function receiveCalls(server: Server, turns: CallTurns, windows: UploadWindows): void {
-  const handler = Reflect.get(server, '_streamHandler') as StreamHandler;
+  const handler = streamHandlerOf(server);
+  // `missing-hooks.ts` reports it.
+  if (handler === null) return;
   const refused = new RefusedStreams();
   const receive: StreamHandler = function (this: Server, interceptors, stream, headers) {
     // The library listens only to calls that begin. An error without a listener ends the process.
@@ -51,10 +53,8 @@ export function receiveCalls(server: Server, turns: CallTurns, windows: UploadWi
   Reflect.set(server, '_streamHandler', receive);
 }
 
-/** Runs `begin` in the turn of the stream's connection. False: too many calls are waiting. */
-export function beginInTurn(stream: CallStream, turns: CallTurns, begin: () => void): boolean {
-  const caller = stream.session ?? stream;
-  if (turns.isFullFor(caller)) return false;
-  turns.run(caller, begin);
-  return true;
+/** The method by which the library receives new streams; null if this version has none. */
+export function streamHandlerOf(server: Server): StreamHandler | null {
+  const handler: unknown = Reflect.get(server, '_streamHandler');
+  return typeof handler === 'function' ? (handler as StreamHandler) : null;
 }

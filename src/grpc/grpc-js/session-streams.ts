@@ -31,6 +31,11 @@ export function streamBegun(session: Http2Session): boolean {
   return true;
 }
 
+/** Whether this version of Node keeps the Map where this file expects it. */
+export function knowsStreamsOf(session: Http2Session): boolean {
+  return stateOf(session) !== null;
+}
+
 function stateOf(session: Http2Session): SessionState | null {
   const key = Object.getOwnPropertySymbols(session).find(({ description }) => description === 'state');
   const state = key === undefined ? undefined : (Reflect.get(session, key) as Partial<SessionState> | undefined);

@@ -3,7 +3,6 @@
  *
  * Invariant: the requests that a call keeps are counted, and have at most `limits.requestBytes`.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { notServing } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -11,6 +10,7 @@ import type { ServedCall } from '../calls/identified-call.ts';
 import type { CallContext } from '../calls/call-context.ts';
 import { ServerCall } from '../calls/server-call.ts';
 import type { CallFactory } from '../calls/unary-call.ts';
+import type { Call } from '../calls/call.ts';
 
 /** The memory overhead of a decoded event, as an equivalent message length. */
 export const DECODED_EVENT_BYTES = 384;
@@ -46,7 +46,7 @@ class CollectingCall extends ServerCall {
   #reading = false;
   #hasEndOfRequests = false;
 
-  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, collector: Collector) {
+  constructor(base: Call, context: CallContext, method: string, collector: Collector) {
     const now = context.clock.monotonicMillis();
     super(base, context, method, now);
     this.#collector = collector;

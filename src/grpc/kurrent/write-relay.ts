@@ -9,7 +9,7 @@ import { status as Code } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { ErrorStatus } from '../calls/identified-call.ts';
-import type { MethodShape } from '../grpc-js/call-transport.ts';
+import type { MethodShape } from '../calls/call.ts';
 import { isServiceError } from '../calls/forwarder.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 import { SessionRelay } from '../native/append/session-relay.ts';

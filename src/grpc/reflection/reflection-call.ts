@@ -4,13 +4,13 @@
  * response.
  */
 import { status as Code } from '@grpc/grpc-js';
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
 import { ServerReflectionRequest, ServerReflectionResponse } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import type { CallContext } from '../calls/call-context.ts';
 import { ServerCall } from '../calls/server-call.ts';
 import type { DescriptorIndex } from './descriptor-index.ts';
+import type { Call } from '../calls/call.ts';
 
 /** The services and files that reflection describes. */
 export interface Reflected {
@@ -25,7 +25,7 @@ type Answer = ServerReflectionResponse['messageResponse'];
 export class ReflectionCall extends ServerCall {
   readonly #reflected: Reflected;
 
-  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, reflected: Reflected) {
+  constructor(base: Call, context: CallContext, method: string, reflected: Reflected) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#reflected = reflected;
     context.add(this);

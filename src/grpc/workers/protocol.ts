@@ -4,10 +4,12 @@
  */
 import type { OutgoingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
-import type { ServerInterceptingCallInterface, status as Code } from '@grpc/grpc-js';
+import type { PeerCertificate } from 'node:tls';
+import type { status as Code } from '@grpc/grpc-js';
 import type { ErrorDetails } from '../../domain/errors.ts';
 import type { RemoteEnd } from '../../net/connection-gate.ts';
-import type { MethodShape, TransportSettings } from '../grpc-js/call-transport.ts';
+import type { MethodShape } from '../calls/call.ts';
+import type { TransportSettings } from '../grpc-js/call-transport.ts';
 
 /** `TlsMaterial` after it was cloned. */
 export interface ClonedTls {
@@ -15,8 +17,6 @@ export interface ClonedTls {
   readonly key: Uint8Array;
   readonly ca: Uint8Array | null;
 }
-
-export type AuthContext = ReturnType<ServerInterceptingCallInterface['getAuthContext']>;
 
 /** What a worker gets at its start. */
 export interface WorkerSetup extends TransportSettings {
@@ -53,7 +53,7 @@ export interface ToCore extends Lending {
   connectionClosed(connection: number): void;
   handshakeRefused(address: string, reason: string): void;
   /** Precedes the first call of an HTTP/2 session. */
-  sessionOpened(session: number, remote: RemoteEnd, auth: AuthContext): void;
+  sessionOpened(session: number, remote: RemoteEnd, certificate: PeerCertificate | undefined): void;
   sessionClosed(session: number): void;
   /** The host and the headers of the calls that follow. `headers`: an object in JSON. */
   headers(host: string, headers: string): void;

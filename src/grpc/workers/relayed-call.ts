@@ -1,26 +1,28 @@
 /**
- * Stands in for a call of grpc-js, and for its HTTP/2 stream, while both are in a worker. So the
- * core handles it with the same code as a call on its own thread. Its counterpart is
+ * The Call port, and a stand-in for the HTTP/2 stream, while the connection is in a worker. So the
+ * core handles the call with the same code as one on its own thread. Its counterpart is
  * `worker-call.ts`.
  *
  * Invariants: a listener gets `onCancel` exactly once, and nothing after it. A message is counted
  * in the account for requests from its arrival in the core until its call counts it.
  */
-import type { Metadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import type { PeerCertificate } from 'node:tls';
+import type { Metadata } from '@grpc/grpc-js';
 import type { StoreError } from '../../domain/errors.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
+import type { CallStatus } from '../../wire/status.ts';
 import type { KeepingCall } from '../calls/limits/kept-requests.ts';
-import type { CallListener } from '../calls/limits/paced-listener.ts';
+import type { Call, CallListener } from '../calls/call.ts';
 import type { CallIntake, CallMemory } from '../calls/call-context.ts';
 import type { CallSession, CallStream } from '../calls/call-stream.ts';
 import { COPIES } from '../calls/limits/request-intake.ts';
 import type { IntakeCall } from '../calls/limits/request-intake.ts';
 import type { Link } from './link.ts';
-import type { AuthContext, ToWorker } from './protocol.ts';
+import type { ToWorker } from './protocol.ts';
 
 /** An HTTP/2 session in a worker. */
 export interface RelayedSession extends CallSession {
-  readonly auth: AuthContext;
+  readonly certificate: PeerCertificate | undefined;
   readonly closed: boolean;
 }
 
@@ -34,12 +36,7 @@ export interface CallOrigin {
   readonly metadata: Metadata;
 }
 
-type Base = ServerInterceptingCallInterface;
-
-export class RelayedCall implements Base, CallStream, KeepingCall {
-  /** The worker's library sends the headers, and drops what is written after the status. */
-  readonly headersSent = true;
-  readonly writableEnded = false;
+export class RelayedCall implements Call, CallStream, KeepingCall {
   readonly aborted = false;
   /** Whether the client keeps its side open shows only in the worker, which reports it. */
   readonly readableEnded = true;
@@ -52,7 +49,7 @@ export class RelayedCall implements Base, CallStream, KeepingCall {
   readonly #id: number;
   readonly #session: RelayedSession;
   readonly #origin: CallOrigin;
-  readonly #deadline: number;
+  readonly deadline: number;
   #listener: CallListener | null = null;
   #call: IntakeCall | null = null;
   #refusal: StoreError<'OVERLOADED'> | null = null;
@@ -70,12 +67,11 @@ export class RelayedCall implements Base, CallStream, KeepingCall {
   constructor(id: number, session: RelayedSession, deadline: number, origin: CallOrigin) {
     this.#id = id;
     this.#session = session;
-    this.#deadline = deadline;
+    this.deadline = deadline;
     this.#origin = origin;
     this.#isWorkerReading = origin.readsAtOnce;
   }
 
-  /** See `streamOf`. */
   get stream(): CallStream {
     return this;
   }
@@ -105,11 +101,11 @@ export class RelayedCall implements Base, CallStream, KeepingCall {
     this.#send(message, false, flushed);
   }
 
-  write(messages: Uint8Array, flushed: () => void): void {
+  sendFramed(messages: Uint8Array, flushed: () => void): void {
     this.#send(messages, true, flushed);
   }
 
-  sendStatus({ code, details, metadata }: Parameters<Base['sendStatus']>[0]): void {
+  sendStatus({ code, details, metadata }: CallStatus): void {
     if (this.isFinished) return;
     this.#origin.worker.call('status', this.#id, code, details, metadata?.toHttp2Headers() ?? null);
     // Like the library. Refused calls would otherwise keep their places for a round trip.
@@ -134,33 +130,21 @@ export class RelayedCall implements Base, CallStream, KeepingCall {
     };
   }
 
-  getPeer(): string {
+  get peer(): string {
     const { remoteAddress, remotePort } = this.#session.socket;
     return remoteAddress === undefined ? 'unknown' : `${remoteAddress}:${remotePort ?? 0}`;
   }
 
-  getDeadline(): number {
-    return this.#deadline;
-  }
-
-  getHost(): string {
+  get host(): string {
     return this.#origin.host;
   }
 
-  getAuthContext(): AuthContext {
-    return this.#session.auth;
+  get certificate(): PeerCertificate | undefined {
+    return this.#session.certificate;
   }
 
-  sendMetadata(): never {
-    throw new InvariantViolation('workers do not relay the headers of responses');
-  }
-
-  getConnectionInfo(): never {
-    throw new InvariantViolation('workers do not relay the local address');
-  }
-
-  getMetricsRecorder(): never {
-    throw new InvariantViolation('workers do not relay load reports');
+  decodeWith(): never {
+    throw new InvariantViolation('only the worker decodes the messages of a relayed call');
   }
 
   /** The worker has read a message, or the half-close (null). See `ToCore.message`. */

@@ -9,19 +9,13 @@ import { StoreError } from '../../domain/errors.ts';
 import { defined } from '../../lib/assert.ts';
 import { ChurningMap } from '../../lib/collections/churning-map.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
-import { beginInTurn } from '../grpc-js/new-calls.ts';
 import { markChecked } from '../native/append/canonical/checked-messages.ts';
-import { startCall } from '../calls/start-call.ts';
-import type { DirectMethod, InterceptorOptions } from '../calls/start-call.ts';
+import { beginInTurn, startCall } from '../calls/start-call.ts';
+import type { CallHandlers } from '../calls/start-call.ts';
 import type { Link } from './link.ts';
 import type { Lending, ToCore, ToWorker } from './protocol.ts';
 import { RelayedCall } from './relayed-call.ts';
 import type { CallOrigin, RelayedSession } from './relayed-call.ts';
-
-/** What the core does with calls. */
-export interface CallHandlers extends InterceptorOptions {
-  readonly methods: readonly DirectMethod[];
-}
 
 type CallEvents = Omit<ToCore, keyof Lending | 'alive' | 'connectionClosed' | 'handshakeRefused'>;
 
@@ -32,14 +26,14 @@ export function readsAtOnce({ context }: CallHandlers): boolean {
 
 /** Returns the receiver of a worker's events, and a function that closes all that is still open. */
 export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [CallEvents, () => void] {
-  const { context, methods, called } = handlers;
+  const { context, methods } = handlers;
   const sessions = new Map<number, RelayedSession & EventEmitter & { closed: boolean }>();
   const calls = new ChurningMap<number, RelayedCall>();
   const memory = defined(context.memory, 'the memory accounts of calls');
   let origin: CallOrigin = { worker, memory, readsAtOnce: readsAtOnce(handlers), host: '', metadata: new Metadata() };
   const events: CallEvents = {
-    sessionOpened: (id, socket, auth) =>
-      sessions.set(id, Object.assign(new EventEmitter(), { socket, auth, closed: false })),
+    sessionOpened: (id, socket, certificate) =>
+      sessions.set(id, Object.assign(new EventEmitter(), { socket, certificate, closed: false })),
     sessionClosed: (id) => {
       const session = defined(sessions.get(id), 'a session that was opened');
       sessions.delete(id);
@@ -59,8 +53,7 @@ export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [C
       calls.set(id, call);
       const isTaken = beginInTurn(call, context.turns, () => {
         if (call.isFinished) return;
-        called?.(session);
-        startCall(call, defined(methods[method], 'the method of a new call'), context);
+        startCall(call, defined(methods[method], 'the method of a new call'), handlers);
       });
       if (!isTaken) call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     },

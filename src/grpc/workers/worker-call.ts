@@ -8,12 +8,11 @@
  */
 import type { OutgoingHttpHeaders, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { Metadata } from '@grpc/grpc-js';
-import type { ServerInterceptingCallInterface, status as Code } from '@grpc/grpc-js';
+import type { status as Code } from '@grpc/grpc-js';
 import type { StoreError } from '../../domain/errors.ts';
-import { asBuffer } from '../../wire/request-reader.ts';
-import { decodeWith, http2StreamOf, isCallerGone, isKeptOpen, writeFramed } from '../calls/call-stream.ts';
-import type { MessageDecoder } from '../calls/call-stream.ts';
-import type { MethodShape } from '../grpc-js/call-transport.ts';
+import { isCallerGone, isKeptOpen } from '../calls/call-stream.ts';
+import type { MessageDecoder, MethodShape } from '../calls/call.ts';
+import type { LibraryCall } from '../grpc-js/library-call.ts';
 import { MESSAGE_CHECKS } from '../native/append/canonical/checked-messages.ts';
 import type { MessageCheck } from '../native/append/canonical/checked-messages.ts';
 import type { IntakeCall, RequestIntake } from '../calls/limits/request-intake.ts';
@@ -40,7 +39,7 @@ export class WorkerCall implements IntakeCall {
   readonly stream: ServerHttp2Stream;
   ended = false;
   readonly #id: number;
-  readonly #base: ServerInterceptingCallInterface;
+  readonly #base: LibraryCall;
   readonly #parts: WorkerParts;
   readonly #hasManyRequests: boolean;
   readonly #check: MessageCheck | undefined;
@@ -49,13 +48,13 @@ export class WorkerCall implements IntakeCall {
   #isHeldBack = false;
   #isAnswered = false;
 
-  constructor(id: number, base: ServerInterceptingCallInterface, method: MethodShape, parts: WorkerParts) {
+  constructor(id: number, base: LibraryCall, method: MethodShape, parts: WorkerParts) {
     this.#id = id;
     this.#base = base;
     this.#parts = parts;
     this.#hasManyRequests = method.requestStream;
     this.#check = MESSAGE_CHECKS.get(method.path);
-    this.stream = http2StreamOf(base);
+    this.stream = base.stream;
     parts.intake.follow(this.stream, this);
     if (!method.requestStream) return;
     const compare = (): void => {
@@ -100,7 +99,7 @@ export class WorkerCall implements IntakeCall {
   }
 
   decodeWith(decoder: MessageDecoder): void {
-    decodeWith(this.#base, decoder);
+    this.#base.decodeWith(decoder);
   }
 
   /** Sends a response. Takes ownership of the bytes. */
@@ -109,10 +108,10 @@ export class WorkerCall implements IntakeCall {
       this.report('flushed', this.#id);
     };
     if (isFramed) {
-      writeFramed(this.#base, bytes, flushed);
+      this.#base.sendFramed(bytes, flushed);
       return;
     }
-    this.#base.sendMessage(asBuffer(bytes), flushed);
+    this.#base.sendMessage(bytes, flushed);
     // The library has made a copy. No account covers this one, so it is freed at once.
     if (bytes.length >= MOVED_BYTES) (bytes.buffer as ArrayBuffer).transfer(0);
   }

@@ -4,17 +4,15 @@
  */
 import type { Http2Session } from 'node:http2';
 import type { MessagePort } from 'node:worker_threads';
-import { ServerInterceptingCall } from '@grpc/grpc-js';
-import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
 import type { Socket } from 'node:net';
 import { defined } from '../../lib/assert.ts';
 import { ChurningMap } from '../../lib/collections/churning-map.ts';
 import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
 import { ConnectionGate } from '../../net/connection-gate.ts';
 import { CallTurns } from '../calls/limits/call-turns.ts';
-import { http2StreamOf } from '../calls/call-stream.ts';
+import type { MethodShape } from '../calls/call.ts';
 import { openTransport } from '../grpc-js/call-transport.ts';
-import type { MethodShape } from '../grpc-js/call-transport.ts';
+import type { LibraryCall } from '../grpc-js/library-call.ts';
 import { RequestIntake } from '../calls/limits/request-intake.ts';
 import { awaitCore } from './backlog.ts';
 import { deliver, Link } from './link.ts';
@@ -42,7 +40,7 @@ export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
     tls,
     clock,
     turns: new CallTurns(clock, setup.waitingCallsMax),
-    interceptor: relay.interceptor,
+    receive: (call, method) => relay.begin(call, method),
     handshakeRefused: (address, reason) => core.call('handshakeRefused', address, reason),
   });
   // The core limits the connections. This gate closes those that stay silent.
@@ -103,18 +101,10 @@ class CallRelay {
     this.#methods = new Map(setup.methods.map(({ path }, index) => [path, index]));
   }
 
-  readonly interceptor: ServerInterceptor = (shape, base) => {
-    const intercepted = new ServerInterceptingCall(base);
-    intercepted.start = () => {
-      this.#begin(base, shape);
-    };
-    return intercepted;
-  };
-
-  #begin(base: ServerInterceptingCallInterface, shape: MethodShape): void {
+  begin(base: LibraryCall, shape: MethodShape): void {
     const { core } = this.#parts;
     const method = defined(this.#methods.get(shape.path), `the method ${shape.path}`);
-    const stream = http2StreamOf(base);
+    const { stream } = base;
     // The client has reset the call already. The library would never report its end.
     if (stream.destroyed || stream.closed || stream.session === undefined) return;
     const session = this.#sessions.get(stream.session) ?? this.#open(stream.session, base);
@@ -127,8 +117,8 @@ class CallRelay {
     });
     base.start({
       onReceiveMetadata: (metadata) => {
-        this.#describe(base.getHost(), JSON.stringify(metadata.getMap()));
-        core.call('begin', id, session, method, Number(base.getDeadline()));
+        this.#describe(base.host, JSON.stringify(metadata.getMap()));
+        core.call('begin', id, session, method, base.deadline);
         if (this.#setup.readsAtOnce) call.read();
       },
       onReceiveMessage: (message: Uint8Array) => call.onReceiveMessage(message),
@@ -144,12 +134,11 @@ class CallRelay {
     this.#parts.core.call('headers', host, headers);
   }
 
-  #open(session: Http2Session, base: ServerInterceptingCallInterface): number {
+  #open(session: Http2Session, base: LibraryCall): number {
     const { core } = this.#parts;
     const id = ++this.#newestId;
-    const { remoteAddress, remotePort } = base.getConnectionInfo();
     this.#sessions.set(session, id);
-    core.call('sessionOpened', id, { remoteAddress, remotePort }, base.getAuthContext());
+    core.call('sessionOpened', id, base.remoteEnd, base.certificate);
     session.once('close', () => core.call('sessionClosed', id));
     return id;
   }

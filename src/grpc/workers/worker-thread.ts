@@ -14,7 +14,7 @@ import { deliver, Link } from './link.ts';
 import type { Batch } from './link.ts';
 import type { ToCore, ToWorker, WorkerSetup } from './protocol.ts';
 import { relayedCalls } from './relayed-calls.ts';
-import type { CallHandlers } from './relayed-calls.ts';
+import type { CallHandlers } from '../calls/start-call.ts';
 import type { BudgetLender } from './shared-budget.ts';
 
 /** What all workers of a server have in common. */

@@ -6,16 +6,9 @@
  * asks for it.
  */
 import type { Metadata } from '@grpc/grpc-js';
+import type { CallListener } from '../call.ts';
 import type { Caller } from './call-slots.ts';
 import type { CallTurns } from './call-turns.ts';
-
-/** The callbacks that the library invokes on a call. */
-export interface CallListener {
-  onReceiveMetadata(metadata: Metadata): void;
-  onReceiveMessage(message: Uint8Array): void;
-  onReceiveHalfClose(): void;
-  onCancel(): void;
-}
 
 /** The fixed cost of handling a message, as an equivalent number of bytes. */
 const MESSAGE_BYTES = 256;

@@ -14,7 +14,7 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { StoreError } from '../../../domain/errors.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
-import type { MessageDecoder } from '../call-stream.ts';
+import type { MessageDecoder } from '../call.ts';
 import { CHUNK_MESSAGES_MAX, MessageAssembler } from './message-assembler.ts';
 
 /** The call that the requests belong to. */

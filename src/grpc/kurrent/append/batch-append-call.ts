@@ -12,7 +12,6 @@
  * `limits.requestBytes`. At the limit nothing is read, and flow control holds the client back.
  * An append must be complete within the time limit of calls, because all callers share the memory.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { isStoreError, notServing, StoreError } from '../../../domain/errors.ts';
 import type { ErrorCode } from '../../../domain/errors.ts';
@@ -41,6 +40,7 @@ import { readBatchRequest } from './batch-request.ts';
 import type { BatchOptions } from './batch-request.ts';
 import { runAppend } from './run-append.ts';
 import type { AppendOutcome } from './run-append.ts';
+import type { Call } from '../../calls/call.ts';
 
 /** Errors after which a client sends the append again. */
 const BREAKING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -91,7 +91,7 @@ class BatchAppendCall extends ServerCall {
   /** Set when the call takes no more appends. It ends with `error`; null: with success. */
   #closing: { readonly error: StoreError | null } | null = null;
 
-  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, parts: StoreParts) {
+  constructor(base: Call, context: CallContext, method: string, parts: StoreParts) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#parts = parts;
     this.#deadlines = new BatchDeadlines(context.clock, this.#answerLate);

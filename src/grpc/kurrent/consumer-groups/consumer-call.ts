@@ -5,7 +5,6 @@
  *
  * Invariant: the client holds at most as many events as it has asked for.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { isStoreError, notServing } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
@@ -35,6 +34,7 @@ import { settingsInEffect } from './group-settings.ts';
 import { nameOf, readTarget } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 import { HeldEvents } from './held-events.ts';
+import type { Call } from '../../calls/call.ts';
 
 const CONNECTION_NAME = 'connection-name';
 const NAME_LENGTH_MAX = 256;
@@ -67,13 +67,7 @@ class ConsumerCall extends ServerCall {
   #reading = false;
   #sweeping = false;
 
-  constructor(
-    base: ServerInterceptingCallInterface,
-    context: CallContext,
-    method: string,
-    parts: StoreParts,
-    groups: ConsumerGroups,
-  ) {
+  constructor(base: Call, context: CallContext, method: string, parts: StoreParts, groups: ConsumerGroups) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#parts = parts;
     this.#groups = groups;

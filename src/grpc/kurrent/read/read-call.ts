@@ -2,7 +2,6 @@
  * Read: a stream of messages with one event each. The events of a batch are sent together, and the
  * next batch is read while the client receives them. So a slow client uses bounded memory.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { notServing } from '../../../domain/errors.ts';
 import type { CallContext } from '../../calls/call-context.ts';
 import { ServerCall } from '../../calls/server-call.ts';
@@ -12,6 +11,7 @@ import type { StoreParts } from '../parts.ts';
 import { readAnswers } from './finite-read.ts';
 import { readReadRequest } from './read-request.ts';
 import { subscriptionAnswers } from './subscription.ts';
+import type { Call } from '../../calls/call.ts';
 
 /** Creates the calls of Read. */
 export function readMethod(parts: StoreParts): CallFactory {
@@ -22,7 +22,7 @@ class ReadCall extends ServerCall {
   readonly #parts: StoreParts;
   #isSubscription = false;
 
-  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, parts: StoreParts) {
+  constructor(base: Call, context: CallContext, method: string, parts: StoreParts) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#parts = parts;
     context.add(this);

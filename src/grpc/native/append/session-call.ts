@@ -12,7 +12,6 @@
  * HTTP/2 flow control holds the client back. After a half-close, the remaining appends are still
  * answered.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import type { Append, AppendResult } from '../../../domain/append.ts';
 import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { ErrorCode } from '../../../domain/errors.ts';
@@ -28,6 +27,7 @@ import { SessionAnswers } from './session-answers.ts';
 import type { AnsweredAppend } from './session-answers.ts';
 import { SessionRequest } from './session-request.ts';
 import type { SessionAppend } from './session-request.ts';
+import type { Call } from '../../calls/call.ts';
 
 /** Errors after which a client sends the append again, and all later ones of an ordered session. */
 const BREAKING: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['OUTCOME_UNKNOWN', 'NOT_LEADER', 'NOT_SERVING']);
@@ -98,7 +98,7 @@ export class SessionCall extends ServerCall {
    */
   #closing: { readonly error: StoreError | null } | null = null;
 
-  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, definition: SessionMethod) {
+  constructor(base: Call, context: CallContext, method: string, definition: SessionMethod) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#definition = definition;
     this.#answers = new SessionAnswers(definition.ordered);

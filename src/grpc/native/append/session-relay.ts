@@ -4,7 +4,6 @@
  * When the leader is lost, the session ends with UNAVAILABLE and its client starts a new one. Event
  * ids make the retry safe.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { StoreError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { forEachArriving } from '../../../lib/flow/for-each-arriving.ts';
@@ -13,7 +12,9 @@ import { asFailure } from '../../calls/forwarder.ts';
 import type { Forwarder } from '../../calls/forwarder.ts';
 import type { RawDuplex } from '../../calls/leader-connections.ts';
 import { asBuffer } from '../../../wire/request-reader.ts';
+import { stopReadingAhead } from '../../grpc-js/read-ahead.ts';
 import { ServerCall } from '../../calls/server-call.ts';
+import type { Call } from '../../calls/call.ts';
 
 /** One relayed session. */
 export class SessionRelay extends ServerCall {
@@ -27,7 +28,7 @@ export class SessionRelay extends ServerCall {
   #cancelled = false;
 
   constructor(
-    base: ServerInterceptingCallInterface,
+    base: Call,
     context: CallContext,
     method: string,
     path: string,
@@ -96,8 +97,7 @@ export class SessionRelay extends ServerCall {
       upstream.cancel();
       return;
     }
-    // The library would read 16 messages ahead, and has no option for that.
-    if (this.readAheadBytes > 0) Reflect.set(Reflect.get(upstream, '_readableState') as object, 'highWaterMark', 0);
+    if (this.readAheadBytes > 0) stopReadingAhead(upstream);
     this.#upstream = upstream;
     if (this.#halfClosed) upstream.end();
     void this.#answer(upstream);

@@ -2,7 +2,6 @@
  * Consume: one consumer of a consumer group. The first request joins it; the others settle events
  * and ask for more. The call is the consumer: when it ends, others get its events.
  */
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { notServing } from '../../../domain/errors.ts';
 import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
@@ -13,6 +12,7 @@ import { admitConsumer } from './admit-consumer.ts';
 import { checkDeliveries } from './check-deliveries.ts';
 import { encodeDeliveries, readConsume } from './consume-messages.ts';
 import type { ConsumerRequest } from './consume-messages.ts';
+import type { Call } from '../../calls/call.ts';
 
 export class ConsumeCall extends ServerCall {
   readonly #groups: ConsumerGroups;
@@ -23,7 +23,7 @@ export class ConsumeCall extends ServerCall {
   #hasRead = false;
   #askingForMore = false;
 
-  constructor(base: ServerInterceptingCallInterface, context: CallContext, method: string, groups: ConsumerGroups) {
+  constructor(base: Call, context: CallContext, method: string, groups: ConsumerGroups) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#groups = groups;
     context.add(this);

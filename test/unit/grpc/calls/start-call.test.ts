@@ -1,14 +1,14 @@
 // Calls that begin while the server stops.
 import { PassThrough } from 'node:stream';
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { CallContext } from '../../../../src/grpc/calls/call-context.ts';
-import { directInterceptor } from '../../../../src/grpc/calls/start-call.ts';
+import { startCall } from '../../../../src/grpc/calls/start-call.ts';
 import { FailureReporter } from '../../../../src/grpc/calls/failure-reporter.ts';
 import type { ServerCall } from '../../../../src/grpc/calls/server-call.ts';
 import { noCallObserver } from '../../../../src/telemetry/call-observer.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
+import type { Call } from '../../../../src/grpc/calls/call.ts';
 
 it('a call that waited for its turn when the server began to stop is told so, like the others', () => {
   const failures = new FailureReporter(silentLogger, () => undefined);
@@ -22,12 +22,7 @@ it('a call that waited for its turn when the server began to stop is told so, li
   const call = { drain: () => steps.push('drained') } as unknown as ServerCall;
   const method = { path: '/Subscribe', requestStream: false, responseStream: true, create: () => call };
   const base = { stream: new PassThrough(), start: () => steps.push('started') };
-  const intercept = directInterceptor([method], { context });
-  const begin = (): void => {
-    const { path, requestStream, responseStream } = method;
-    const definition = { path, requestStream, responseStream } as Parameters<typeof intercept>[0];
-    intercept(definition, base as unknown as ServerInterceptingCallInterface).start({} as never);
-  };
+  const begin = (): void => startCall(base as unknown as Call, method, { methods: [method], context });
   begin();
   context.drain();
   begin();

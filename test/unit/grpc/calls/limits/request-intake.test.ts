@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { ServerHttp2Stream } from 'node:http2';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import type { MessageDecoder } from '../../../../../src/grpc/calls/call-stream.ts';
+import type { MessageDecoder } from '../../../../../src/grpc/calls/call.ts';
 import { RequestIntake } from '../../../../../src/grpc/calls/limits/request-intake.ts';
 import { ByteBudget } from '../../../../../src/lib/flow/byte-budget.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';

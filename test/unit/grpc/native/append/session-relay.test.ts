@@ -1,7 +1,6 @@
 // A relayed session whose client leaves while the leader is being reached, or whose server stops.
 import { PassThrough } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
-import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { SLICE_MILLIS } from '../../../../../src/grpc/calls/limits/call-turns.ts';
 import { CallContext } from '../../../../../src/grpc/calls/call-context.ts';
@@ -12,6 +11,7 @@ import { SessionRelay } from '../../../../../src/grpc/native/append/session-rela
 import { noCallObserver } from '../../../../../src/telemetry/call-observer.ts';
 import { silentLogger } from '../../../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
+import type { Call } from '../../../../../src/grpc/calls/call.ts';
 
 /** A relayed session. `statuses` are those that its client gets. */
 function relayed(
@@ -23,13 +23,13 @@ function relayed(
   const statuses: number[] = [];
   const base = {
     stream: Object.assign(new PassThrough(), { state: {} }),
-    getDeadline: () => Infinity,
+    deadline: Infinity,
     startRead: () => undefined,
-    getPeer: () => 'peer',
+    peer: 'peer',
     sendStatus: ({ code }: { code: number }) => statuses.push(code),
   };
   const forwarder = { duplex: () => reached } as unknown as Forwarder;
-  const call = base as unknown as ServerInterceptingCallInterface;
+  const call = base as unknown as Call;
   const relay = new SessionRelay(call, context, 'AppendSession', '/AppendSession', forwarder);
   relay.onReceiveMetadata(new Metadata());
   return { relay, context, statuses };

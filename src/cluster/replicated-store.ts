@@ -19,7 +19,7 @@ import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Reclaimer } from '../storage/reclaim/reclaimer.ts';
 import { StateReads } from '../storage/state/state-reads.ts';
 import type { AppliedListener, CommitOutcome, DecisionGrant, Store, StoreTail } from '../ports/store.ts';
-import { refuseErasure } from './checks/erasure-admission.ts';
+import { refuseErasure } from './checks/erasure-check.ts';
 import type { MemberReports } from './membership/member-report.ts';
 import type { PeerRecords } from './attestation/peer-records.ts';
 import type { AppendRoom } from './disk/append-room.ts';

@@ -16,7 +16,7 @@ import { noCallObserver } from '../telemetry/call-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { CallGate } from './access/call-gate.ts';
 import { CallContext } from './calls/call-context.ts';
-import type { CallSession } from './calls/call-stream.ts';
+import type { CallConnection } from './calls/call-stream.ts';
 import { FailureReporter } from './calls/failure-reporter.ts';
 import { Forwarder } from './calls/forwarder.ts';
 import { Health } from './health.ts';
@@ -124,7 +124,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   ];
   const health = new Health(services);
   const memory = options.memory ?? defaultMemory();
-  const keep = oncePerSession(({ socket }) => {
+  const keep = oncePerConnection(({ socket }) => {
     gate.busy(socket);
   });
   const context = callContext(options, memory, keep);
@@ -176,10 +176,10 @@ const LINGER_MILLIS = 500;
  * Calls `idle` when two checks in a row have found no call. A client that is silent, or never
  * closes its side, would otherwise delay a stop for the whole grace period.
  */
-function afterLastCall({ clock, places }: CallContext, idle: () => void): CancelTimer {
+function afterLastCall({ clock, slots }: CallContext, idle: () => void): CancelTimer {
   let cancel: CancelTimer;
   const look = (wasIdle: boolean): void => {
-    const isIdle = places.count === 0;
+    const isIdle = slots.count === 0;
     if (wasIdle && isIdle) idle();
     else cancel = clock.setTimer(LINGER_MILLIS, () => look(isIdle));
   };
@@ -187,10 +187,10 @@ function afterLastCall({ clock, places }: CallContext, idle: () => void): Cancel
   return () => cancel();
 }
 
-type SessionListener = (session: CallSession) => void;
+type ConnectionListener = (session: CallConnection) => void;
 
-function oncePerSession(listener: SessionListener): SessionListener {
-  const known = new WeakSet<CallSession>();
+function oncePerConnection(listener: ConnectionListener): ConnectionListener {
+  const known = new WeakSet<CallConnection>();
   return (session) => {
     if (known.has(session)) return;
     known.add(session);
@@ -199,7 +199,7 @@ function oncePerSession(listener: SessionListener): SessionListener {
 }
 
 /** What all calls of the server share. */
-function callContext(options: GrpcServerOptions, memory: ServerMemory, authenticated: SessionListener): CallContext {
+function callContext(options: GrpcServerOptions, memory: ServerMemory, authenticated: ConnectionListener): CallContext {
   const { clock, logger, observer = noCallObserver, access, workers = null } = options;
   const { requests, responses, requestBytesMax, callsMax } = memory;
   return new CallContext({

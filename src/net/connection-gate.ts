@@ -1,12 +1,12 @@
 /**
- * Listening sockets that accept connections within the limits of {@link ConnectionPlaces}, and
+ * Listening sockets that accept connections within the limits of {@link ConnectionSlots}, and
  * close those that stay silent. Knows no protocol.
  */
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
-import { ConnectionPlaces } from './connection-places.ts';
-import type { Connection } from './connection-places.ts';
+import { ConnectionSlots } from './connection-slots.ts';
+import type { Connection } from './connection-slots.ts';
 import { listen } from './listen.ts';
 import type { BoundAddress } from './listen.ts';
 
@@ -46,14 +46,14 @@ const GREETING_BYTES = 24;
 /** ... within this time. The HTTP/2 preface has 24 bytes, a TLS ClientHello more. */
 const GREETING_MILLIS = 10_000;
 /**
- * Connections accepted beyond `max`, so that new ones get a place while closed ones still close.
+ * Connections accepted beyond `max`, so that new ones get a slot while closed ones still close.
  */
 const LEAVING = 64;
 
 export class ConnectionGate {
   readonly #servers: Server[] = [];
   readonly #createServer: () => Server;
-  readonly #places: ConnectionPlaces;
+  readonly #slots: ConnectionSlots;
   readonly #clock: Clock;
   readonly #acceptedAt = new WeakMap<Connection, number>();
   /** Open connections by {@link keyOf} their remote end. */
@@ -65,7 +65,7 @@ export class ConnectionGate {
 
   constructor({ max, clock, accepted, refused, standInFor }: ConnectionGateOptions) {
     this.#clock = clock;
-    this.#places = new ConnectionPlaces(max, refused);
+    this.#slots = new ConnectionSlots(max, refused);
     this.#accepted = accepted;
     const take = (socket: Socket): void => {
       if (standInFor === undefined) this.adopt(socket);
@@ -96,7 +96,7 @@ export class ConnectionGate {
 
   /** Number of open connections. */
   get connections(): number {
-    return this.#places.count;
+    return this.#slots.count;
   }
 
   /** Starts listening, see {@link listen}. All ports of a gate share its limits. */
@@ -115,7 +115,7 @@ export class ConnectionGate {
    */
   busy(remote: RemoteEnd): void {
     const socket = this.#byRemote.get(keyOf(remote));
-    if (socket !== undefined) this.#places.busy(socket);
+    if (socket !== undefined) this.#slots.busy(socket);
   }
 
   /** Stops accepting. Resolves when the last connection is closed. */
@@ -127,12 +127,12 @@ export class ConnectionGate {
 
   /** Closes all connections at once. */
   cut(): void {
-    for (const socket of [...this.#places.sockets]) socket.destroy();
+    for (const socket of [...this.#slots.sockets]) socket.destroy();
   }
 
-  /** Gives the connection a place, or closes it and returns false. */
+  /** Gives the connection a slot, or closes it and returns false. */
   #take(socket: Connection): boolean {
-    if (!this.#places.take(socket)) return false;
+    if (!this.#slots.take(socket)) return false;
     this.#acceptedAt.set(socket, this.#clock.monotonicMillis());
     const remote = keyOf(socket);
     this.#byRemote.set(remote, socket);
@@ -159,10 +159,10 @@ export class ConnectionGate {
   #sweepLater(): CancelTimer {
     return this.#clock.setTimer(GREETING_MILLIS / 4, () => {
       const before = this.#clock.monotonicMillis() - GREETING_MILLIS;
-      this.#places.closeIdle(
+      this.#slots.closeIdle(
         (socket) => (this.#acceptedAt.get(socket) ?? 0) <= before && socket.bytesRead < GREETING_BYTES,
       );
-      this.#cancelSweep = this.#places.count > 0 ? this.#sweepLater() : null;
+      this.#cancelSweep = this.#slots.count > 0 ? this.#sweepLater() : null;
     });
   }
 }

@@ -23,7 +23,7 @@ import { mayManage } from './decide.ts';
 import type { Rights } from './decide.ts';
 import { Directory } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
-import { GroupGuard } from './group-guard.ts';
+import { GroupGuard } from './consumer-group-guard.ts';
 import { GuardedPipeline } from './guarded-pipeline.ts';
 import type { GuardedCaller } from './guarded-pipeline.ts';
 import { IssuerKeys } from './authentication/jwt/issuer-keys.ts';

@@ -13,21 +13,24 @@ import { parseHostPort } from '../net/host-port.ts';
 import { certificatesOf } from '../net/tls/pem.ts';
 import { trustAnchors } from '../net/tls/trust-anchors.ts';
 import { explainConnectFailure } from '../storage/cql/driver/check-database.ts';
-import { CqlSession } from '../storage/cql/driver/cql-session.ts';
+import { CqlConnection } from '../storage/cql/driver/cql-connection.ts';
 import { UnfitDatabase } from '../storage/cql/driver/unfit-database.ts';
 import { CqlFailure } from '../storage/cql/log/log-table.ts';
 
 const CREATE_KEYSPACE = 'check its name, or create it with graveyar cql init --create-keyspace <replicas>';
 
 /** Rejects with a CommandFailure that names the setting to change. */
-export async function connectDatabase(settings: Settings, keyspace = settings.cqlKeyspace ?? ''): Promise<CqlSession> {
+export async function connectDatabase(
+  settings: Settings,
+  keyspace = settings.cqlKeyspace ?? '',
+): Promise<CqlConnection> {
   const { cqlContactPoints, cqlDatacenter, cqlConsistency, cqlTimeout, cqlTlsAuthority } = settings;
   const contactPoints = cqlContactPoints ?? [];
   const { port } = parseHostPort(contactPoints[0] ?? '') ?? { port: 0 };
   const tls = cqlTlsAuthority === null ? undefined : tlsFor(cqlTlsAuthority, contactPoints);
   expectLeakedHandles();
   try {
-    return await CqlSession.connect({
+    return await CqlConnection.connect({
       contactPoints,
       port,
       datacenter: cqlDatacenter ?? '',
@@ -52,7 +55,7 @@ export async function connectDatabase(settings: Settings, keyspace = settings.cq
 export async function useDatabase<T>(
   settings: Settings,
   keyspace: string | undefined,
-  work: (session: CqlSession) => Promise<T>,
+  work: (session: CqlConnection) => Promise<T>,
 ): Promise<T> {
   const session = await connectDatabase(settings, keyspace);
   try {

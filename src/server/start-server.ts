@@ -26,7 +26,7 @@ import type { AccessControl } from '../security/access-control.ts';
 import { meterReads } from '../storage/metered-store.ts';
 import { createCallMetrics } from '../telemetry/metrics/call-metrics.ts';
 import { createClusterMetrics } from '../telemetry/metrics/cluster-metrics.ts';
-import { createGroupMetrics } from '../telemetry/metrics/group-metrics.ts';
+import { createGroupMetrics } from '../telemetry/metrics/consumer-group-metrics.ts';
 import type { HttpServer } from '../telemetry/http-server.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';

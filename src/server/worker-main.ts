@@ -11,4 +11,4 @@ import { collectBuffers } from './resources/collect-buffers.ts';
 
 const setup = workerData as WorkerSetup;
 collectBuffers(setup.garbageMax, systemClock);
-serveInWorker(defined(parentPort, 'the port to the core'), setup);
+serveInWorker(defined(parentPort, 'the port to the main thread'), setup);

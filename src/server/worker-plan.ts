@@ -18,9 +18,9 @@ export interface Machine {
   readonly canMoveSockets: () => boolean;
 }
 
-/** For the core's thread, and for the disk, RocksDB and garbage collection. */
+/** For the main thread, and for the disk, RocksDB and garbage collection. */
 const CORES_KEPT = 2;
-/** The core cannot keep more workers busy. */
+/** The main thread cannot keep more workers busy. */
 const AUTO_WORKERS_MAX = 4;
 /** With `auto`, workers get at most this part of the memory. */
 const MEMORY_PART = 1 / 8;

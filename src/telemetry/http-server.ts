@@ -10,7 +10,7 @@ import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { systemClock } from '../lib/clock.ts';
-import { ConnectionPlaces } from '../net/connection-places.ts';
+import { ConnectionSlots } from '../net/connection-slots.ts';
 import { listen } from '../net/listen.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import type { Logger } from './logger.ts';
@@ -50,7 +50,7 @@ const STOP_MILLIS = 1000;
 
 /** Creates the server, which does not listen yet. */
 export function createHttpServer(options: HttpServerOptions): HttpServer {
-  const places = new ConnectionPlaces(options.connectionsMax ?? DEFAULT_CONNECTIONS);
+  const slots = new ConnectionSlots(options.connectionsMax ?? DEFAULT_CONNECTIONS);
   const answering = new WeakSet<Socket>();
   const metrics = { ...options.metrics, print: shared(options.metrics.print) };
   const server = createServer(
@@ -67,10 +67,10 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
         return;
       }
       answering.add(request.socket);
-      places.busy(request.socket);
+      slots.busy(request.socket);
       response.once('close', () => {
         answering.delete(request.socket);
-        places.idle(request.socket);
+        slots.idle(request.socket);
       });
       answer(request, response, { ...options, metrics }).catch((error: unknown) => {
         options.logger.error('an HTTP request failed', { path: request.url, error });
@@ -79,7 +79,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     },
   );
   server.on('connection', (socket: Socket) => {
-    places.take(socket);
+    slots.take(socket);
   });
   return { start: () => listen(server, options.host, options.port), stop: () => close(server) };
 }

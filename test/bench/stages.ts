@@ -1,6 +1,6 @@
 /**
  * Measures the processor time of an append in each stage of the leader, without and with workers.
- * The core is one thread, so its time sets a ceiling that no number of cores can raise. Both stores
+ * The main thread is one thread, so its time sets a ceiling that no number of cores can raise. Both stores
  * run side by side and take turns. The ratio of their rates is what workers gain or cost here.
  *
  * Usage: npm run bench:stages -- [--workers 2] [--members 3] [--seconds 2] [--rounds 3]
@@ -75,7 +75,9 @@ const counts = [0, Number(flags.workers)];
 const stores: RunningStore[] = [];
 try {
   for (const count of counts) stores.push(await startMembers(Number(flags.members), ['--workers', String(count)]));
-  console.log('Processor time of the leader in µs per event. The ceiling is the rate at which the core is busy.\n');
+  console.log(
+    'Processor time of the leader in µs per event. The ceiling is the rate at which the main thread is busy.\n',
+  );
   console.log('| load | --workers | core | workers | V8 | storage | ceiling/s | workers for it | here/s | ratio |');
   console.log(`|${' --- |'.repeat(10)}`);
   for (const [name, workload] of Object.entries(WORKLOADS).filter(([each]) => each.includes(flags.only))) {

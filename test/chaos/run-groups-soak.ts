@@ -6,7 +6,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { GroupLife } from '../support/groups/group-life.ts';
+import { GroupLife } from '../support/consumer-groups/group-life.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
 import { SeededRandom } from '../support/seeded-random.ts';

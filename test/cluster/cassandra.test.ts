@@ -8,7 +8,7 @@ import { createAuthority } from '../../src/certificates/issue-certificate.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { EXIT } from '../../src/exit/exit-code.ts';
 import { agreeOnConsistency } from '../../src/storage/cql/driver/agreed-consistency.ts';
-import type { CqlSession } from '../../src/storage/cql/driver/cql-session.ts';
+import type { CqlConnection } from '../../src/storage/cql/driver/cql-connection.ts';
 import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts';
 import { SCHEMA_VERSION } from '../../src/storage/cql/driver/schema.ts';
 import { readContract } from '../contract/read.contract.ts';
@@ -34,7 +34,7 @@ const GRANTS = {
 
 let directory: TemporaryDirectory;
 let database: SecuredCassandra;
-let session: CqlSession;
+let session: CqlConnection;
 const atEnd: (() => Promise<void>)[] = [];
 
 function environment(): Record<string, string> {

@@ -1,6 +1,6 @@
 // A consumer group on a cluster of three real processes: leaders are killed, consumers come and go.
 import { expect, it } from 'vitest';
-import { GroupLife } from '../support/groups/group-life.ts';
+import { GroupLife } from '../support/consumer-groups/group-life.ts';
 import { clusterForEachTest } from '../support/processes/cluster-for-each-test.ts';
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
 import { SeededRandom } from '../support/seeded-random.ts';

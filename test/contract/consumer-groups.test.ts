@@ -4,7 +4,7 @@ import { EventState } from '../../src/storage/state/event-state.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
 import { openState } from '../../src/storage/rocks/open-state.ts';
 import { memoryTables } from '../support/cql/memory-tables.ts';
-import { clusterOfThree, singleServer } from '../support/groups/groups-subjects.ts';
+import { clusterOfThree, singleServer } from '../support/consumer-groups/groups-subjects.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { consumerGroupsContract } from './consumer-groups.contract.ts';
 

@@ -2,7 +2,7 @@
 // the short form, which is part of every test run.
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { CqlSession } from '../../src/storage/cql/driver/cql-session.ts';
+import { CqlConnection } from '../../src/storage/cql/driver/cql-connection.ts';
 import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts';
 import { appendContract } from '../contract/append.contract.ts';
 import { consumerGroupsContract } from '../contract/consumer-groups.contract.ts';
@@ -18,7 +18,7 @@ import { startCassandra } from '../support/cql/cassandra-server.ts';
 import type { CassandraServer } from '../support/cql/cassandra-server.ts';
 import { CqlProxy } from '../support/cql/cql-proxy.ts';
 import { leaderAndFollower, openPatientStore } from '../support/cql/cql-subjects.ts';
-import { singleServer } from '../support/groups/groups-subjects.ts';
+import { singleServer } from '../support/consumer-groups/groups-subjects.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
 import type { CommandResult } from '../support/processes/server-process.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
@@ -28,7 +28,7 @@ const START_MILLIS = 400_000;
 const KEYSPACE = `test_${randomUUID().replaceAll('-', '')}`;
 
 let database: CassandraServer;
-let session: CqlSession;
+let session: CqlConnection;
 
 /** The flags by which a command finds the database. */
 function place(): string[] {
@@ -43,7 +43,7 @@ function cql(command: string, ...flags: string[]): Promise<CommandResult> {
 beforeAll(async () => {
   database = await startCassandra();
   expect(await cql('init', ...place(), '--create-keyspace', '1')).toMatchObject({ code: 0, stderr: '' });
-  session = await CqlSession.connect({
+  session = await CqlConnection.connect({
     contactPoints: [database.address],
     port: Number(database.address.split(':').at(-1)),
     datacenter: database.datacenter,
@@ -68,7 +68,7 @@ it.runIf(process.env['TEST_CQL'] === undefined)(
     const proxy = new CqlProxy('127.0.0.2', '127.0.0.1', port);
     onTestFinished(() => proxy.close());
     const place = { contactPoints: [`127.0.0.2:${port}`], port, datacenter: database.datacenter, keyspace: KEYSPACE };
-    const cut = await CqlSession.connect({ ...place, consistency: 'quorum', timeoutMillis: 10_000 });
+    const cut = await CqlConnection.connect({ ...place, consistency: 'quorum', timeoutMillis: 10_000 });
     onTestFinished(() => cut.close());
     const isAnswered = (): Promise<boolean> => cut.read('SELECT id FROM format', []).then(Boolean, () => false);
     const random = new SeededRandom(1);

@@ -1,7 +1,7 @@
 /**
  * Random runs of a consumer group's dispatcher, for faults that are planted in it.
  */
-import { DispatcherWorld } from '../support/groups/dispatcher-world.ts';
+import { DispatcherWorld } from '../support/consumer-groups/dispatcher-world.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 
 const SEEDS = 150;

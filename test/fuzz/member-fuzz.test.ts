@@ -4,7 +4,7 @@
 // it.
 //
 // One lie cannot be detected: that the sender has won an election. Raft trusts its members there
-// (src/cluster/checks/message-admission.ts). Messages of a later term therefore never continue
+// (src/cluster/checks/message-check.ts). Messages of a later term therefore never continue
 // the log of their receiver, and snapshots never fit its events.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeSnapshotFacts } from '../../src/cluster/membership/configuration.ts';

@@ -13,7 +13,7 @@ import type {
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { Filter as FilterMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { filterOf } from '../../wire/filter.ts';
-import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../wire/group-words.ts';
+import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../wire/consumer-group-words.ts';
 import { checkKeys, checkOptionalWhole, checkText, checkWord, invalid } from '../arguments.ts';
 import { checkStore, filterMessage, timeMessage } from '../read/read-requests.ts';
 import type { ReadTime } from '../read/read-requests.ts';

@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { TERM_JUMP_MAX } from '../checks/message-admission.ts';
+import { TERM_JUMP_MAX } from '../checks/message-check.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from '../membership/configuration.ts';
 import type { Quarantine } from '../quarantine.ts';

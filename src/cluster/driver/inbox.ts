@@ -8,10 +8,10 @@ import { MessageType, messageTypeName, newMessage } from '../../raft/messages.ts
 import type { RawNode } from '../../raft/raw-node.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
-import type { Refusal } from '../checks/message-admission.ts';
-import { refuseEntryData } from '../checks/entry-admission.ts';
-import { refuseMessage, TERM_JUMP_MAX } from '../checks/message-admission.ts';
-import { admitSnapshot } from '../checks/snapshot-admission.ts';
+import type { Refusal } from '../checks/message-check.ts';
+import { refuseEntryData } from '../checks/entry-check.ts';
+import { refuseMessage, TERM_JUMP_MAX } from '../checks/message-check.ts';
+import { checkSnapshot } from '../checks/snapshot-check.ts';
 import type { TermClaims } from '../checks/term-claims.ts';
 import type { GatedMember } from '../attestation/message-gate.ts';
 import { mayTake } from '../attestation/message-gate.ts';
@@ -98,11 +98,11 @@ export class Inbox implements MessageReceiver {
    * Checks the MsgSnap of a snapshot that `sender` offers. `clusterId` is the cluster that this
    * member belongs to, or is being added to. Throws MEMBERSHIP_REFUSED, with the reason.
    */
-  admitSnapshot(message: Message, sender: number, clusterId: string | null): SnapshotFacts {
+  checkSnapshot(message: Message, sender: number, clusterId: string | null): SnapshotFacts {
     const { node, quarantine, votes } = this.#parts;
     if (!quarantine.hasSoundLog) quarantine.assertServing();
     if (!votes.attested) throw notServing('other members have not attested the start of this member yet');
-    let decision = admitSnapshot(message, sender, node, clusterId);
+    let decision = checkSnapshot(message, sender, node, clusterId);
     if ('facts' in decision) {
       const refusal = this.#refuseRaise(message, sender);
       if (refusal === null) return decision.facts;

@@ -49,7 +49,7 @@ export class IncomingSnapshots implements SnapshotTarget {
     if (this.#driver.stopped) throw notServing('this member has stopped');
     this.#assertRoom();
     const clusterId = this.#parts.adoption.credentials?.clusterId ?? null;
-    const { nextPosition } = this.#driver.inbox.admitSnapshot(message, sender, clusterId);
+    const { nextPosition } = this.#driver.inbox.checkSnapshot(message, sender, clusterId);
     return this.#receiverOf(message, nextPosition, await this.#newestRecord());
   }
 

@@ -8,12 +8,12 @@ import type { GroupSource } from '../../domain/consumer-group.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { AccessControl, CallInfo } from '../../security/access-control.ts';
 import type { Caller } from '../../security/caller.ts';
-import type { GroupGuard } from '../../security/group-guard.ts';
+import type { GroupGuard } from '../../security/consumer-group-guard.ts';
 import type { ClusterAction, GroupAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { callerOf } from '../calls/call.ts';
-import type { CallSession } from '../calls/call-stream.ts';
+import type { CallConnection } from '../calls/call-stream.ts';
 import { certificateNames } from './certificate-names.ts';
 import type { MethodRule } from './method-rules.ts';
 import type { Call } from '../calls/call.ts';
@@ -97,12 +97,12 @@ export class AdmittedCall {
 
 export class CallGate {
   readonly #access: AccessControl;
-  readonly #authenticated: (session: CallSession) => void;
+  readonly #authenticated: (session: CallConnection) => void;
   /** A session's socket is a proxy, which is too slow to ask for each call. */
-  readonly #addresses = new WeakMap<CallSession, string>();
+  readonly #addresses = new WeakMap<CallConnection, string>();
 
   /** `authenticated` gets the connection of each call with valid credentials. */
-  constructor(access: AccessControl, authenticated: (session: CallSession) => void) {
+  constructor(access: AccessControl, authenticated: (session: CallConnection) => void) {
     this.#authenticated = authenticated;
     this.#access = access;
   }

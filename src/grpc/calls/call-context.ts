@@ -9,7 +9,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import type { CallObserver } from '../../telemetry/call-observer.ts';
 import type { CallGate } from '../access/call-gate.ts';
-import { CallPlaces } from './limits/call-slots.ts';
+import { CallSlots } from './limits/call-slots.ts';
 import { CallTurns } from './limits/call-turns.ts';
 import { ExpendableStreams } from './limits/expendable-streams.ts';
 import type { KeptRequests } from './limits/kept-requests.ts';
@@ -74,8 +74,8 @@ export class CallContext {
   /** Turns for messages. At most one message per call waits. */
   readonly messageTurns: CallTurns;
   /** Taken by calls whose streams are open. */
-  readonly places: CallPlaces;
-  /** Streams that any client can keep open for free. Limited to a quarter of `places`. */
+  readonly slots: CallSlots;
+  /** Streams that any client can keep open for free. Limited to a quarter of `slots`. */
   readonly expendable: ExpendableStreams;
   readonly stalled: StalledCalls;
   /** In the order of arrival. */
@@ -98,7 +98,7 @@ export class CallContext {
     this.memory = parts.memory ?? null;
     this.gate = parts.gate ?? null;
     const callsMax = parts.memory?.callsMax ?? Infinity;
-    this.places = new CallPlaces(callsMax);
+    this.slots = new CallSlots(callsMax);
     this.expendable = new ExpendableStreams(Math.ceil(callsMax / 4));
     this.stalled = new StalledCalls(parts.clock);
     this.turns = new CallTurns(parts.clock, callsMax);

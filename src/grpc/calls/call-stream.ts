@@ -5,7 +5,7 @@ import { constants } from 'node:http2';
 import type { RemoteEnd } from '../../net/connection-gate.ts';
 
 /** What calls may use of their HTTP/2 session. */
-export interface CallSession {
+export interface CallConnection {
   readonly socket: RemoteEnd;
   once(event: 'close', listener: () => void): unknown;
 }
@@ -14,7 +14,7 @@ type StreamFlag = 'closed' | 'destroyed' | 'aborted' | 'readableEnded';
 
 /** What calls may use of their HTTP/2 stream. With workers, a stand-in provides just this. */
 export interface CallStream extends Readonly<Record<StreamFlag, boolean>> {
-  readonly session: CallSession | undefined;
+  readonly session: CallConnection | undefined;
   readonly state: { readonly remoteClose?: number | undefined };
   close(code: number): void;
   destroy(): unknown;

@@ -63,7 +63,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#startedAt = startedAt;
     this.deadline = deadlineFromGrpc(context.clock, base.deadline);
     this.#caller = callerOf(base);
-    context.places.enter(this.#caller);
+    context.slots.enter(this.#caller);
     context.observer.callStarted(method);
   }
 
@@ -376,7 +376,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   #close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.context.places.leave(this.#caller);
+    this.context.slots.leave(this.#caller);
     this.context.stalled.remove(this);
     this.#taken(this.#untaken);
     const { stream } = this.#base;

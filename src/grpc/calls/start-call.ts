@@ -9,7 +9,7 @@ import type { CallTurns } from './limits/call-turns.ts';
 import { PacedListener } from './limits/paced-listener.ts';
 import type { CallContext } from './call-context.ts';
 import { isKeptOpen } from './call-stream.ts';
-import type { CallSession, CallStream } from './call-stream.ts';
+import type { CallConnection, CallStream } from './call-stream.ts';
 import { callerOf } from './call.ts';
 import type { Call, MethodShape } from './call.ts';
 import type { ServerCall } from './server-call.ts';
@@ -25,7 +25,7 @@ export interface CallHandlers {
   /** Shared by all calls of the server. */
   readonly context: CallContext;
   /** Gets the connection of each call. */
-  readonly called?: (session: CallSession) => void;
+  readonly called?: (session: CallConnection) => void;
 }
 
 /** Gives a new call a slot and begins it, or refuses it. */
@@ -38,13 +38,13 @@ export function startCall(
   // A call has no session after its connection is closed.
   if (stream.session !== undefined) called?.(stream.session);
   // The client has reset the call already. The library would never report the end of such a call,
-  // so its place would be lost.
+  // so its slot would be lost.
   if (stream.destroyed || stream.closed) return;
-  const { memory, places, messageTurns } = context;
+  const { memory, slots, messageTurns } = context;
   const caller = callerOf(base);
-  while (places.isFullFor(caller, responseStream ? 'streaming' : 'single')) {
-    if (!responseStream && places.areShort && context.stalled.freeOne()) continue;
-    base.sendStatus(refusals.get(places.max));
+  while (slots.isFullFor(caller, responseStream ? 'streaming' : 'single')) {
+    if (!responseStream && slots.areShort && context.stalled.freeOne()) continue;
+    base.sendStatus(refusals.get(slots.max));
     if (isKeptOpen(stream)) context.expendable.add(stream);
     return;
   }

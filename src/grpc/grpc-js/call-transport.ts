@@ -1,6 +1,6 @@
 /**
  * Turns sockets into calls: TLS, HTTP/2 and grpc-js, with the guards that belong to them. It runs
- * on the core's thread, or else in each worker. Must not know what calls do.
+ * on the main thread, or else in each worker. Must not know what calls do.
  */
 import type { Socket } from 'node:net';
 import { Server } from '@grpc/grpc-js';

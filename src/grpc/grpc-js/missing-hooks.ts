@@ -10,7 +10,7 @@ import { Server } from '@grpc/grpc-js';
 import type { Logger } from '../../telemetry/logger.ts';
 import { streamHandlerOf } from './new-calls.ts';
 import { stopReadingAhead } from './read-ahead.ts';
-import { knowsStreamsOf } from './session-streams.ts';
+import { knowsStreamsOf } from './connection-streams.ts';
 
 const PROBE_MILLIS = 30_000;
 

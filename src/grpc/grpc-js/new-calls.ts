@@ -12,7 +12,7 @@ import { dropLongTimeout } from '../calls/long-timeouts.ts';
 import type { Headers } from '../calls/long-timeouts.ts';
 import { RefusedStreams } from '../calls/limits/refused-streams.ts';
 import { cleanHeaders, HEADER_BYTES_MAX } from '../calls/limits/request-headers.ts';
-import { streamBegun } from './session-streams.ts';
+import { streamBegun } from './connection-streams.ts';
 import type { UploadWindows } from './upload-windows.ts';
 
 type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: Headers) => void;

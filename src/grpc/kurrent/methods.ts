@@ -24,9 +24,9 @@ import type { StoreParts } from './parts.ts';
 import { readMethod } from './read/read-call.ts';
 import { RULES } from './rules.ts';
 import { supportedMethods } from './server-features.ts';
-import { appendRecordsMethod } from './session/append-records.ts';
-import { appendSessionMethod } from './session/append-session.ts';
-import { sessionErrorStatus } from './session/session-errors.ts';
+import { appendRecordsMethod } from './multi-stream/append-records.ts';
+import { appendSessionMethod } from './multi-stream/append-session.ts';
+import { multiStreamErrorStatus } from './multi-stream/multi-stream-errors.ts';
 import { userMethods } from './users.ts';
 import { leaderWrites, withLeaderStatus } from './write-relay.ts';
 
@@ -65,7 +65,7 @@ export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster, access 
     ...ofGroups,
     ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
     ...bindMethods(OperationsService, operationMethods(admin), RULES.operations, context, errorStatus),
-    ...bindMethods(SessionService, session, RULES.sessions, context, withLeaderStatus(sessionErrorStatus)),
+    ...bindMethods(SessionService, session, RULES.sessions, context, withLeaderStatus(multiStreamErrorStatus)),
     ...bindMethods(ServerFeaturesService, { getSupportedMethods }, RULES.serverFeatures, context, errorStatus),
     ...bindMethods(GossipService, { read: gossip }, RULES.gossip, context, errorStatus),
   ];

@@ -1,5 +1,5 @@
 /**
- * What a worker and the core say to each other. Connections, sessions and calls have numbers that
+ * What a worker and the main thread say to each other. Connections, sessions and calls have numbers that
  * are unique within one worker. A message about one that has gone is ignored.
  */
 import type { OutgoingHttpHeaders } from 'node:http2';
@@ -22,7 +22,7 @@ export interface ClonedTls {
 export interface WorkerSetup extends TransportSettings {
   readonly methods: readonly MethodShape[];
   readonly tls: ClonedTls | null;
-  /** Whether a request may be read before the core has admitted its call. */
+  /** Whether a request may be read before the main thread has admitted its call. */
   readonly readsAtOnce: boolean;
   /** How many new calls may wait for their turn in this worker. */
   readonly waitingCallsMax: number;
@@ -34,7 +34,7 @@ export interface WorkerSetup extends TransportSettings {
   readonly backlog: Int32Array;
 }
 
-/** The core's side of the account for requests. Sizes in bytes. */
+/** The main thread's side of the account for requests. Sizes in bytes. */
 export interface Lending {
   /** A worker has taken memory. */
   taken(): void;
@@ -46,22 +46,22 @@ export interface Lending {
   cancelWait(waiter: number): void;
 }
 
-/** What a worker tells the core. */
-export interface ToCore extends Lending {
+/** What a worker tells the main thread. */
+export interface ToMain extends Lending {
   /** The worker has started, or answers {@link ToWorker.ping}. */
   alive(): void;
   connectionClosed(connection: number): void;
   handshakeRefused(address: string, reason: string): void;
   /** Precedes the first call of an HTTP/2 session. */
-  sessionOpened(session: number, remote: RemoteEnd, certificate: PeerCertificate | undefined): void;
-  sessionClosed(session: number): void;
+  http2Opened(session: number, remote: RemoteEnd, certificate: PeerCertificate | undefined): void;
+  http2Closed(session: number): void;
   /** The host and the headers of the calls that follow. `headers`: an object in JSON. */
   headers(host: string, headers: string): void;
   /** `method`: its index in the setup. `deadline`: on the wall clock, in milliseconds. */
   begin(call: number, session: number, method: number, deadline: number): void;
   /**
    * `isLast`: the worker reads no more until {@link ToWorker.read}. `taken`: the memory that it has
-   * taken for the message, which the core must release. `isChecked`: the worker has validated all
+   * taken for the message, which the main thread must release. `isChecked`: the worker has validated all
    * appends in it (`../native/append/canonical/checked-messages.ts`).
    */
   message(call: number, message: Uint8Array, isLast: boolean, taken: number, isChecked: boolean): void;
@@ -78,7 +78,7 @@ export interface ToCore extends Lending {
   closed(call: number): void;
 }
 
-/** What the core tells a worker. */
+/** What the main thread tells a worker. */
 export interface ToWorker {
   ping(): void;
   tls(material: ClonedTls): void;

@@ -1,10 +1,10 @@
 /**
  * The Call port, and a stand-in for the HTTP/2 stream, while the connection is in a worker. So the
- * core handles the call with the same code as one on its own thread. Its counterpart is
+ * main handles the call with the same code as one on its own thread. Its counterpart is
  * `worker-call.ts`.
  *
  * Invariants: a listener gets `onCancel` exactly once, and nothing after it. A message is counted
- * in the account for requests from its arrival in the core until its call counts it.
+ * in the account for requests from its arrival in the main thread until its call counts it.
  */
 import type { PeerCertificate } from 'node:tls';
 import type { Metadata } from '@grpc/grpc-js';
@@ -14,14 +14,14 @@ import type { CallStatus } from '../../wire/status.ts';
 import type { KeepingCall } from '../calls/limits/kept-requests.ts';
 import type { Call, CallListener } from '../calls/call.ts';
 import type { CallIntake, CallMemory } from '../calls/call-context.ts';
-import type { CallSession, CallStream } from '../calls/call-stream.ts';
+import type { CallConnection, CallStream } from '../calls/call-stream.ts';
 import { COPIES } from '../calls/limits/request-intake.ts';
 import type { IntakeCall } from '../calls/limits/request-intake.ts';
 import type { Link } from './link.ts';
 import type { ToWorker } from './protocol.ts';
 
 /** An HTTP/2 session in a worker. */
-export interface RelayedSession extends CallSession {
+export interface RelayedConnection extends CallConnection {
   readonly certificate: PeerCertificate | undefined;
   readonly closed: boolean;
 }
@@ -47,7 +47,7 @@ export class RelayedCall implements Call, CallStream, KeepingCall {
   /** Whether the call is over for the library. */
   isFinished = false;
   readonly #id: number;
-  readonly #session: RelayedSession;
+  readonly #session: RelayedConnection;
   readonly #origin: CallOrigin;
   readonly deadline: number;
   #listener: CallListener | null = null;
@@ -64,7 +64,7 @@ export class RelayedCall implements Call, CallStream, KeepingCall {
   /** The callbacks of responses that the transport has not accepted. Null: none was ever sent. */
   #unflushed: (() => void)[] | null = null;
 
-  constructor(id: number, session: RelayedSession, deadline: number, origin: CallOrigin) {
+  constructor(id: number, session: RelayedConnection, deadline: number, origin: CallOrigin) {
     this.#id = id;
     this.#session = session;
     this.deadline = deadline;
@@ -77,7 +77,7 @@ export class RelayedCall implements Call, CallStream, KeepingCall {
   }
 
   /** As in Node, a closed stream has none. Listeners of a closed session would never be called. */
-  get session(): CallSession | undefined {
+  get session(): CallConnection | undefined {
     return this.destroyed || this.#session.closed ? undefined : this.#session;
   }
 
@@ -108,7 +108,7 @@ export class RelayedCall implements Call, CallStream, KeepingCall {
   sendStatus({ code, details, metadata }: CallStatus): void {
     if (this.isFinished) return;
     this.#origin.worker.call('status', this.#id, code, details, metadata?.toHttp2Headers() ?? null);
-    // Like the library. Refused calls would otherwise keep their places for a round trip.
+    // Like the library. Refused calls would otherwise keep their slots for a round trip.
     if (this.#unflushed === null) this.finish();
   }
 
@@ -147,7 +147,7 @@ export class RelayedCall implements Call, CallStream, KeepingCall {
     throw new InvariantViolation('only the worker decodes the messages of a relayed call');
   }
 
-  /** The worker has read a message, or the half-close (null). See `ToCore.message`. */
+  /** The worker has read a message, or the half-close (null). See `ToMain.message`. */
   arrived(message: Uint8Array | null, isLast: boolean, taken: number): void {
     const { requests } = this.#origin.memory;
     const length = this.isFinished ? 0 : (message?.length ?? 0);

@@ -1,6 +1,6 @@
 /**
- * The core's view of the sessions and calls of one worker. It begins each call like one that
- * arrived on the core's own thread, so all limits on calls hold for all workers together.
+ * The main thread's view of the sessions and calls of one worker. It begins each call like one that
+ * arrived on the main thread's own thread, so all limits on calls hold for all workers together.
  */
 import { EventEmitter } from 'node:events';
 import { constants } from 'node:http2';
@@ -13,13 +13,13 @@ import { markChecked } from '../native/append/canonical/checked-messages.ts';
 import { beginInTurn, startCall } from '../calls/start-call.ts';
 import type { CallHandlers } from '../calls/start-call.ts';
 import type { Link } from './link.ts';
-import type { Lending, ToCore, ToWorker } from './protocol.ts';
+import type { Lending, ToMain, ToWorker } from './protocol.ts';
 import { RelayedCall } from './relayed-call.ts';
-import type { CallOrigin, RelayedSession } from './relayed-call.ts';
+import type { CallOrigin, RelayedConnection } from './relayed-call.ts';
 
-type CallEvents = Omit<ToCore, keyof Lending | 'alive' | 'connectionClosed' | 'handshakeRefused'>;
+type CallEvents = Omit<ToMain, keyof Lending | 'alive' | 'connectionClosed' | 'handshakeRefused'>;
 
-/** Whether workers may read requests before the core has admitted their calls. */
+/** Whether workers may read requests before the main thread has admitted their calls. */
 export function readsAtOnce({ context }: CallHandlers): boolean {
   return context.gate === null;
 }
@@ -27,14 +27,14 @@ export function readsAtOnce({ context }: CallHandlers): boolean {
 /** Returns the receiver of a worker's events, and a function that closes all that is still open. */
 export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [CallEvents, () => void] {
   const { context, methods } = handlers;
-  const sessions = new Map<number, RelayedSession & EventEmitter & { closed: boolean }>();
+  const sessions = new Map<number, RelayedConnection & EventEmitter & { closed: boolean }>();
   const calls = new ChurningMap<number, RelayedCall>();
   const memory = defined(context.memory, 'the memory accounts of calls');
   let origin: CallOrigin = { worker, memory, readsAtOnce: readsAtOnce(handlers), host: '', metadata: new Metadata() };
   const events: CallEvents = {
-    sessionOpened: (id, socket, certificate) =>
+    http2Opened: (id, socket, certificate) =>
       sessions.set(id, Object.assign(new EventEmitter(), { socket, certificate, closed: false })),
-    sessionClosed: (id) => {
+    http2Closed: (id) => {
       const session = defined(sessions.get(id), 'a session that was opened');
       sessions.delete(id);
       session.closed = true;
@@ -85,7 +85,7 @@ export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [C
   const closeAll = (): void => {
     for (const call of calls.values()) call.streamClosed();
     calls.clear();
-    for (const id of [...sessions.keys()]) events.sessionClosed(id);
+    for (const id of [...sessions.keys()]) events.http2Closed(id);
   };
   return [events, closeAll];
 }

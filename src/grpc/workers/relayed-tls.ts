@@ -1,5 +1,5 @@
 /**
- * The certificates of a worker. The core reads the files and decides when they change.
+ * The certificates of a worker. The main thread reads the files and decides when they change.
  */
 import type { TlsMaterial, TlsSource } from '../../net/tls/tls-source.ts';
 import type { ClonedTls } from './protocol.ts';

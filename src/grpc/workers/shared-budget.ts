@@ -1,10 +1,10 @@
 /**
- * Lets workers use the core's account for requests, so there is one total and one queue of waiters.
+ * Lets workers use the main thread's account for requests, so there is one total and one queue of waiters.
  * A worker must decide at once whether a message fits, so it takes memory through shared cells.
- * Everything else is a message to the core.
+ * Everything else is a message to the main thread.
  *
  * Invariant: the memory in use is the sum of two cells. Workers only raise the first one, and the
- * core alone writes the second one, so no lock is needed.
+ * main alone writes the second one, so no lock is needed.
  */
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { IntakeBudget } from '../calls/limits/request-intake.ts';
@@ -19,7 +19,7 @@ const WAITING = 2;
 
 type Borrower = Pick<Link<Pick<ToWorker, 'granted' | 'contended'>>, 'call'>;
 
-/** The core's side. */
+/** The main thread's side. */
 export class BudgetLender {
   readonly shared: WorkerSetup['budget'];
   /** Stops publishing the state of the account. */
@@ -95,16 +95,16 @@ export class BudgetLender {
 export class BorrowedBudget implements IntakeBudget {
   readonly limit: number;
   readonly #cells: BigInt64Array;
-  readonly #core: Pick<Link<Lending>, 'call'>;
+  readonly #main: Pick<Link<Lending>, 'call'>;
   readonly #waiters = new Map<number, () => void>();
   #newestWaiter = 0;
-  /** Null: releases go to the core. */
+  /** Null: releases go to the main thread. */
   #withheld: number | null = null;
 
-  constructor({ limit, cells }: WorkerSetup['budget'], core: Pick<Link<Lending>, 'call'>) {
+  constructor({ limit, cells }: WorkerSetup['budget'], main: Pick<Link<Lending>, 'call'>) {
     this.limit = limit;
     this.#cells = cells;
-    this.#core = core;
+    this.#main = main;
   }
 
   get waiting(): number {
@@ -117,24 +117,24 @@ export class BorrowedBudget implements IntakeBudget {
       const used = Number(taken + Atomics.load(this.#cells, REST));
       if (used > 0 && used + bytes > this.limit) break;
       if (Atomics.compareExchange(this.#cells, TAKEN, taken, taken + BigInt(bytes)) !== taken) continue;
-      this.#core.call('taken');
+      this.#main.call('taken');
       return true;
     }
-    this.#core.call('lacked', bytes);
+    this.#main.call('lacked', bytes);
     return false;
   }
 
   charge(bytes: number): void {
-    this.#core.call('charge', bytes);
+    this.#main.call('charge', bytes);
   }
 
   release(bytes: number): void {
     if (this.#withheld !== null) this.#withheld += bytes;
-    else if (bytes > 0) this.#core.call('release', bytes);
+    else if (bytes > 0) this.#main.call('release', bytes);
   }
 
   /**
-   * Returns the bytes that `work` releases, instead of telling the core. The core can then release
+   * Returns the bytes that `work` releases, instead of telling the main thread. The main thread can then release
    * them in the same step in which it counts a message, which is never counted twice.
    */
   withhold(work: () => void): number {
@@ -148,9 +148,9 @@ export class BorrowedBudget implements IntakeBudget {
   wait(bytes: number, granted: () => void): () => void {
     const waiter = ++this.#newestWaiter;
     this.#waiters.set(waiter, granted);
-    this.#core.call('wait', waiter, bytes);
+    this.#main.call('wait', waiter, bytes);
     return () => {
-      if (this.#waiters.delete(waiter)) this.#core.call('cancelWait', waiter);
+      if (this.#waiters.delete(waiter)) this.#main.call('cancelWait', waiter);
     };
   }
 

@@ -1,9 +1,9 @@
 /**
- * One call in a worker. It passes the events of grpc-js to the core, and does what the core says.
+ * One call in a worker. It passes the events of grpc-js to the main thread, and does what the main thread says.
  * It also validates canonical appends. Its counterpart is `relayed-call.ts`. Must not know the
  * pipeline.
  *
- * Invariant: after the core has asked for a message, the worker reads at most
+ * Invariant: after the main thread has asked for a message, the worker reads at most
  * {@link READ_AHEAD_BYTES} and one message more.
  */
 import type { OutgoingHttpHeaders, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
@@ -18,10 +18,10 @@ import type { MessageCheck } from '../native/append/canonical/checked-messages.t
 import type { IntakeCall, RequestIntake } from '../calls/limits/request-intake.ts';
 import { MOVED_BYTES, surrender } from './link.ts';
 import type { Link } from './link.ts';
-import type { ToCore } from './protocol.ts';
+import type { ToMain } from './protocol.ts';
 import type { BorrowedBudget } from './shared-budget.ts';
 
-/** Without reading ahead, a session would get one message for each turn of the core. */
+/** Without reading ahead, a session would get one message for each turn of the main thread. */
 const READ_AHEAD_BYTES = 64 * 1024;
 /** The fixed cost of a message, as an equivalent number of bytes. */
 const MESSAGE_BYTES = 1024;
@@ -30,7 +30,7 @@ const DROP_ALL: MessageDecoder = { write: () => [] };
 
 /** What the calls of a worker share. */
 export interface WorkerParts {
-  readonly core: Link<ToCore>;
+  readonly main: Link<ToMain>;
   readonly intake: RequestIntake;
   readonly budget: BorrowedBudget;
 }
@@ -60,12 +60,12 @@ export class WorkerCall implements IntakeCall {
     const compare = (): void => {
       if (parts.intake.holdsBack(this.stream) === this.#isHeldBack) return;
       this.#isHeldBack = !this.#isHeldBack;
-      parts.core.call('heldBack', id, this.#isHeldBack);
+      parts.main.call('heldBack', id, this.#isHeldBack);
     };
     this.stream.on('data', compare).on('resume', compare);
   }
 
-  /** The core asks for messages. */
+  /** The main thread asks for messages. */
   read(): void {
     this.#credit = this.#hasManyRequests ? READ_AHEAD_BYTES : 1;
     this.#base.startRead();
@@ -74,16 +74,16 @@ export class WorkerCall implements IntakeCall {
   onReceiveMessage(message: Uint8Array): void {
     if (this.ended) return;
     this.#credit -= MESSAGE_BYTES + message.length;
-    const { core, intake, budget } = this.#parts;
+    const { main, intake, budget } = this.#parts;
     const taken = budget.withhold(() => intake.delivered(this.stream));
     const isChecked = this.#check?.(message) ?? false;
-    core.call('message', this.#id, surrender(message), this.#credit <= 0, taken, isChecked);
+    main.call('message', this.#id, surrender(message), this.#credit <= 0, taken, isChecked);
     if (this.#credit > 0) this.#base.startRead();
   }
 
   onReceiveHalfClose(): void {
     // The library also reports a half-close when the caller has gone away in mid-request.
-    if (!this.ended && !isCallerGone(this.stream)) this.#parts.core.call('halfClose', this.#id);
+    if (!this.ended && !isCallerGone(this.stream)) this.#parts.main.call('halfClose', this.#id);
   }
 
   onCancel(): void {
@@ -91,11 +91,11 @@ export class WorkerCall implements IntakeCall {
     if (!this.stream.destroyed) this.report('finished', this.#id, isKeptOpen(this.stream));
   }
 
-  /** The core sends the status. Until then, the library must not assemble or inflate anything. */
+  /** The main thread sends the status. Until then, the library must not assemble or inflate anything. */
   refuse(error: StoreError<'OVERLOADED'>): void {
     this.ended = true;
     this.decodeWith(DROP_ALL);
-    this.#parts.core.call('overloaded', this.#id, error.message, error.details);
+    this.#parts.main.call('overloaded', this.#id, error.message, error.details);
   }
 
   decodeWith(decoder: MessageDecoder): void {
@@ -123,10 +123,10 @@ export class WorkerCall implements IntakeCall {
     this.#end();
   }
 
-  /** Tells the core. Once it has sent the status, this can wait for the next batch. */
-  report<Name extends 'flushed' | 'finished' | 'closed'>(name: Name, ...values: Parameters<ToCore[Name]>): void {
-    if (this.#isAnswered) this.#parts.core.note(name, ...values);
-    else this.#parts.core.call(name, ...values);
+  /** Tells the main thread. Once it has sent the status, this can wait for the next batch. */
+  report<Name extends 'flushed' | 'finished' | 'closed'>(name: Name, ...values: Parameters<ToMain[Name]>): void {
+    if (this.#isAnswered) this.#parts.main.note(name, ...values);
+    else this.#parts.main.call(name, ...values);
   }
 
   #end(): void {

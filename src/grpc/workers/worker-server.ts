@@ -1,5 +1,5 @@
 /**
- * What runs in a worker: TLS, HTTP/2 and grpc-js for the connections that the core hands over. It
+ * What runs in a worker: TLS, HTTP/2 and grpc-js for the connections that the main thread hands over. It
  * knows the paths of methods and what a valid append is, but no user or store.
  */
 import type { Http2Session } from 'node:http2';
@@ -14,25 +14,25 @@ import type { MethodShape } from '../calls/call.ts';
 import { openTransport } from '../grpc-js/call-transport.ts';
 import type { LibraryCall } from '../grpc-js/library-call.ts';
 import { RequestIntake } from '../calls/limits/request-intake.ts';
-import { awaitCore } from './backlog.ts';
+import { awaitMain } from './backlog.ts';
 import { deliver, Link } from './link.ts';
 import type { Batch } from './link.ts';
-import type { ToCore, ToWorker, WorkerSetup } from './protocol.ts';
+import type { ToMain, ToWorker, WorkerSetup } from './protocol.ts';
 import { RelayedTls } from './relayed-tls.ts';
 import { BorrowedBudget } from './shared-budget.ts';
 import { WorkerCall } from './worker-call.ts';
 import type { WorkerParts } from './worker-call.ts';
 
-/** How long the core may not know that a call it has answered is over. */
+/** How long the main thread may not know that a call it has answered is over. */
 const NOTE_MILLIS = 5;
 
 /** Serves the connections that arrive on `port`, until the thread is terminated. */
 export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
   const clock = systemClock;
-  const core = linkToCore(port, setup);
-  const budget = new BorrowedBudget(setup.budget, core);
+  const main = linkToMain(port, setup);
+  const budget = new BorrowedBudget(setup.budget, main);
   const intake = new RequestIntake({ budget, clock, messageBytesMax: setup.requestBytesMax });
-  const relay = new CallRelay(setup, { core, intake, budget });
+  const relay = new CallRelay(setup, { main, intake, budget });
   const { calls } = relay;
   const tls = setup.tls === null ? null : new RelayedTls(setup.tls);
   const transport = openTransport({
@@ -41,19 +41,19 @@ export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
     clock,
     turns: new CallTurns(clock, setup.waitingCallsMax),
     receive: (call, method) => relay.begin(call, method),
-    handshakeRefused: (address, reason) => core.call('handshakeRefused', address, reason),
+    handshakeRefused: (address, reason) => main.call('handshakeRefused', address, reason),
   });
-  // The core limits the connections. This gate closes those that stay silent.
+  // The main thread limits the connections. This gate closes those that stay silent.
   const gate = new ConnectionGate({ max: Infinity, clock, accepted: transport.accept, refused: () => undefined });
   const sockets = new Map<number, Socket>();
   const receiver: ToWorker = {
-    ping: () => core.call('alive'),
+    ping: () => main.call('alive'),
     tls: (material) => tls?.replace(material),
     adopt: (connection, socket) => {
       sockets.set(connection, socket);
       socket.once('close', () => {
         sockets.delete(connection);
-        core.call('connectionClosed', connection);
+        main.call('connectionClosed', connection);
       });
       gate.adopt(socket);
     },
@@ -68,22 +68,22 @@ export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
     destroy: (call) => calls.get(call)?.stream.destroy(),
   };
   port.on('message', (batch: Batch) => deliver(batch, receiver));
-  core.call('alive');
+  main.call('alive');
 }
 
 /** A batch has what all sockets have brought in one turn of the event loop. */
-function linkToCore(port: MessagePort, { backlog }: WorkerSetup): Link<ToCore> {
+function linkToMain(port: MessagePort, { backlog }: WorkerSetup): Link<ToMain> {
   return new Link(
     (batch, moved) => {
       port.postMessage(batch, moved);
-      awaitCore(backlog, batch.weight);
+      awaitMain(backlog, batch.weight);
     },
     (flush) => void yieldToEventLoop().then(flush),
     (flush) => systemClock.setTimer(NOTE_MILLIS, flush),
   );
 }
 
-/** Announces new calls to the core, and knows them until their streams close. */
+/** Announces new calls to the main thread, and knows them until their streams close. */
 class CallRelay {
   readonly calls = new ChurningMap<number, WorkerCall>();
   readonly #setup: WorkerSetup;
@@ -91,7 +91,7 @@ class CallRelay {
   readonly #methods: ReadonlyMap<string, number>;
   readonly #sessions = new WeakMap<Http2Session, number>();
   #newestId = 0;
-  /** What the core was told last. Most calls have the same as the call before. */
+  /** What the main thread was told last. Most calls have the same as the call before. */
   #host = '';
   #headers = '';
 
@@ -102,7 +102,7 @@ class CallRelay {
   }
 
   begin(base: LibraryCall, shape: MethodShape): void {
-    const { core } = this.#parts;
+    const { main } = this.#parts;
     const method = defined(this.#methods.get(shape.path), `the method ${shape.path}`);
     const { stream } = base;
     // The client has reset the call already. The library would never report its end.
@@ -118,7 +118,7 @@ class CallRelay {
     base.start({
       onReceiveMetadata: (metadata) => {
         this.#describe(base.host, JSON.stringify(metadata.getMap()));
-        core.call('begin', id, session, method, base.deadline);
+        main.call('begin', id, session, method, base.deadline);
         if (this.#setup.readsAtOnce) call.read();
       },
       onReceiveMessage: (message: Uint8Array) => call.onReceiveMessage(message),
@@ -131,15 +131,15 @@ class CallRelay {
     if (host === this.#host && headers === this.#headers) return;
     this.#host = host;
     this.#headers = headers;
-    this.#parts.core.call('headers', host, headers);
+    this.#parts.main.call('headers', host, headers);
   }
 
   #open(session: Http2Session, base: LibraryCall): number {
-    const { core } = this.#parts;
+    const { main } = this.#parts;
     const id = ++this.#newestId;
     this.#sessions.set(session, id);
-    core.call('sessionOpened', id, base.remoteEnd, base.certificate);
-    session.once('close', () => core.call('sessionClosed', id));
+    main.call('http2Opened', id, base.remoteEnd, base.certificate);
+    session.once('close', () => main.call('http2Closed', id));
     return id;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * One worker, as the core sees it: starts the thread, hands connections over, and reports a worker
+ * One worker, as the main thread sees it: starts the thread, hands connections over, and reports a worker
  * that dies or hangs. Its calls cannot be recovered then, so the process must end.
  */
 import { EventEmitter } from 'node:events';
@@ -12,7 +12,7 @@ import type { DistantConnection } from '../../net/connection-gate.ts';
 import { Backlog } from './backlog.ts';
 import { deliver, Link } from './link.ts';
 import type { Batch } from './link.ts';
-import type { ToCore, ToWorker, WorkerSetup } from './protocol.ts';
+import type { ToMain, ToWorker, WorkerSetup } from './protocol.ts';
 import { relayedCalls } from './relayed-calls.ts';
 import type { CallHandlers } from '../calls/start-call.ts';
 import type { BudgetLender } from './shared-budget.ts';
@@ -60,7 +60,7 @@ export class WorkerThread {
     this.#fail = reject;
     const [calls, closeCalls] = relayedCalls(this.link, options);
     this.#closeCalls = closeCalls;
-    const receiver: ToCore = {
+    const receiver: ToMain = {
       ...calls,
       ...options.lender.lendTo(this.link),
       alive: () => {

@@ -6,7 +6,7 @@
  * They are carried out in rounds: {@link Erasures.beginRound} takes all that are applied, and
  * {@link Erasures.finishRound} forgets them. Their memory is counted, but not limited here, because
  * a member must apply every committed erasure. Instead, the leader refuses new ones while any
- * member has too many (`src/cluster/checks/erasure-admission.ts`).
+ * member has too many (`src/cluster/checks/erasure-check.ts`).
  *
  * Invariants: every applied `$erasure` event at or above {@link Erasures.through} has an entry in
  * the state and in memory, and no other has. Must not know how an erasure is carried out.

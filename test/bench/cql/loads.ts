@@ -5,7 +5,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { GraveyarClient, NewEvent } from '../../../src/client/index.ts';
 import { bucketOf } from '../../../src/storage/cql/log/buckets.ts';
-import type { CqlSession, Statement } from '../../../src/storage/cql/driver/cql-session.ts';
+import type { CqlConnection, Statement } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { databaseLog } from '../../../src/storage/cql/driver/database-log.ts';
 import { CqlFailure } from '../../../src/storage/cql/log/log-table.ts';
 
@@ -77,7 +77,7 @@ export function appendToStore(client: GraveyarClient, load: Load, anyStream?: ()
 }
 
 /** Creates the tables of {@link swapPerAppend} and {@link insertPlainly}. */
-export async function createBaselineTables(session: CqlSession): Promise<void> {
+export async function createBaselineTables(session: CqlConnection): Promise<void> {
   for (const table of ['swapped', 'plain']) {
     await session.define(`CREATE TABLE ${table} (
       stream text, revision int, next int STATIC, id uuid, type text, data blob, PRIMARY KEY (stream, revision))`);
@@ -93,7 +93,7 @@ function inserts(table: string, stream: string, next: number, count: number): St
  * The usual design: a partition for each stream, and a compare-and-set for each append. A session
  * sends 128 statements at once; with `unqueued`, the database gets those of all writers at once.
  */
-export function swapPerAppend(session: CqlSession, load: Load, unqueued = false): Promise<number> {
+export function swapPerAppend(session: CqlConnection, load: Load, unqueued = false): Promise<number> {
   const query = 'UPDATE swapped SET next = ? WHERE stream = ? IF next = ?';
   return perSecond(() => {
     return write(load, async (stream, next) => {
@@ -106,7 +106,7 @@ export function swapPerAppend(session: CqlSession, load: Load, unqueued = false)
 }
 
 /** A row for each event, without any condition, order or index. */
-export function insertPlainly(session: CqlSession, load: Load): Promise<number> {
+export function insertPlainly(session: CqlConnection, load: Load): Promise<number> {
   return perSecond(() => write(load, (stream, next) => session.write(inserts('plain', stream, next, load.events))));
 }
 
@@ -123,7 +123,7 @@ export function readFromStore(clients: readonly GraveyarClient[], limit: number)
 }
 
 /** The driver's limit: fetches the pages of the same events, and does not decode them. */
-export function readByDriver(session: CqlSession, readers: number, to: number): Promise<number> {
+export function readByDriver(session: CqlConnection, readers: number, to: number): Promise<number> {
   const log = databaseLog(session, 'main');
   const read = async (): Promise<void> => {
     for (let bucket = 0; bucket <= bucketOf(to - 1); bucket += 1) {

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import type { CqlSession } from '../../../src/storage/cql/driver/cql-session.ts';
+import type { CqlConnection } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { startRing } from '../../support/cql/cassandra-ring.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
@@ -170,7 +170,7 @@ async function compare(load: string, ways: Readonly<Record<string, () => Promise
   }
 }
 
-async function compareReads(leader: Server, flags: readonly string[], session: CqlSession): Promise<void> {
+async function compareReads(leader: Server, flags: readonly string[], session: CqlConnection): Promise<void> {
   const others = [await start(flags), await start(flags)];
   const clients = [leader, ...others].map(({ client }) => client);
   const limit = events / 4;
@@ -206,7 +206,7 @@ async function compareSmallServers(flags: readonly string[]): Promise<void> {
   }
 }
 
-async function compareAppends({ client }: Server, session: CqlSession): Promise<void> {
+async function compareAppends({ client }: Server, session: CqlConnection): Promise<void> {
   const rocks = await start([]);
   const waysOf = (load: Load): Record<string, () => Promise<number>> => ({
     'CQL engine': () => appendToStore(client, load),

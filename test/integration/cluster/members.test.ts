@@ -1,6 +1,6 @@
 // Three members on a network and disks in memory: replication, failover, snapshots.
 import { afterEach, describe, expect, it } from 'vitest';
-import { TERM_JUMP_MAX } from '../../../src/cluster/checks/message-admission.ts';
+import { TERM_JUMP_MAX } from '../../../src/cluster/checks/message-check.ts';
 import { MessageType, newMessage } from '../../../src/raft/messages.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { ANY, append, at, eventId, eventIds, part, proposed } from '../../support/events.ts';

@@ -1,4 +1,4 @@
-// Calls that their clients reset cost no places.
+// Calls that their clients reset cost no slots.
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
@@ -24,7 +24,7 @@ async function start(): Promise<GrpcService> {
 }
 
 describe('calls that are reset at once', () => {
-  it('free their places', async () => {
+  it('free their slots', async () => {
     const service = await start();
     const socket = await resetCalls(service.address, 5 * CALLS_MAX);
     release.push(() => socket.destroy());

@@ -1,4 +1,4 @@
-// Workers validate canonical appends, so that the core does not have to.
+// Workers validate canonical appends, so that the main thread does not have to.
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { CanonicalEvent } from '../../../src/storage/record/canonical-event.ts';
 import { isChecked } from '../../../src/grpc/native/append/canonical/checked-messages.ts';

@@ -3,7 +3,7 @@
  */
 import type { Scheduler } from '../virtual/scheduler.ts';
 import type { Trace } from '../virtual/trace.ts';
-import type { GroupProfile } from './groups/profile.ts';
+import type { GroupProfile } from './consumer-groups/profile.ts';
 import type { Ledger } from './clients/ledger.ts';
 import type { LifeProfile } from './life/profile.ts';
 import type { LifeRecord } from './life/record.ts';

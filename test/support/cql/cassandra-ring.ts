@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
-import { CqlSession } from '../../../src/storage/cql/driver/cql-session.ts';
+import { CqlConnection } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { eventually } from '../eventually.ts';
 import { freePorts } from '../processes/free-ports.ts';
 import { runGraveyar } from '../processes/server-process.ts';
@@ -21,7 +21,7 @@ export interface CassandraRing {
   readonly proxies: readonly CqlProxy[];
   /** Creates a keyspace with the tables, and returns the flags of a server that uses it. */
   init(keyspace: string): Promise<string[]>;
-  connect(keyspace: string): Promise<CqlSession>;
+  connect(keyspace: string): Promise<CqlConnection>;
   stop(): Promise<void>;
 }
 
@@ -53,7 +53,7 @@ export async function startRing(directory: string, route: 'direct' | 'proxied'):
     nodes,
     proxies,
     init: (keyspace) => initialise(contactPoints, keyspace),
-    connect: (keyspace) => CqlSession.connect({ ...place, keyspace, consistency: 'quorum', timeoutMillis: 30_000 }),
+    connect: (keyspace) => CqlConnection.connect({ ...place, keyspace, consistency: 'quorum', timeoutMillis: 30_000 }),
     stop: async () => {
       for (const proxy of proxies) proxy.close();
       await Promise.all(nodes.map((node) => node.kill()));

@@ -4,7 +4,7 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CqlSession } from '../../../src/storage/cql/driver/cql-session.ts';
+import { CqlConnection } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { eventually } from '../eventually.ts';
 import { clusterCertificates } from '../processes/cluster-certificates.ts';
 import { freePorts } from '../processes/free-ports.ts';
@@ -19,7 +19,7 @@ export interface SecuredCassandra {
   readonly port: number;
   readonly authorityFile: string;
   /** A session of the superuser. */
-  connect(keyspace: string): Promise<CqlSession>;
+  connect(keyspace: string): Promise<CqlConnection>;
 }
 
 /** Resolves when the superuser can log in. The caller kills the node and removes the directory. */
@@ -38,10 +38,10 @@ export async function startSecuredCassandra(directory: string): Promise<SecuredC
     // A busy machine must not look like a failing database.
     ...Object.fromEntries(TIMEOUTS.map((name) => [`${name}_timeout`, '60s'])),
   });
-  const connect = (keyspace: string): Promise<CqlSession> => {
+  const connect = (keyspace: string): Promise<CqlConnection> => {
     const place = { contactPoints: [`127.0.0.1:${port}`], port, datacenter: 'datacenter1', keyspace };
     const access = { credentials: SUPERUSER, tls: { ca, servername: 'localhost' } };
-    return CqlSession.connect({ ...place, ...access, consistency: 'quorum', timeoutMillis: 60_000 });
+    return CqlConnection.connect({ ...place, ...access, consistency: 'quorum', timeoutMillis: 60_000 });
   };
   const canLogIn = async (): Promise<boolean> => {
     const session = await connect('system').catch(() => null);

@@ -1,26 +1,26 @@
 /**
- * Counts calls, and decides whether there is a place for another. The number of places is bounded,
+ * Counts calls, and decides whether there is a slot for another. The number of slots is bounded,
  * and one connection never gets all of them. The rule is the one by which addresses share the
- * places for connections (`src/net/connection-places.ts`). It does not apply to addresses here,
+ * slots for connections (`src/net/connection-slots.ts`). It does not apply to addresses here,
  * because many clients may share one.
  *
- * A few connections could still take all places together, and streaming calls may keep them
- * forever. So the last places are reserved for calls with a single response, and for connections
+ * A few connections could still take all slots together, and streaming calls may keep them
+ * forever. So the last slots are reserved for calls with a single response, and for connections
  * that have hardly any calls.
  */
-import { SHARE_OF_FREE } from '../../../net/connection-places.ts';
+import { SHARE_OF_FREE } from '../../../net/connection-slots.ts';
 
 /** Whose calls they are: the HTTP/2 session of a connection, or the address of a new one. */
 export type Caller = object | string;
 
-/** The share of all places that a call must leave free, by how many calls its connection has. */
+/** The share of all slots that a call must leave free, by how many calls its connection has. */
 const RESERVED = { streaming: { many: 1 / 8, few: 1 / 16 }, single: { many: 1 / 32, few: 0 } };
 const MANY_CALLS = 4;
 
 /** Whether a call has one response or a stream of them. */
 export type CallKind = keyof typeof RESERVED;
 
-export class CallPlaces {
+export class CallSlots {
   readonly max: number;
   readonly #byCaller = new Map<Caller, number>();
   #count = 0;
@@ -30,17 +30,17 @@ export class CallPlaces {
     this.max = max;
   }
 
-  /** Calls that have a place. */
+  /** Calls that have a slot. */
   get count(): number {
     return this.#count;
   }
 
-  /** Whether all free places are reserved for calls with a single response. */
+  /** Whether all free slots are reserved for calls with a single response. */
   get areShort(): boolean {
     return this.#count >= this.max * (1 - RESERVED.streaming.few);
   }
 
-  /** Whether this caller has no place for another call. Without `kind`, none is reserved. */
+  /** Whether this caller has no slot for another call. Without `kind`, none is reserved. */
   isFullFor(caller: Caller, kind?: CallKind): boolean {
     const held = this.#byCaller.get(caller) ?? 0;
     const reserved = kind === undefined ? 0 : RESERVED[kind][held < MANY_CALLS ? 'few' : 'many'];

@@ -9,7 +9,7 @@
  */
 import type { Clock } from '../../../lib/clock.ts';
 import { WorkSlices } from '../../../lib/flow/work-slices.ts';
-import { CallPlaces } from './call-slots.ts';
+import { CallSlots } from './call-slots.ts';
 import type { Caller } from './call-slots.ts';
 
 /**
@@ -31,7 +31,7 @@ export class CallTurns {
   readonly #slices: WorkSlices;
   /** Waiting work. The first one has the next turn. */
   readonly #waiting = new Map<Caller, Work[]>();
-  readonly #places: CallPlaces;
+  readonly #slots: CallSlots;
   readonly #aloneAfter: number;
   #draining = false;
   #newest: Caller | null = null;
@@ -46,12 +46,12 @@ export class CallTurns {
   constructor(clock: Clock, waitingMax = Infinity, aloneAfter = ALONE_AFTER) {
     this.#aloneAfter = aloneAfter;
     this.#slices = new WorkSlices(clock, SLICE_MILLIS);
-    this.#places = new CallPlaces(waitingMax);
+    this.#slots = new CallSlots(waitingMax);
   }
 
   /** Pieces of work that wait. */
   get waiting(): number {
-    return this.#places.count;
+    return this.#slots.count;
   }
 
   /**
@@ -59,7 +59,7 @@ export class CallTurns {
    * waiting work, so the number of connections adds to the bound.
    */
   isFullFor(caller: Caller): boolean {
-    return this.#waiting.has(caller) && this.#places.isFullFor(caller);
+    return this.#waiting.has(caller) && this.#slots.isFullFor(caller);
   }
 
   /** Runs `work` at once, or when it is the turn of `caller`. Returns whether it has run. */
@@ -72,7 +72,7 @@ export class CallTurns {
     }
     if (before === undefined) this.#waiting.set(caller, [work]);
     else before.push(work);
-    this.#places.enter(caller);
+    this.#slots.enter(caller);
     if (!this.#draining) void this.#drain();
     return false;
   }
@@ -86,7 +86,7 @@ export class CallTurns {
 
   async #drain(): Promise<void> {
     this.#draining = true;
-    while (this.#places.count > 0) {
+    while (this.#slots.count > 0) {
       await this.#slices.next();
       this.#runNext();
     }
@@ -98,7 +98,7 @@ export class CallTurns {
       const work = works.shift();
       this.#waiting.delete(caller);
       if (works.length > 0) this.#waiting.set(caller, works);
-      this.#places.leave(caller);
+      this.#slots.leave(caller);
       work?.();
       return;
     }

@@ -1,7 +1,7 @@
 /**
  * The calls with a single response that wait for their client: to send the request, or to take the
- * response. When places are short, they give way to new calls. Otherwise clients that do nothing
- * could hold all places.
+ * response. When slots are short, they give way to new calls. Otherwise clients that do nothing
+ * could hold all slots.
  */
 import { ChurningMap } from '../../../lib/collections/churning-map.ts';
 import type { Clock } from '../../../lib/clock.ts';
@@ -11,7 +11,7 @@ export const STALLED_MILLIS = 250;
 
 /** A call that can be made to give way. */
 export interface StalledCall {
-  /** Resets the call. Frees its place, and calls {@link StalledCalls.remove}, before it returns. */
+  /** Resets the call. Frees its slot, and calls {@link StalledCalls.remove}, before it returns. */
   giveWay(): void;
 }
 
@@ -33,7 +33,7 @@ export class StalledCalls {
     this.#calls.delete(call);
   }
 
-  /** Frees the place of the call that has waited longest. False: none has waited long enough. */
+  /** Frees the slot of the call that has waited longest. False: none has waited long enough. */
   freeOne(): boolean {
     const oldest = this.#calls.first;
     if (oldest === undefined || this.#clock.monotonicMillis() - oldest.since < STALLED_MILLIS) return false;

@@ -23,7 +23,7 @@ import type {
   GroupSettings as SettingsMessage,
   GroupSource as SourceMessage,
 } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../../wire/group-words.ts';
+import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../../wire/consumer-group-words.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import type { MessageDecoder } from '../../../wire/request-reader.ts';
 import { toFilter } from '../filter-request.ts';

@@ -12,7 +12,7 @@ import type {
   GroupSource as SourceMessage,
 } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { Filter as FilterMessage } from '../../../wire/gen/graveyar/v1/event_store.ts';
-import { PARKED_POLICIES, STRATEGIES } from '../../../wire/group-words.ts';
+import { PARKED_POLICIES, STRATEGIES } from '../../../wire/consumer-group-words.ts';
 
 /** The GetGroupResponse message. */
 export function encodeGroup(status: GroupStatus): Uint8Array {

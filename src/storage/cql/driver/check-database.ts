@@ -3,13 +3,13 @@
  */
 import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../../domain/errors.ts';
-import type { CqlSession } from './cql-session.ts';
+import type { CqlConnection } from './cql-connection.ts';
 import { schemaVersion } from './schema.ts';
 import { textIn } from './columns.ts';
 import { UnfitDatabase } from './unfit-database.ts';
 
 /** What the checks use of a session. */
-export type CheckedSession = Pick<CqlSession, 'keyspace' | 'read' | 'readEach' | 'swap' | 'write'>;
+export type CheckedSession = Pick<CqlConnection, 'keyspace' | 'read' | 'readEach' | 'swap' | 'write'>;
 
 /** Rows that do not exist, by table. Deleting them changes nothing, but needs all permissions. */
 const PROBES = [

@@ -2,7 +2,7 @@
  * Reads values of rows. The database may hold anything, so types and ranges are checked.
  */
 import { corruption } from '../../corruption.ts';
-import type { Row } from './cql-session.ts';
+import type { Row } from './cql-connection.ts';
 
 /** A bigint column as a safe integer. Throws STORAGE_CORRUPT. */
 export function numberIn(row: Row, column: string): number {

@@ -2,8 +2,8 @@
  * The log's table in a CQL database.
  */
 import type { LogCondition, LogRow, LogTable, LogTail, RowRange, TailChange } from '../log/log-table.ts';
-import { IN_VALUES_MAX } from './cql-session.ts';
-import type { CqlSession, Row, Statement } from './cql-session.ts';
+import { IN_VALUES_MAX } from './cql-connection.ts';
+import type { CqlConnection, Row, Statement } from './cql-connection.ts';
 import { blob, bytesIn, numberIn, textIn } from './columns.ts';
 
 const TAIL = 'SELECT epoch, start, next, mark FROM log WHERE store = ? AND bucket = ? LIMIT 1';
@@ -13,7 +13,7 @@ const POSITIONS = 'SELECT pos FROM log WHERE store = ? AND bucket = ?';
 const CHUNK = 'INSERT INTO chunks (store, pos, grp, n, data) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS';
 
 /** The log of the store with this name. */
-export function databaseLog(session: CqlSession, store: string): LogTable {
+export function databaseLog(session: CqlConnection, store: string): LogTable {
   const readRange = (
     select: string,
     bucket: number,

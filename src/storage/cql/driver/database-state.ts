@@ -2,8 +2,8 @@
  * The table of the state in a CQL database.
  */
 import type { FoundRow, RowChange, RowPlace, StateTable } from '../state-table.ts';
-import { IN_VALUES_MAX } from './cql-session.ts';
-import type { CqlSession, Statement } from './cql-session.ts';
+import { IN_VALUES_MAX } from './cql-connection.ts';
+import type { CqlConnection, Statement } from './cql-connection.ts';
 import { blob, bytesIn } from './columns.ts';
 
 const PUT = 'INSERT INTO state (store, part, row, value) VALUES (?, ?, ?, ?) USING TIMESTAMP ?';
@@ -14,7 +14,7 @@ const WRITE_BYTES_MAX = 256 * 1024;
 const EMPTY = new Uint8Array(0);
 
 /** The state of the store with this name. */
-export function databaseState(session: CqlSession, store: string): StateTable {
+export function databaseState(session: CqlConnection, store: string): StateTable {
   const statementOf = ({ part, row, value }: RowChange, stamp: number): Statement => {
     const place = [store, blob(part), blob(row)];
     if (value === null) return { query: DELETE, params: [BigInt(stamp), ...place] };

@@ -2,7 +2,7 @@
  * The tables of one store in a CQL database: the statements behind the ports.
  */
 import type { ControlTable, CqlTables, NodeRecord, StoreRecord } from '../control-table.ts';
-import type { CqlSession, Row, Statement } from './cql-session.ts';
+import type { CqlConnection, Row, Statement } from './cql-connection.ts';
 import { numberIn, textIn } from './columns.ts';
 import { databaseLog } from './database-log.ts';
 import { databaseState } from './database-state.ts';
@@ -11,7 +11,7 @@ import { databaseState } from './database-state.ts';
 const NODE_SECONDS = 30;
 
 /** The tables of the store with this name. */
-export function databaseTables(session: CqlSession, store: string): CqlTables {
+export function databaseTables(session: CqlConnection, store: string): CqlTables {
   return {
     log: databaseLog(session, store),
     state: databaseState(session, store),
@@ -20,7 +20,7 @@ export function databaseTables(session: CqlSession, store: string): CqlTables {
   };
 }
 
-function databaseControl(session: CqlSession, store: string): ControlTable {
+function databaseControl(session: CqlConnection, store: string): ControlTable {
   return {
     async read() {
       const query = 'SELECT cluster_id, lineage, epoch, claim, leader FROM control WHERE store = ?';

@@ -3,7 +3,7 @@
  * with conditions, `chunks` too; the others never are.
  */
 import { StoreError } from '../../../domain/errors.ts';
-import type { CqlSession } from './cql-session.ts';
+import type { CqlConnection } from './cql-connection.ts';
 import { numberIn } from './columns.ts';
 import { UnfitDatabase } from './unfit-database.ts';
 
@@ -39,7 +39,7 @@ const TABLES = [
  * than `replicas` servers answer: the keyspace might never have a quorum.
  */
 export async function createKeyspace(
-  system: CqlSession,
+  system: CqlConnection,
   keyspace: string,
   datacenter: string,
   replicas: number,
@@ -58,7 +58,7 @@ export async function createKeyspace(
  * Creates the tables that do not exist. One process at a time may do so. Rejects like
  * {@link schemaVersion}, in which case it changes nothing.
  */
-export async function createTables(session: CqlSession): Promise<void> {
+export async function createTables(session: CqlConnection): Promise<void> {
   if ((await schemaVersion(session)) === SCHEMA_VERSION) return;
   for (const query of TABLES) await session.define(query);
   await session.write([{ query: 'INSERT INTO format (id, version) VALUES (0, ?)', params: [SCHEMA_VERSION] }]);
@@ -68,7 +68,7 @@ export async function createTables(session: CqlSession): Promise<void> {
  * The version of the tables; null: there are none. Rejects with STORAGE_FORMAT_TOO_NEW, and with
  * UnfitDatabase if they are older.
  */
-export async function schemaVersion(session: Pick<CqlSession, 'keyspace' | 'read'>): Promise<number | null> {
+export async function schemaVersion(session: Pick<CqlConnection, 'keyspace' | 'read'>): Promise<number | null> {
   const query = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'format'";
   if ((await session.read(query, [session.keyspace])).length === 0) return null;
   const [row] = await session.read('SELECT version FROM format WHERE id = 0', []);

@@ -1,4 +1,4 @@
-// Workers share the core's account exactly, however late their messages arrive.
+// Workers share the main thread's account exactly, however late their messages arrive.
 import { describe, expect, it } from 'vitest';
 import { deliver, Link } from '../../../../src/grpc/workers/link.ts';
 import type { Methods } from '../../../../src/grpc/workers/link.ts';
@@ -35,7 +35,7 @@ function shared() {
 }
 
 describe('a shared account', () => {
-  it('counts what the core and other workers have taken before any message has arrived', () => {
+  it('counts what the main thread and other workers have taken before any message has arrived', () => {
     const { account, refusals, a, b } = shared();
     account.charge(10);
     expect([a.budget.take(60), b.budget.take(31), b.budget.take(30)]).toEqual([true, false, true]);

@@ -3,8 +3,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { StoreError } from '../../../../src/domain/errors.ts';
 import type { GroupConsumer } from '../../../../src/jobs/consumer-groups/group-consumer.ts';
 import { systemClock, yieldToEventLoop } from '../../../../src/lib/clock.ts';
-import { openGroups } from '../../../support/groups/groups-in-memory.ts';
-import type { GroupsInMemory } from '../../../support/groups/groups-in-memory.ts';
+import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
+import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 /** A consumer that takes one event. Leaves when the test has finished. */

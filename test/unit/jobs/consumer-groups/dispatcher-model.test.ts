@@ -1,6 +1,6 @@
 // Random lives of consumer groups: order, limits, one holder for each event, and nothing lost.
 import { describe, expect, it } from 'vitest';
-import { DispatcherWorld } from '../../../support/groups/dispatcher-world.ts';
+import { DispatcherWorld } from '../../../support/consumer-groups/dispatcher-world.ts';
 import { runs } from '../../../support/runs.ts';
 import { SeededRandom } from '../../../support/seeded-random.ts';
 

@@ -1,8 +1,8 @@
 // How much consumer groups read, and which memory they count.
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { GroupConsumer } from '../../../../src/jobs/consumer-groups/group-consumer.ts';
-import { openGroups } from '../../../support/groups/groups-in-memory.ts';
-import type { GroupsInMemory } from '../../../support/groups/groups-in-memory.ts';
+import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
+import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const { signal } = new AbortController();

@@ -5,8 +5,8 @@ import type { GroupSource } from '../../../../src/domain/consumer-group.ts';
 import type { GroupStatus } from '../../../../src/jobs/consumer-groups/group-status.ts';
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { ANY, proposed } from '../../../support/events.ts';
-import { openGroups } from '../../../support/groups/groups-in-memory.ts';
-import type { GroupsInMemory } from '../../../support/groups/groups-in-memory.ts';
+import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
+import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const { signal } = new AbortController();

@@ -9,8 +9,8 @@ import { streamEvents } from '../../../../src/jobs/consumer-groups/state/stream-
 import { messageEvent } from '../../../../src/jobs/consumer-groups/feed/wire-events.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { ANY, proposed } from '../../../support/events.ts';
-import { openGroups } from '../../../support/groups/groups-in-memory.ts';
-import type { GroupsInMemory } from '../../../support/groups/groups-in-memory.ts';
+import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
+import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const { signal } = new AbortController();

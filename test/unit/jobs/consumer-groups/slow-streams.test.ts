@@ -3,8 +3,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { Dispatched } from '../../../../src/jobs/consumer-groups/dispatch/delivery.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { readEvent } from '../../../../src/storage/record/read-event.ts';
-import { openGroups } from '../../../support/groups/groups-in-memory.ts';
-import type { GroupsInMemory } from '../../../support/groups/groups-in-memory.ts';
+import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
+import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const ALL = { kind: 'all', filter: null, includeSystem: false } as const;

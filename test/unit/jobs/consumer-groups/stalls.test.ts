@@ -7,8 +7,8 @@ import type { GroupConsumer } from '../../../../src/jobs/consumer-groups/group-c
 import { checkpointEvent } from '../../../../src/jobs/consumer-groups/state/checkpoint-event.ts';
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { ANY } from '../../../support/events.ts';
-import { openGroups } from '../../../support/groups/groups-in-memory.ts';
-import type { GroupsInMemory } from '../../../support/groups/groups-in-memory.ts';
+import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
+import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const { signal } = new AbortController();

@@ -1,6 +1,6 @@
 /**
- * Lets a worker validate the appends of a message, so that the core need not. The worker uses
- * {@link MESSAGE_CHECKS}, and the core marks the message that arrives with this verdict.
+ * Lets a worker validate the appends of a message, so that the main thread need not. The worker uses
+ * {@link MESSAGE_CHECKS}, and the main thread marks the message that arrives with this verdict.
  */
 import { EventStoreService } from '../../../../wire/gen/graveyar/v1/event_store.ts';
 import { readVarint, varintEnd } from '../../../../lib/varint.ts';
@@ -21,7 +21,7 @@ export const MESSAGE_CHECKS: ReadonlyMap<string, MessageCheck> = new Map<string,
   [appendUnordered.path, isCanonicalSessionRequest],
 ]);
 
-/** Longer varints are left to the core, whose reader may decode them differently. */
+/** Longer varints are left to the main thread, whose reader may decode them differently. */
 const LENGTH_BYTES_MAX = 3;
 
 function isCanonicalSessionRequest(message: Uint8Array): boolean {

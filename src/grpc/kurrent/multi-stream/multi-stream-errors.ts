@@ -44,7 +44,7 @@ export function streamRepeated(stream: string): Error {
 }
 
 /** See {@link ErrorStatus}. Errors without a typed detail have our code and message. */
-export const sessionErrorStatus: ErrorStatus = (error, failure) => {
+export const multiStreamErrorStatus: ErrorStatus = (error, failure) => {
   const detailed = error instanceof DetailedError ? error : isStoreError(error) ? detailedError(error) : null;
   if (detailed === null) return { code: failure.code, details: failure.message, metadata: null };
   const { code, typeUrl, value } = detailed;

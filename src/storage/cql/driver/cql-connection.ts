@@ -19,7 +19,7 @@ import { refreshSerially } from './serial-refresh.ts';
 /** How many replicas must answer: a majority of all, or of the data centre of this process. */
 export type CqlConsistency = 'quorum' | 'local-quorum';
 
-export interface CqlSessionOptions {
+export interface CqlConnectionOptions {
   /** `host:port` of some servers of the database; they name the others. All have the same port. */
   readonly contactPoints: readonly string[];
   readonly port: number;
@@ -71,12 +71,12 @@ class Balancing extends policies.loadBalancing.DefaultLoadBalancingPolicy {
   }
 }
 
-export class CqlSession {
+export class CqlConnection {
   readonly keyspace: string;
   readonly datacenter: string;
   readonly consistency: CqlConsistency;
   readonly #client: Client;
-  readonly #options: CqlSessionOptions;
+  readonly #options: CqlConnectionOptions;
   /** A commit must not wait behind the reads of clients, or the indexes of earlier groups. */
   readonly #limits: Readonly<Record<Kind, ConcurrencyLimit>> = {
     read: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
@@ -84,7 +84,7 @@ export class CqlSession {
     swap: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
   };
 
-  private constructor(client: Client, options: CqlSessionOptions) {
+  private constructor(client: Client, options: CqlConnectionOptions) {
     this.#client = client;
     this.#options = options;
     this.keyspace = options.keyspace;
@@ -93,7 +93,7 @@ export class CqlSession {
   }
 
   /** Rejects with the driver's error. */
-  static async connect(options: CqlSessionOptions): Promise<CqlSession> {
+  static async connect(options: CqlConnectionOptions): Promise<CqlConnection> {
     const balancing = new Balancing();
     const client = new Client(clientOptions(options, balancing));
     refreshSerially(client.controlConnection);
@@ -102,7 +102,7 @@ export class CqlSession {
       const expired = (): Error => new Error(`there was no answer for ${millis} ms`);
       const { signal } = balancing.failure;
       await withDeadline(systemClock, millis, signal, expired, () => client.connect());
-      return new CqlSession(client, options);
+      return new CqlConnection(client, options);
     } catch (error) {
       // Not awaited: the driver may wait for a connection that it never gets.
       client.shutdown().catch(() => undefined);
@@ -111,8 +111,8 @@ export class CqlSession {
   }
 
   /** A session on the same connections whose statements do not queue behind those of this one. */
-  withOwnQueues(): CqlSession {
-    return new CqlSession(this.#client, this.#options);
+  withOwnQueues(): CqlConnection {
+    return new CqlConnection(this.#client, this.#options);
   }
 
   /** The rows of a query, at most `limit`. */
@@ -218,7 +218,7 @@ function appliedIn(result: types.ResultSet): Applied {
   return { applied, row: applied ? null : (result.rows?.[0] ?? null) };
 }
 
-function clientOptions(options: CqlSessionOptions, loadBalancing: Balancing): ClientOptions {
+function clientOptions(options: CqlConnectionOptions, loadBalancing: Balancing): ClientOptions {
   const { contactPoints, port, datacenter, keyspace, consistency, credentials, tls, timeoutMillis } = options;
   const { quorum, localQuorum, serial, localSerial } = types.consistencies;
   const isLocal = consistency === 'local-quorum';

@@ -8,8 +8,8 @@
 import type { ConfState, Message } from '../../raft/messages.ts';
 import type { SnapshotFacts } from '../membership/configuration.ts';
 import { decodeSnapshotFacts, memberIds } from '../membership/configuration.ts';
-import type { ReceivingMember, Refusal } from './message-admission.ts';
-import { refuseSnapshotMessage } from './message-admission.ts';
+import type { ReceivingMember, Refusal } from './message-check.ts';
+import { refuseSnapshotMessage } from './message-check.ts';
 
 /** An accepted snapshot with its decoded description, or the refusal. */
 export type SnapshotDecision = { readonly facts: SnapshotFacts } | { readonly refusal: Refusal };
@@ -24,7 +24,7 @@ const MEMBERS_MAX = 1000;
  * `sender` is the member whose connection the offer arrived on; `clusterId` the receiver's cluster,
  * null when it belongs to none yet.
  */
-export function admitSnapshot(
+export function checkSnapshot(
   message: Message,
   sender: number,
   member: ReceivingMember,

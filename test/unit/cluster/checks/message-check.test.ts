@@ -1,8 +1,8 @@
 // Which messages may reach the Raft core.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { INDEX_MAX, refuseMessage, TERM_JUMP_MAX, TERM_MAX } from '../../../../src/cluster/checks/message-admission.ts';
-import type { ReceivingMember, RefusalKind } from '../../../../src/cluster/checks/message-admission.ts';
+import { INDEX_MAX, refuseMessage, TERM_JUMP_MAX, TERM_MAX } from '../../../../src/cluster/checks/message-check.ts';
+import type { ReceivingMember, RefusalKind } from '../../../../src/cluster/checks/message-check.ts';
 import type { Entry, Message } from '../../../../src/raft/messages.ts';
 import { MessageType, newMessage } from '../../../../src/raft/messages.ts';
 

@@ -1,6 +1,6 @@
 // Which members keep a leader from accepting another erasure.
 import { describe, expect, it } from 'vitest';
-import { refuseErasure } from '../../../../src/cluster/checks/erasure-admission.ts';
+import { refuseErasure } from '../../../../src/cluster/checks/erasure-check.ts';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import type { QuarantineKind } from '../../../../src/cluster/quarantine.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';

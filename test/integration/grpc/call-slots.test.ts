@@ -1,4 +1,4 @@
-// A client that opens as many calls as it can leaves places for others at the same address.
+// A client that opens as many calls as it can leaves slots for others at the same address.
 import { afterEach, describe, expect, it } from 'vitest';
 import { STALLED_MILLIS } from '../../../src/grpc/calls/limits/stalled-calls.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
@@ -41,7 +41,7 @@ async function takePlaces(service: Awaited<ReturnType<typeof start>>, method: st
       if (Number(headers['grpc-status']) === RESOURCE_EXHAUSTED) refusals.push(String(headers['grpc-message']));
     });
   }
-  // The calls of a connection begin in order, and this one is answered with or without a place.
+  // The calls of a connection begin in order, and this one is answered with or without a slot.
   const last = new RawStream(greedy, 'grpc.health.v1.Health/Check');
   last.stream.end(framed(Buffer.alloc(0)));
   await last.status;
@@ -51,7 +51,7 @@ async function takePlaces(service: Awaited<ReturnType<typeof start>>, method: st
 }
 
 describe('calls of one connection', () => {
-  it('leave places for others', async () => {
+  it('leave slots for others', async () => {
     const service = await start();
     await takePlaces(service, 'Subscribe');
     expect(service.server.liveCalls).toBe(Math.ceil((CALLS_MAX * 7) / 9));
@@ -61,7 +61,7 @@ describe('calls of one connection', () => {
 });
 
 describe('a call that waits for its request', () => {
-  it('keeps its place when another connection has only used up its own share', async () => {
+  it('keeps its slot when another connection has only used up its own share', async () => {
     const service = await start();
     const session = await connectRaw(service.address);
     release.push(() => session.destroy());
@@ -76,7 +76,7 @@ describe('a call that waits for its request', () => {
 });
 
 describe('calls of several connections', () => {
-  it.each(['Subscribe', 'AppendSession', 'AppendEvent'])('of %s leave places for a new client', async (method) => {
+  it.each(['Subscribe', 'AppendSession', 'AppendEvent'])('of %s leave slots for a new client', async (method) => {
     const service = await start();
     for (let count = 0; count < 3; count++) await takePlaces(service, method);
     const appended = await service.client({ deadlineMillis: 10_000 }).append('s', [{ type: 't' }]);
@@ -108,7 +108,7 @@ describe('calls of several connections', () => {
     await expect.poll(open).toBe(service.server.liveCalls + CALLS_MAX / 4);
   });
 
-  it('that stream leave places for the appends of a client with many subscriptions', async () => {
+  it('that stream leave slots for the appends of a client with many subscriptions', async () => {
     const service = await start();
     const client = service.client({ deadlineMillis: 10_000 });
     const over = new AbortController();

@@ -1,7 +1,7 @@
 // The metrics of consumer groups: one reading for each scrape, and nothing of groups that are gone.
 import { expect, it } from 'vitest';
-import { createGroupMetrics } from '../../../../src/telemetry/metrics/group-metrics.ts';
-import type { GroupMeasurement } from '../../../../src/telemetry/metrics/group-metrics.ts';
+import { createGroupMetrics } from '../../../../src/telemetry/metrics/consumer-group-metrics.ts';
+import type { GroupMeasurement } from '../../../../src/telemetry/metrics/consumer-group-metrics.ts';
 import { MetricsRegistry } from '../../../../src/telemetry/metrics/metrics-registry.ts';
 
 it('prints the consumer groups of each scrape', async () => {

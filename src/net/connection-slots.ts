@@ -2,7 +2,7 @@
  * Decides which connections a listener keeps: a bounded number, and never all of them from one
  * address. Knows no protocol; the listener reports which connections are in use.
  *
- * Invariants: at most `max` connections have a place. An address without a connection gets a place
+ * Invariants: at most `max` connections have a slot. An address without a connection gets a slot
  * while one is free. When none is free, the longest idle connection of the address with the most
  * idle ones is closed to make room. An address that has used up its share closes one of its own.
  */
@@ -17,7 +17,7 @@ export interface Connection {
 }
 
 /**
- * An address may hold this many times the places that are still free: one address alone up to 8 of
+ * An address may hold this many times the slots that are still free: one address alone up to 8 of
  * 9, two addresses up to 8 of 17 each. There is no fixed share, because an address may be a proxy.
  */
 export const SHARE_OF_FREE = 8;
@@ -30,7 +30,7 @@ interface Neighbours {
   readonly idle: Set<Connection>;
 }
 
-export class ConnectionPlaces {
+export class ConnectionSlots {
   readonly #max: number;
   readonly #refused: () => void;
   readonly #sockets = new Map<Connection, Neighbours>();
@@ -38,26 +38,26 @@ export class ConnectionPlaces {
 
   /**
    * `max`: maximum number of open connections. `refused` is called for each connection that is
-   * closed for lack of a place.
+   * closed for lack of a slot.
    */
   constructor(max: number, refused: () => void = () => undefined) {
     this.#max = max;
     this.#refused = refused;
   }
 
-  /** All connections that have a place. */
+  /** All connections that have a slot. */
   get sockets(): Iterable<Connection> {
     return this.#sockets.keys();
   }
 
-  /** Connections that have a place. */
+  /** Connections that have a slot. */
   get count(): number {
     return this.#sockets.size;
   }
 
   /**
-   * Gives a new connection a place until it closes. It counts as idle until {@link busy}. False:
-   * there was no place, and the connection has been closed.
+   * Gives a new connection a slot until it closes. It counts as idle until {@link busy}. False:
+   * there was no slot, and the connection has been closed.
    */
   take(socket: Connection): boolean {
     const address = socket.remoteAddress ?? '';
@@ -78,7 +78,7 @@ export class ConnectionPlaces {
     return true;
   }
 
-  /** Marks the connection as in use, so it keeps its place. */
+  /** Marks the connection as in use, so it keeps its slot. */
   busy(socket: Connection): void {
     this.#sockets.get(socket)?.idle.delete(socket);
   }
@@ -107,7 +107,7 @@ export class ConnectionPlaces {
     if (longest === undefined) return false;
     longest.destroy();
     this.#refused();
-    // The close event comes later, but the place is free now.
+    // The close event comes later, but the slot is free now.
     this.#leave(longest);
     return true;
   }

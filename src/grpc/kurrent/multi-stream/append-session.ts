@@ -16,7 +16,7 @@ import type { StoreParts } from '../parts.ts';
 import { writePosition } from '../values/position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
 import { repetitionConflict } from './repetition.ts';
-import { streamRepeated } from './session-errors.ts';
+import { streamRepeated } from './multi-stream-errors.ts';
 
 /** Creates the calls of AppendSession. */
 export function appendSessionMethod(parts: StoreParts): CallFactory {

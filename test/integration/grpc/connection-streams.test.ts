@@ -4,7 +4,7 @@ import { createServer } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { streamBegun, STREAMS_MIN } from '../../../src/grpc/grpc-js/session-streams.ts';
+import { streamBegun, STREAMS_MIN } from '../../../src/grpc/grpc-js/connection-streams.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { connectRaw } from '../../support/grpc/raw-stream.ts';

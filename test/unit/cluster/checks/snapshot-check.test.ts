@@ -1,7 +1,7 @@
 // Which snapshots are accepted. The Raft core can restore every configuration that passes.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { admitSnapshot, confStateProblem } from '../../../../src/cluster/checks/snapshot-admission.ts';
+import { checkSnapshot, confStateProblem } from '../../../../src/cluster/checks/snapshot-check.ts';
 import { NO_SECRETS } from '../../../../src/cluster/membership/cluster-secrets.ts';
 import { encodeSnapshotFacts } from '../../../../src/cluster/membership/configuration.ts';
 import type { ConfState, Message, Snapshot } from '../../../../src/raft/messages.ts';
@@ -23,13 +23,13 @@ function offer(changes: Partial<Snapshot> = {}, message: Partial<Message> = {}):
 }
 
 function refusalOf(message: Message, clusterId: string | null = 'red'): string | null {
-  const decision = admitSnapshot(message, 2, MEMBER, clusterId);
+  const decision = checkSnapshot(message, 2, MEMBER, clusterId);
   return 'refusal' in decision ? decision.refusal.reason : null;
 }
 
 describe('a snapshot', () => {
   it('of the leader is accepted, even by a process without a cluster', () => {
-    expect(admitSnapshot(offer(), 2, MEMBER, 'red')).toMatchObject({ facts: { clusterId: 'red', nextPosition: 900 } });
+    expect(checkSnapshot(offer(), 2, MEMBER, 'red')).toMatchObject({ facts: { clusterId: 'red', nextPosition: 900 } });
     expect(refusalOf(offer(), null)).toBeNull();
   });
 
@@ -69,7 +69,7 @@ describe('a snapshot', () => {
   });
 
   it('is rejected if its sender does not lead the term', () => {
-    const decision = admitSnapshot(offer({}, { from: 3 }), 3, MEMBER, 'red');
+    const decision = checkSnapshot(offer({}, { from: 3 }), 3, MEMBER, 'red');
     expect(decision).toMatchObject({ refusal: { kind: 'leadership' } });
   });
 });

@@ -12,13 +12,13 @@ import type { MemberReports } from '../membership/member-report.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from '../membership/configuration.ts';
 
-export interface ErasureAdmissionParts {
+export interface ErasureCheckParts {
   readonly driver: RaftDriver;
   readonly reports: Pick<MemberReports, 'of'>;
 }
 
 /** Why this leader must not accept another erasure now; null: it may. */
-export function refuseErasure({ driver, reports }: ErasureAdmissionParts): StoreError<'OVERLOADED'> | null {
+export function refuseErasure({ driver, reports }: ErasureCheckParts): StoreError<'OVERLOADED'> | null {
   const { members, confState } = driver.configuration;
   for (const id of memberIds(confState)) {
     const report = reports.of(id);

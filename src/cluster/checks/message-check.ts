@@ -106,7 +106,7 @@ export function refuseMessage(message: Message, sender: number, member: Receivin
 
 /**
  * Checks the MsgSnap of a transfer in the same way, before any record is accepted.
- * `snapshot-admission.ts` checks its data.
+ * `snapshot-check.ts` checks its data.
  */
 export function refuseSnapshotMessage(message: Message, sender: number, member: ReceivingMember): Refusal | null {
   const { type, snapshot, term } = message;

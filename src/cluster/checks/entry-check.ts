@@ -1,13 +1,13 @@
 /**
  * Checks the data of received entries before they reach the log. Data that cannot be decoded would
  * end every member that applies it, at each start again. Must not know the rest of the message:
- * `message-admission.ts` has checked it.
+ * `message-check.ts` has checked it.
  */
 import type { Message } from '../../raft/messages.ts';
 import { EntryType, messageTypeName } from '../../raft/messages.ts';
 import type { EncodedGroup } from '../../storage/record/group.ts';
 import { decodeGroup } from '../../storage/record/group.ts';
-import type { Refusal } from './message-admission.ts';
+import type { Refusal } from './message-check.ts';
 
 /**
  * Returns null when all groups of appends can be decoded, and passes them to `decoded`, so that

@@ -18,6 +18,7 @@ import { claimName, LABEL, podName } from '../resources/names.ts';
 import { memberStatefulSet } from '../resources/member-stateful-set.ts';
 import { sharedObjects } from '../resources/shared-objects.ts';
 import { findObject, writeObject } from './write-object.ts';
+import { errorMessage } from '../../src/lib/error-message.ts';
 
 /** What these actions need. */
 export interface KubernetesTarget {
@@ -50,7 +51,7 @@ export async function applySharedObjects({ api, cluster, limits, updateCache }: 
     }
   }
   if (errors.length < 2) for (const error of errors) throw error;
-  const messages = errors.map((error) => (error instanceof Error ? error.message : String(error)));
+  const messages = errors.map((error) => errorMessage(error));
   if (errors.length > 0) throw new AggregateError(errors, messages.join('; '));
 }
 

@@ -11,6 +11,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../src/lib/clock.ts';
+import { errorMessage } from '../../src/lib/error-message.ts';
 import type { Logger } from '../../src/telemetry/logger.ts';
 import { InvalidCluster, parseGraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
@@ -264,7 +265,7 @@ export class Reconciler {
       signal.throwIfAborted();
       observer.acted(kind, 'failed');
       logger.warn('action failed', { cluster: key, action: kind, error });
-      return { action: kind, member: null, message: error instanceof Error ? error.message : String(error) };
+      return { action: kind, member: null, message: errorMessage(error) };
     }
     observer.acted(kind, 'done');
     afterAction?.(kind);

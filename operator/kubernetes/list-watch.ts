@@ -13,6 +13,7 @@ import type { Logger } from '../../src/telemetry/logger.ts';
 import { ApiError, isApiError } from './api-error.ts';
 import { backoffMillis } from '../../src/lib/flow/backoff.ts';
 import type { BackoffRange } from '../../src/lib/flow/backoff.ts';
+import { errorMessage } from '../../src/lib/error-message.ts';
 import type { Kind } from './kind.ts';
 import type { KubernetesApi, ListPage, Scope } from './kubernetes-api.ts';
 import type { KubernetesObject } from './object.ts';
@@ -164,7 +165,7 @@ export class ListWatch<T extends KubernetesObject> {
     // An expired watch or a restarted API server is normal.
     const level = this.#failures >= 3 && code !== 'GONE' ? 'warn' : 'debug';
     logger[level](`cannot watch ${kind.plural}`, { failures: this.#failures, error });
-    if (code !== 'GONE') this.#lastError = error instanceof Error ? error.message : String(error);
+    if (code !== 'GONE') this.#lastError = errorMessage(error);
     const asked = error instanceof ApiError ? (error.retryAfterMillis ?? 0) : 0;
     const wait = Math.max(Math.min(asked, 60_000), backoffMillis(this.#backoff, this.#failures, random()));
     await delay(clock, wait, signal).catch(() => undefined);

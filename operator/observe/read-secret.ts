@@ -8,6 +8,7 @@ import { keyOf } from '../kubernetes/object.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';
 import { secretKind } from './kinds.ts';
 import type { Secret } from './kinds.ts';
+import { errorMessage } from '../../src/lib/error-message.ts';
 
 /**
  * A Secret is missing, forbidden, incomplete, or holds no valid certificate, or members refuse what
@@ -22,7 +23,7 @@ export async function readSecret(api: KubernetesApi, ref: ObjectRef, limits: Cal
   try {
     return await api.get(secretKind, ref, limits);
   } catch (cause) {
-    const what = cause instanceof Error ? cause.message : String(cause);
+    const what = errorMessage(cause);
     const remedy = isApiError(cause, 'FORBIDDEN')
       ? ". The values rbac.secrets and rbac.secretNames of the operator's chart give it the right"
       : '';

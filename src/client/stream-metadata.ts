@@ -4,6 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
 import { parseExactJson } from '../lib/exact-json.ts';
+import { errorMessage } from '../lib/error-message.ts';
 import {
   DeleteStreamRequest,
   GetStreamMetadataResponse,
@@ -132,7 +133,7 @@ function customText(custom: StreamMetadata['custom']): string {
   try {
     return JSON.stringify(custom);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     throw new InvalidArgumentError(
       `custom metadata cannot be encoded as JSON: ${reason}`,
       'metadata.custom',

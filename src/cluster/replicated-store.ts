@@ -13,6 +13,7 @@ import type { StoreIdentity } from '../domain/store-identity.ts';
 import { assert } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
 import { withAnySignal, withDeadline } from '../lib/flow/deadline.ts';
+import { errorMessage } from '../lib/error-message.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 import type { EncodedGroup } from '../storage/record/group.ts';
 import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
@@ -254,7 +255,7 @@ export class ReplicatedStore extends StateReads implements Store {
 
   /** Rejects everything from now on. */
   #fail(error: unknown): void {
-    const cause = error instanceof Error ? error.message : String(error);
+    const cause = errorMessage(error);
     const details = { path: 'the store', reason: cause };
     this.#failure =
       error instanceof StoreError

@@ -17,10 +17,8 @@ import {
   wordSetting,
 } from './setting.ts';
 import type { Setting } from './setting.ts';
+import { GiB, KiB, MiB } from '../lib/sizes.ts';
 
-const KiB = 1024;
-const MiB = 1024 * KiB;
-const GiB = 1024 * MiB;
 const SECOND = 1000;
 /**
  * Must equal the levels of the `Logger` interface: the composition root does not compile otherwise.

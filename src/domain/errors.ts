@@ -9,6 +9,7 @@
  * `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY` (src/jobs/consumer-groups/state/journal.ts) by hand.
  */
 import type { StoreIdentity } from './store-identity.ts';
+import { MiB } from '../lib/sizes.ts';
 
 /** The error codes with the types of their details. */
 export interface ErrorDetails {
@@ -165,8 +166,6 @@ export function groupNotFound(group: string): StoreError<'GROUP_NOT_FOUND'> {
 export function groupExists(group: string): StoreError<'GROUP_EXISTS'> {
   return new StoreError('GROUP_EXISTS', `consumer group "${group}" exists already`, { group });
 }
-
-const MiB = 1024 * 1024;
 
 /** Appends are refused because of this member's disk. */
 export function diskFull(details: ErrorDetails['DISK_FULL']): StoreError<'DISK_FULL'> {

@@ -3,9 +3,7 @@
  * bytes of UTF-8. Tests cover both sides of each limit.
  */
 import { assert } from '../lib/assert.ts';
-
-const KiB = 1024;
-const MiB = 1024 * KiB;
+import { KiB, MiB } from '../lib/sizes.ts';
 
 export const limits = {
   streamIdBytes: 1024,

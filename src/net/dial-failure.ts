@@ -2,6 +2,7 @@
  * Why a connection attempt failed, as text for people. Knows no protocol.
  */
 import { DialTimeout, SILENCE } from './dial.ts';
+import { errorMessage } from '../lib/error-message.ts';
 
 /** By error code, as libuv names them. */
 const REASONS: Readonly<Record<string, string>> = {
@@ -24,5 +25,5 @@ export function reasonOfCode(code: string): string | null {
 export function dialFailure(error: unknown): string {
   if (error instanceof DialTimeout) return SILENCE;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  return REASONS[code] ?? (error instanceof Error ? error.message : String(error));
+  return REASONS[code] ?? errorMessage(error);
 }

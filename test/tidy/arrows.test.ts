@@ -13,7 +13,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   domain: ['lib'],
   raft: ['lib'],
   net: ['lib'],
-  config: ['net'],
+  config: ['net', 'lib'],
   wire: ['domain', 'net', 'lib'],
   telemetry: ['domain', 'net', 'lib'],
   certificates: ['net'],

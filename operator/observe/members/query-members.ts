@@ -9,6 +9,7 @@ import { CONTAINER, LABEL, memberHost, PORTS } from '../../resources/names.ts';
 import type { Pod } from '../kinds.ts';
 import type { MemberPool, MemberTarget } from './member-pool.ts';
 import type { MemberTls } from './member-tls.ts';
+import { errorMessage } from '../../../src/lib/error-message.ts';
 
 /** The address of a pod for clients, `host:port`; null: it has none yet. Replaced in tests. */
 export type PodAddress = (pod: Pod) => string | null;
@@ -62,7 +63,7 @@ export async function queryMembers(
     } catch (error) {
       limits.signal.throwIfAborted();
       if (error instanceof UnauthenticatedError || error instanceof PermissionDeniedError) refused(error.message);
-      return [member, { kind: 'unreachable', reason: error instanceof Error ? error.message : String(error) }];
+      return [member, { kind: 'unreachable', reason: errorMessage(error) }];
     }
   });
   return new Map(await Promise.all(answers));

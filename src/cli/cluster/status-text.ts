@@ -5,9 +5,9 @@
 import type { ClusterMember, ClusterState } from '../../client/index.ts';
 import { describeRisks } from '../../config/exposure.ts';
 import { grouped, renderTable } from '../table.ts';
+import { MiB } from '../../lib/sizes.ts';
 
 const MICROS_PER_MINUTE = 60_000_000;
-const MiB = 1024 * 1024;
 
 /**
  * Formats the state of the queried member, followed by a table of all members as the leader sees

@@ -9,6 +9,7 @@ import { z } from 'zod';
 import { StoreError } from '../../domain/errors.ts';
 import { MEMBERS_MAX } from '../membership/member.ts';
 import { MEMBER_REPORT } from '../membership/member-report.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 /** One start of a member: the time from when a process opens the data directory until it ends. */
 export interface MemberStart {
@@ -103,7 +104,7 @@ export function decodeAttestation(bytes: Uint8Array): Attestation {
   try {
     return ATTESTATION.parse(JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)));
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     throw new StoreError('INVALID_ARGUMENT', `an attestation cannot be read: ${reason}`, { field: 'attestation' });
   }
 }

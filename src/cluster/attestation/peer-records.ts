@@ -16,6 +16,7 @@ import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { LogPlace, MemberStart, PeerRecord } from './attestation.ts';
 import { isBehind } from './attestation.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 /** More members than any cluster has, removed ones included. */
 const PEERS_MAX = 1000;
@@ -66,7 +67,7 @@ export class PeerRecords {
       }
       records.#written = text;
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorMessage(error);
       logger.warn('the records of other members are damaged: starting with empty ones', { reason });
     }
     return records;

@@ -8,6 +8,7 @@ import { EntryType, messageTypeName } from '../../raft/messages.ts';
 import type { EncodedGroup } from '../../storage/record/group.ts';
 import { decodeGroup } from '../../storage/record/group.ts';
 import type { Refusal } from './message-check.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 /**
  * Returns null when all groups of appends can be decoded, and passes them to `decoded`, so that
@@ -20,7 +21,7 @@ export function refuseEntryData(message: Message, decoded: (group: EncodedGroup)
     try {
       decoded(decodeGroup(data));
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = errorMessage(error);
       return {
         kind: 'malformed',
         reason: `${messageTypeName(message.type)} has an entry ${index} that cannot be read: ${problem}`,

@@ -2,6 +2,7 @@
  * How much free space a member keeps on its disk, and what it may still do with the space that is
  * left. Pure. Must not know how space is measured.
  */
+import { MiB } from '../../lib/sizes.ts';
 
 /**
  * `ample`: everything goes on.
@@ -37,7 +38,6 @@ export interface DiskLimits {
  */
 export const WRITE_AMPLIFICATION = 4;
 
-const MiB = 1024 * 1024;
 const RESERVE_DEFAULT_MAX = 1024 * MiB;
 const RESERVE_FILE_MAX = 128 * MiB;
 

@@ -32,6 +32,7 @@ import { ReadyLoop } from './ready-loop.ts';
 import { RoleState } from './role-state.ts';
 import { coreSettings } from './settings.ts';
 import { Ticker } from './ticker.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 /**
  * Read rounds are numbered from a random start below this, so that no answer to an earlier process
@@ -98,7 +99,7 @@ export class RaftDriver {
     this.#ticker = new Ticker(clock, settings);
     this.electionMillis = settings.electionTicks * settings.tickMillis;
     failure.onRaised((error) => {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorMessage(error);
       const text = `the store failed: ${reason}`;
       this.#end(new StoreError('NOT_SERVING', text, { reason }), text);
     });

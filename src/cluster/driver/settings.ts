@@ -4,6 +4,7 @@
  */
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
+import { MiB } from '../../lib/sizes.ts';
 import type { RaftConfig } from '../../raft/config.ts';
 import { DEFAULT_RECLAIM_RATE } from '../../storage/reclaim/reclaimer.ts';
 
@@ -56,9 +57,6 @@ export interface DriverSettings {
    */
   readonly absentVoterTimeouts: number;
 }
-
-const KiB = 1024;
-const MiB = 1024 * KiB;
 
 export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   tickMillis: 100,

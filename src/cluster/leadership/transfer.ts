@@ -3,6 +3,7 @@
  * it stops.
  */
 import type { Clock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
@@ -40,7 +41,7 @@ export async function transferLeadershipAway(
   } catch (error) {
     // This member lost its leadership meanwhile: there is nothing to transfer.
     if (!isLeading()) return;
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     logger.warn('leadership not transferred', { reason });
   } finally {
     cancel();

@@ -3,6 +3,7 @@
  * the other members have reported, and streams it.
  */
 import type { Clock } from '../../lib/clock.ts';
+import { MiB } from '../../lib/sizes.ts';
 import { StateType } from '../../raft/ready.ts';
 import type { ProgressStatus } from '../../raft/status.ts';
 import { ProgressState } from '../../raft/status.ts';
@@ -19,7 +20,6 @@ import type { Leadership } from '../leadership/leadership.ts';
  * have caught up to become a voter.
  */
 export const BEHIND_MAX = 1000;
-const MiB = 1024 * 1024;
 
 /** Progress is reported at most this often; changes of role and members at once. */
 const INTERVAL_MILLIS = 1000;

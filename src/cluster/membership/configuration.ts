@@ -14,6 +14,7 @@ import type { LogFields } from '../../telemetry/logger.ts';
 import type { ClusterKeys, ClusterSecrets, Invitation } from './cluster-secrets.ts';
 import { INVITATIONS_SCHEMA, KEYS_SCHEMA, NO_SECRETS, SECRETS_SCHEMA } from './cluster-secrets.ts';
 import type { MemberInfo } from './member.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 export interface Configuration {
   /** Null: this process belongs to no cluster yet. */
@@ -188,7 +189,7 @@ function decode<T>(schema: z.ZodType<T>, bytes: Uint8Array, what: string): T {
   try {
     return schema.parse(JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)));
   } catch (error) {
-    throw corruption(what, error instanceof Error ? error.message : String(error));
+    throw corruption(what, errorMessage(error));
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import type { SnapshotReceiver, SnapshotTarget } from '../transport.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { RaftMessage } from '../../wire/gen/graveyar/raft/v1/message.ts';
 import { SnapshotProgress, SnapshotStep } from '../../wire/gen/graveyar/raft/v1/peer.ts';
@@ -41,7 +42,7 @@ export async function receiveSnapshot(
   try {
     end = await takeAll(connection, receiver, memory);
   } catch (error) {
-    receiver.abort(error instanceof Error ? error.message : String(error));
+    receiver.abort(errorMessage(error));
     throw error;
   } finally {
     forget();

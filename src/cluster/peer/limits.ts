@@ -2,6 +2,7 @@
  * Size and time limits of the peer protocol.
  */
 import { limits } from '../../domain/limits.ts';
+import { KiB, MiB } from '../../lib/sizes.ts';
 
 /**
  * The newest version of the protocol that this member speaks. Raised when members of the old and
@@ -15,9 +16,6 @@ export const PROTOCOL_VERSION = 2;
  * works.
  */
 export const OLDEST_PROTOCOL_VERSION = 2;
-
-const KiB = 1024;
-const MiB = 1024 * KiB;
 
 /** A frame from a process that has not proved that it is a member. */
 export const GUEST_PAYLOAD_MAX = 16 * KiB;

@@ -5,6 +5,7 @@
  */
 import type { Peer } from '../transport.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { MiB } from '../../lib/sizes.ts';
 import type { Message } from '../../raft/messages.ts';
 import { MessageType } from '../../raft/messages.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -27,7 +28,6 @@ export interface PeerLinkOptions {
   readonly onDisconnected: () => void;
 }
 
-const MiB = 1024 * 1024;
 /** More than the core's in-flight window allows. */
 const APPEND_BOUNDS: QueueBounds = { count: 4096, bytes: 256 * MiB };
 const CONTROL_BOUNDS: QueueBounds = { count: 4096, bytes: 16 * MiB };

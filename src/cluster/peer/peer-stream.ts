@@ -9,6 +9,7 @@
 import { isStoreError } from '../../domain/errors.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { FrameConnection } from './frames/frame-connection.ts';
 import { FRAME_HEAD, FrameKind } from './frames/frame.ts';
@@ -146,7 +147,7 @@ export class PeerStream {
     this.#cancelRetry = this.#options.clock.setTimer(this.#backoff.next(), () => {
       this.#connect();
     });
-    this.#options.onLost(error instanceof Error ? error.message : String(error), how);
+    this.#options.onLost(errorMessage(error), how);
   }
 
   #forget(): void {

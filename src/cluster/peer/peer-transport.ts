@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import type { ClusterCredentials } from '../membership/cluster-secrets.ts';
 import type { Introduced, Peer, SnapshotSource, Transport, TransportReceivers, TransportSelf } from '../transport.ts';
-import { StoreError } from '../../domain/errors.ts';
+import { notServing } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import type { BoundAddress } from '../../net/listen.ts';
@@ -205,8 +205,4 @@ export class PeerTransport implements Transport {
       }
     });
   }
-}
-
-function notServing(reason: string): StoreError {
-  return new StoreError('NOT_SERVING', reason, { reason });
 }

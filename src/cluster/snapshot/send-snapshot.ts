@@ -7,6 +7,7 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import type { Message } from '../../raft/messages.ts';
 import { checksum } from '../../storage/record/checksum.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
@@ -50,7 +51,7 @@ export async function sendSnapshot(
   } catch (error) {
     if (signal.aborted) return 'failed';
     observer.snapshotTransferred('sent', 'failed', nextPosition);
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     logger.warn('sending a snapshot failed; it will be sent again', { to: message.to, reason });
     return 'failed';
   }

@@ -12,9 +12,9 @@
 import { constants } from 'node:http2';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import type { Clock } from '../../lib/clock.ts';
+import { KiB } from '../../lib/sizes.ts';
 import { pushCompactly } from './unread-data.ts';
 
-const KiB = 1024;
 /** The default of HTTP/2. */
 const NARROW_WINDOW = 65_535;
 /** For each stream, and for the whole connection. */

@@ -8,6 +8,7 @@
  */
 import { Socket } from 'node:net';
 import type { Transferable } from 'node:worker_threads';
+import { KiB } from '../../lib/sizes.ts';
 
 /** The methods of the other side. Their arguments must be cloneable, bytes, or a new socket. */
 export type Methods<T> = { readonly [Name in keyof T]: (...values: never[]) => void };
@@ -27,7 +28,6 @@ export interface Batch {
 export const MOVED_BYTES = 128 * 1024;
 /** A batch of this weight is sent at once, so that the receiver can begin. */
 const BATCH_WEIGHT = 256;
-const KiB = 1024;
 
 type Post = (batch: Batch, moved: readonly Transferable[]) => void;
 type Scheduler = (flush: () => void) => void;

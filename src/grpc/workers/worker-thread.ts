@@ -8,6 +8,7 @@ import { Worker } from 'node:worker_threads';
 import { InvariantViolation } from '../../lib/assert.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { MiB } from '../../lib/sizes.ts';
 import type { DistantConnection } from '../../net/connection-gate.ts';
 import { Backlog } from './backlog.ts';
 import { deliver, Link } from './link.ts';
@@ -33,7 +34,6 @@ export interface ThreadOptions extends CallHandlers {
 export const PING_MILLIS = 5_000;
 /** Pings are counted instead of time, so that a process that was suspended does not end. */
 export const UNANSWERED_PINGS_MAX = 12;
-const MiB = 1024 * 1024;
 
 export class WorkerThread {
   /** Resolves when the worker can take connections. Rejects if it fails before. */

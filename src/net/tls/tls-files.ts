@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import { TlsContentError, TlsRotation } from './tls-rotation.ts';
 import type { AuthorityPart, CertificateCheck, KeyPair, Moment, TlsContents, TlsPart } from './tls-rotation.ts';
 import type { TlsSource } from './tls-source.ts';
@@ -41,7 +42,7 @@ export class TlsFileError extends Error {
   readonly part: TlsPart;
 
   constructor(part: TlsPart, path: string | null, cause: unknown) {
-    super(`${path}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    super(`${path}: ${errorMessage(cause)}`, { cause });
     this.part = part;
   }
 }

@@ -12,6 +12,7 @@ import type { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { certificatesOf, chainOf, pemOf, privateKeyOf } from './pem.ts';
 import { SPREAD_MILLIS, TrustedAuthorities } from './trusted-authorities.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 /** P-256, P-384 and P-521. Node 24 crashes when it describes a certificate on a non-NIST curve. */
 const CURVES: readonly string[] = ['prime256v1', 'secp384r1', 'secp521r1'];
@@ -37,7 +38,7 @@ export class TlsContentError extends Error {
   readonly part: TlsPart;
 
   constructor(part: TlsPart, cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause });
+    super(errorMessage(cause), { cause });
     this.part = part;
   }
 }

@@ -6,6 +6,7 @@ import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
+import { MiB } from '../../lib/sizes.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { SILENT_PIPELINE } from '../../telemetry/pipeline-observer.ts';
@@ -51,8 +52,6 @@ export interface AppendOptions {
   /** Time slices in which long work shares the event loop. */
   readonly slices: WorkSlices;
 }
-
-const MiB = 1024 * 1024;
 
 export const DEFAULT_APPEND_OPTIONS: AppendOptions = {
   admission: { appendsMax: 16_384, bytesMax: 256 * MiB, waitMillisMax: 10_000 },

@@ -24,6 +24,7 @@ import { EventClock } from './event-clock.ts';
 import { GroupsInFlight } from './groups-in-flight.ts';
 import { InFlightState } from './in-flight-state.ts';
 import { PendingAppend } from './pending-append.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 export class AppendPipeline {
   readonly #store: Store;
@@ -265,7 +266,7 @@ export class AppendPipeline {
   }
 
   #fail(error: unknown): void {
-    const cause = error instanceof Error ? error.message : String(error);
+    const cause = errorMessage(error);
     const refusal = notServing(`the store failed: ${cause}`);
     this.#admission.close(refusal);
     this.#admission.failAll(refusal);

@@ -3,6 +3,7 @@
  */
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
+import { MiB } from '../../lib/sizes.ts';
 
 export interface SubscriptionSettings {
   /** The maximum number of subscriptions at once; beyond: OVERLOADED. */
@@ -36,8 +37,6 @@ export interface SubscriptionSettings {
    */
   readonly endWaitMillis: number;
 }
-
-const MiB = 1024 * 1024;
 
 const defaultSubscriptionSettings: SubscriptionSettings = {
   subscriptionsMax: 10_000,

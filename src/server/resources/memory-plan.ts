@@ -5,8 +5,7 @@
 import { totalmem } from 'node:os';
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
-
-const MiB = 1024 * 1024;
+import { MiB } from '../../lib/sizes.ts';
 
 /** The minimum memory of a server, in bytes. */
 export const MEMORY_LIMIT_MIN = 256 * MiB;

@@ -10,6 +10,7 @@
  */
 import { isMainThread } from 'node:worker_threads';
 import { availableMemory, isMemoryLimited, planMemory } from './memory-plan.ts';
+import { MiB } from '../../lib/sizes.ts';
 
 /** Used where memory is limited. The Dockerfile sets the same variables. */
 export const ALLOCATOR_SETTINGS: Readonly<Record<string, string>> = {
@@ -19,7 +20,6 @@ export const ALLOCATOR_SETTINGS: Readonly<Record<string, string>> = {
 };
 
 const SEMI_SPACE_FLAG = /^--(?:min|max)[-_]semi[-_]space[-_]size=(\d+)$/;
-const MiB = 1024 * 1024;
 
 /**
  * Replaces the running program with a new start of itself that has the settings, in the same

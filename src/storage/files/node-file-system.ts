@@ -16,6 +16,7 @@ import { promisify } from 'node:util';
 
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import type { FileSystem, OpenMode, StorageFile } from './file-system.ts';
 
 const openDescriptor = promisify(fs.open);
@@ -56,7 +57,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 /** The port's error for a failed system call `operation` on `path`. */
 export function fileSystemError(operation: string, path: string, cause: unknown): StoreError<'STORAGE_IO'> {
   const code = systemCode(cause);
-  const meaning = MEANINGS[code] ?? (cause instanceof Error ? cause.message : String(cause));
+  const meaning = MEANINGS[code] ?? errorMessage(cause);
   const reason = code === '' ? meaning : `${meaning} (${code})`;
   return new StoreError('STORAGE_IO', `Cannot ${operation} ${path}: ${reason}.`, { path, reason }, { cause });
 }

@@ -9,6 +9,7 @@
 import { existsSync } from 'node:fs';
 import { StoreError } from '../../domain/errors.ts';
 import { corruption } from '../corruption.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 
 /**
  * A failed system call: "While pread offset 0 len 53: FILE: Input/output error". RocksDB wraps some
@@ -28,7 +29,7 @@ const WRONG_BYTES = [
 export function rocksError(path: string, error: unknown): StoreError {
   if (error instanceof StoreError) return error as StoreError;
   const cause = innermost(error);
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = errorMessage(cause);
   // The user chooses the path, and it may contain any word.
   const text = reason.replaceAll(`${path}/`, '/').replaceAll(`: ${path}:`, ':');
   if (/lock hold by|while lock file.*temporarily unavailable/i.test(text)) {

@@ -10,6 +10,7 @@ import { membershipRefused } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
+import { errorMessage } from '../../../lib/error-message.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Beginning } from '../../../ports/replicated-node.ts';
 import type { DiscoveryService, Introduced, Peer, Transport, TransportSelf } from '../../transport.ts';
@@ -91,7 +92,7 @@ export class Discovery implements DiscoveryService {
       );
     } catch (error) {
       signal.throwIfAborted();
-      const reason = `no member answers at ${address}: ${error instanceof Error ? error.message : String(error)}`;
+      const reason = `no member answers at ${address}: ${errorMessage(error)}`;
       throw membershipRefused(reason, { cause: error });
     }
   }

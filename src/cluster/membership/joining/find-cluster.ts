@@ -10,6 +10,7 @@
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
+import { errorMessage } from '../../../lib/error-message.ts';
 import type { LogFields, Logger } from '../../../telemetry/logger.ts';
 import type { Beginning } from '../../../ports/replicated-node.ts';
 import type { Transport } from '../../transport.ts';
@@ -95,7 +96,7 @@ class Search {
         if (leader !== null && (await join(leader)) !== null) continue;
         return;
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = errorMessage(error);
         this.#logOnce('info', 'asked a member to add this one, without success yet', { address, reason });
       }
     }

@@ -11,6 +11,7 @@ import { notServing, StoreError } from '../../../domain/errors.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
+import { errorMessage } from '../../../lib/error-message.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { KeySource } from './key-source.ts';
 
@@ -104,7 +105,7 @@ export class IssuerKeys {
       this.#problem = null;
     } catch (error) {
       signal.throwIfAborted();
-      this.#report(error instanceof Error ? error.message : String(error));
+      this.#report(errorMessage(error));
     }
     this.#readAt = this.#clock.monotonicMillis();
   }

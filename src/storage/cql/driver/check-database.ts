@@ -7,6 +7,7 @@ import type { CqlConnection } from './cql-connection.ts';
 import { schemaVersion } from './schema.ts';
 import { textIn } from './columns.ts';
 import { UnfitDatabase } from './unfit-database.ts';
+import { errorMessage } from '../../../lib/error-message.ts';
 
 /** What the checks use of a session. */
 export type CheckedSession = Pick<CqlConnection, 'keyspace' | 'read' | 'readEach' | 'swap' | 'write'>;
@@ -31,7 +32,7 @@ export function explainConnectFailure(error: unknown): string {
     readonly innerErrors?: Readonly<Record<string, unknown>>;
   };
   const causes = Object.entries(innerErrors ?? {}).map(([host, cause]) => {
-    return `${host}: ${cause instanceof Error ? cause.message : String(cause)}`;
+    return `${host}: ${errorMessage(cause)}`;
   });
   return causes.length === 0 ? message : causes.join('; ');
 }

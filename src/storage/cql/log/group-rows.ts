@@ -3,6 +3,7 @@
  * would make one write too large, are stored in chunks of their own, which are written before.
  */
 import { defined } from '../../../lib/assert.ts';
+import { KiB } from '../../../lib/sizes.ts';
 import { corruption } from '../../corruption.ts';
 import { groupOfPages } from '../../record/group.ts';
 import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
@@ -10,7 +11,6 @@ import { INLINE_PAGE_BYTES, pagesOf } from '../../record/page.ts';
 import type { RowGroup } from './fenced-log.ts';
 import type { LogChunk, LogRow, LogTable } from './log-table.ts';
 
-const KiB = 1024;
 /** Part of the format. The databases take 16 MiB in one request, and smaller ones sooner. */
 export const CHUNK_BYTES = 256 * KiB;
 /** Pages in the rows of one write, in bytes. Beyond, consensus takes longer than more writes. */

@@ -4,6 +4,7 @@
 import { PlatformError } from '../../../domain/platform-error.ts';
 import { loadRocksBinding } from '../../rocks/binding.ts';
 import { loadFileLock } from './file-lock.ts';
+import { errorMessage } from '../../../lib/error-message.ts';
 
 const ADVICE =
   'use the container image, macOS, or Linux with glibc 2.34 and the libstdc++ of GCC 12 or later ' +
@@ -24,7 +25,7 @@ export async function requirePlatform(platform: NodeJS.Platform = process.platfo
 /** Why an addon did not load, and what to do. The system's loader gives the innermost cause. */
 export function loadProblem(error: unknown): string {
   if (error instanceof Error && error.cause !== undefined) return loadProblem(error.cause);
-  const [reason = ''] = (error instanceof Error ? error.message : String(error)).split('\n');
+  const [reason = ''] = errorMessage(error).split('\n');
   if (reason.includes('libatomic')) {
     return 'the RocksDB binding needs the system library libatomic; install it (Debian: apt-get install libatomic1)';
   }

@@ -15,6 +15,7 @@
  */
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { assert, defined } from '../../../lib/assert.ts';
+import { MiB } from '../../../lib/sizes.ts';
 import type { KeyValue, WriteBatch } from '../../key-value/key-value.ts';
 import { eventIdBucketKey, metaKeys } from '../keys.ts';
 import { StoredRecord } from '../../record/record.ts';
@@ -52,7 +53,6 @@ export interface IndexChange {
   readonly done: () => void;
 }
 
-const MiB = 1024 * 1024;
 /** Default memory for filters, in bytes. */
 const FILTER_MEMORY = 128 * MiB;
 /** Buckets fetched at once. */

@@ -73,43 +73,49 @@ export type RunningParts = ReturnType<typeof assembleMember>;
 export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const parts = assembleDriver(memberParts);
   const { driver, reports, state, quarantine, disk, copy, beginning, clock, reclaimer } = parts;
+  const { self, start, featureLevel, log, transport, observer, logger, newClusterKey, healsItself } = parts;
+  const { records, failure, votes, told, absentVoterTimeouts } = parts;
   reports.reportAs(() => ({
     quarantine: quarantine.reason?.kind ?? null,
     version: BUILD_VERSION,
-    featureLevel: memberParts.featureLevel,
+    featureLevel,
     erasedThrough: state.erasedThrough,
     erasures: { bytes: state.erasureBytes, limit: parts.settings.erasureBytesMax },
     reclaimRemaining: reclaimer.remaining,
     keyStep: copy.keyStep,
     disk: disk.report,
   }));
-  const adoption = new Adoption({ ...parts, signal });
-  const snapshots = new IncomingSnapshots({ ...parts, adoption });
+  const adoption = new Adoption({ beginning, copy, driver, transport, clock, signal });
+  const snapshots = new IncomingSnapshots({ driver, state, disk, quarantine, observer, adoption });
   const leadership = new Leadership(driver, clock);
   const room = new AppendRoom(parts);
   const fastElection = new FastElection(driver, clock);
-  const discovery = new Discovery({ ...parts, adoption });
-  const removal = new RemovalWatch({ ...parts, discovery, addresses: addressesOf(beginning), signal });
-  const bootstrap = new Bootstrap({ ...parts, leadership, signal });
+  const discovery = new Discovery({ self, start, featureLevel, beginning, transport, driver, clock, adoption });
+  const addresses = addressesOf(beginning);
+  const removal = new RemovalWatch({ driver, clock, logger, discovery, addresses, signal });
+  const bootstrap = new Bootstrap({ self, beginning, driver, state, newClusterKey, clock, logger, leadership, signal });
   const discarded = Promise.withResolvers<undefined>();
   const discard = (rejoining: Rejoining | null): void => {
     parts.discard(rejoining);
     discarded.resolve(undefined);
   };
-  const selfRepair = new SelfRepair({ ...parts, discard, addresses: addressesOf(beginning) });
-  const attester = new Attester({ ...parts, selfRepair, signal });
+  const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });
+  const attester = new Attester({
+    ...{ start, log, state, driver, transport, records, reports, votes, told, absentVoterTimeouts },
+    ...{ failure, quarantine, selfRepair, clock, logger, signal },
+  });
   const admin = new RaftAdmin({
-    ...parts,
+    ...{ driver, records, featureLevel, clock, reports, quarantine },
     ...{ attester, leadership, discovery, bootstrap, removal },
     discard: () => {
       discard(null);
     },
     heal: (id, own): Promise<void> => healing.order(id, own),
   });
-  const healing: Healing = new Healing({ ...parts, admin, leadership, signal });
-  const keyRotation = new KeyRotation({ ...parts, admin, signal });
-  const joins = new JoinRequests({ ...parts, discovery, admin, signal });
-  const selfDescription = new SelfDescription({ ...parts, joins, signal });
+  const healing: Healing = new Healing({ driver, clock, observer, logger, admin, leadership, signal });
+  const keyRotation = new KeyRotation({ driver, reports, clock, logger, admin, signal });
+  const joins = new JoinRequests({ driver, transport, clock, discovery, admin, signal });
+  const selfDescription = new SelfDescription({ self, driver, clock, joins, signal });
   return {
     ...parts,
     ...{ adoption, snapshots, leadership, room, fastElection, discovery, removal, bootstrap, admin, joins },
@@ -119,10 +125,12 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
 
 /** Constructs the driver, what it needs, and the background work on its log and state. */
 function assembleDriver(memberParts: MemberParts) {
-  const { id, state, log, clock, logger, settings, quarantineFrom } = memberParts;
+  const { id, state, log, clock, logger, settings, quarantineFrom, noteDamage, observer } = memberParts;
   const told = new ToldVoters();
   const quarantine = new Quarantine({
-    ...memberParts,
+    noteDamage,
+    observer,
+    logger,
     hasOthers: () => hasOtherVoters(state, id) || hasOther(told.newerThan(state.appliedIndex)?.voters ?? [], id),
   });
   const votes = new VotePermission(() => endOf(log));
@@ -131,10 +139,11 @@ function assembleDriver(memberParts: MemberParts) {
   });
   if (quarantineFrom !== null) quarantine.resume(quarantineFrom);
   const { absentVoterTimeouts } = settings;
-  const own = { failure: new Failure(), reports: new MemberReports(id), absentVoterTimeouts };
+  const failure = new Failure();
+  const own = { failure, reports: new MemberReports(id), absentVoterTimeouts };
   const parts = { ...memberParts, ...own, told, quarantine, votes };
   const driver = new RaftDriver(parts);
-  const compactor = new LogCompactor({ ...parts, driver });
+  const compactor = new LogCompactor({ log, state, settings, failure, driver });
   const reclaimer = new Reclaimer({
     state: state.reclaimable,
     clock,

@@ -36,8 +36,21 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     parts.disk.onMeasured((isChanged) => {
       this.#diskMeasured(isChanged);
     });
+    const { driver, leadership, state, log, clock, failure, quarantine } = parts;
+    const { records, reports, featureLevel, reclaimer, room } = parts;
     this.store = new ReplicatedStore({
-      ...parts,
+      driver,
+      leadership,
+      state,
+      log,
+      clock,
+      failure,
+      quarantine,
+      records,
+      reports,
+      featureLevel,
+      reclaimer,
+      room,
       uncommittedBytesMax: parts.settings.uncommittedBytesMax,
       leaderWaitMillis: parts.settings.leaderWaitTimeouts * parts.driver.electionMillis,
       shutDown: (failed) => this.#shutDown(failed),

@@ -69,12 +69,17 @@ export class RaftDriver {
     const applier = new Applier(state, failure, nextTurn, gathering);
     const role = new RoleState(node, applier, configuration);
     const blocking = new BlockingWrites(clock, () => role.isSoleMember, nextTurn);
-    const writer = new LogWriter({ ...parts, blocking });
+    const writer = new LogWriter({ log, clock, observer, failure, blocking });
     const proposals = new PendingProposals(settings.electionTicks);
     const reads = new ReadIndex(id, Math.floor(random() * READ_SALTS));
     const barrier = new ConfChangeBarrier(node, role);
     const followers = new FollowerActivity(node, role, clock, settings);
-    const loop = new ReadyLoop({ ...parts, node, role, writer, applier, proposals, reads, barrier });
+    const { transport, joinCluster, votes, records, reports, quarantine, disk } = parts;
+    const loop = new ReadyLoop({
+      ...{ id, log, state, configuration, settings, transport, joinCluster, failure },
+      ...{ votes, records, reports, quarantine, disk, clock, random, nextTurn, observer, logger },
+      ...{ node, role, writer, applier, proposals, reads, barrier },
+    });
     this.#parts = parts;
     this.#node = node;
     this.applier = applier;
@@ -86,7 +91,11 @@ export class RaftDriver {
     this.#followers = followers;
     this.#loop = loop;
     this.inbox = new Inbox({
-      ...parts,
+      records,
+      disk,
+      log,
+      votes,
+      quarantine,
       node,
       applier,
       role,

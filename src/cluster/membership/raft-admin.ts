@@ -63,10 +63,20 @@ export class RaftAdmin implements ClusterAdmin {
 
   constructor(parts: RaftAdminParts) {
     this.#parts = parts;
-    this.#driver = parts.driver;
-    this.#leadership = parts.leadership;
-    this.#changes = new ConfigurationChanges(parts.driver, parts.leadership);
-    this.joining = new Joining({ ...parts, changes: this.#changes, remove: (id, signal) => this.remove(id, signal) });
+    const { driver, leadership, discovery, records, featureLevel, clock } = parts;
+    this.#driver = driver;
+    this.#leadership = leadership;
+    this.#changes = new ConfigurationChanges(driver, leadership);
+    this.joining = new Joining({
+      driver,
+      leadership,
+      discovery,
+      records,
+      featureLevel,
+      clock,
+      changes: this.#changes,
+      remove: (id, signal) => this.remove(id, signal),
+    });
   }
 
   leader(): LeaderHint {

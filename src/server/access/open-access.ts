@@ -30,11 +30,24 @@ export interface AccessParts {
 }
 
 /** The caller stops it before the pipeline. */
-export function openAccess(settings: Settings, { node, registry, audit, ...parts }: AccessParts): AccessControl {
+export function openAccess(settings: Settings, parts: AccessParts): AccessControl {
+  const { node, registry, audit, pipeline, clock, logger, auditLogger = logger, adminPassword, operatorToken } = parts;
   const { authentication: required, audit: auditScope, auditRetention: retentionMillis } = settings;
   const auditStream = retentionMillis === 0 ? null : { retentionMillis, ...wayToLeader(node.admin, audit) };
-  const limits = openLimits(settings, registry, parts.clock);
-  const access = new AccessControl({ ...parts, required, auditScope, auditStream, limits, jwt: jwtOptions(settings) });
+  const limits = openLimits(settings, registry, clock);
+  const access = new AccessControl({
+    pipeline,
+    clock,
+    logger,
+    auditLogger,
+    adminPassword,
+    operatorToken,
+    required,
+    auditScope,
+    auditStream,
+    limits,
+    jwt: jwtOptions(settings),
+  });
   audit.access = access;
   const leader = (): 'self' | 'other' | 'none' => {
     const { self, leaderId } = node.admin.leader();
@@ -42,7 +55,7 @@ export function openAccess(settings: Settings, { node, registry, audit, ...parts
     // A new leader is known a moment before it may append.
     return leaderId === null || leaderId === node.admin.status().memberId ? 'none' : 'other';
   };
-  void followResets(settings.dataDirectory, { access, leader, clock: parts.clock, logger: parts.logger });
+  void followResets(settings.dataDirectory, { access, leader, clock: clock, logger: parts.logger });
   return access;
 }
 

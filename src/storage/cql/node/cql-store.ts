@@ -69,8 +69,21 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     });
     // The rejection must not count as unhandled when there is no listener.
     this.failed.catch(() => undefined);
+    const { election, ask, logger, clock, tables, pages, reader, retries } = parts;
+    const { idFilterBytes, idShape, answerMillis, idleMillis } = parts;
     this.#leadership = new CqlLeadership({
-      ...parts,
+      election,
+      ask,
+      logger,
+      clock,
+      tables,
+      pages,
+      reader,
+      retries,
+      idFilterBytes,
+      idShape,
+      answerMillis,
+      idleMillis,
       follower: this.#follower,
       closing: this.#closing.signal,
       closed: this.#closed.signal,

@@ -1,6 +1,7 @@
 /**
  * `graveyar check`: verifies a data directory offline.
  */
+import { access, constants } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
@@ -35,6 +36,7 @@ export function addCheckCommand(program: Command, terminal: Terminal): void {
 async function check(path: string, json: boolean, terminal: Terminal): Promise<void> {
   // Loads RocksDB, so only the commands that need it import it.
   const { checkDirectory } = await import('../storage/check/check-directory.ts');
+  await requireDataDirectory(path);
   const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   let report: CheckReport;
   try {
@@ -69,4 +71,21 @@ function problems(count: number): string {
 
 function removedText(events: number): string {
   return events === 0 ? '' : ` (${grouped(events)} of them removed for good)`;
+}
+
+/**
+ * Rejects with a CommandFailure when there is no data directory, or this user may not read it.
+ * Opening a missing directory would create it.
+ */
+async function requireDataDirectory(path: string): Promise<void> {
+  try {
+    await access(`${path}/identity.json`, constants.R_OK);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') {
+      throw new CommandFailure(`${path} is not a data directory: it has no identity.json`, EXIT.usage);
+    }
+    const advice = code === 'EACCES' ? 'permission denied; run this as the user of the server' : message;
+    throw new CommandFailure(`cannot read ${path}: ${advice}`, EXIT.disk, { cause: error });
+  }
 }

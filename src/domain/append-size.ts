@@ -2,7 +2,6 @@
  * The size of an append, for the limits of queues and groups. Pure.
  */
 import type { Append } from './append.ts';
-import { CanonicalEvent } from '../storage/record/canonical-event.ts';
 import type { ProposedEvent } from './event.ts';
 
 /**
@@ -26,13 +25,14 @@ export function appendMemory(append: Append): number {
   let bytes = append.checks?.reduce((sum, { streamId }) => sum + streamId.length, 0) ?? 0;
   for (const part of append.streams) {
     bytes += part.streamId.length;
-    for (const event of part.events) bytes += EVENT_OVERHEAD + valueBytes(event);
+    for (const event of part.events) bytes += EVENT_OVERHEAD + bytesOf(event);
   }
   return bytes;
 }
 
-function valueBytes(event: ProposedEvent): number {
-  if (event instanceof CanonicalEvent) return event.valueBytes;
+function bytesOf(event: ProposedEvent): number {
+  const { valueBytes } = event;
+  if (valueBytes !== undefined) return valueBytes;
   let bytes = event.data.length + event.metadata.length + event.type.length + event.contentType.length;
   for (const tag of event.tags) bytes += tag.length;
   return bytes;

@@ -20,6 +20,8 @@ export interface ProposedEvent {
   readonly metadata: Uint8Array;
   /** Without duplicates. */
   readonly tags: readonly string[];
+  /** The length of all values except the id, if the event knows it without decoding them. */
+  readonly valueBytes?: number;
 }
 
 /** A stored event. */

@@ -7,7 +7,6 @@ import type { ErrorCode } from '../domain/errors.ts';
 import { SettingsError } from '../config/load-settings.ts';
 import { PlatformError } from '../domain/platform-error.ts';
 import { printHostPort } from '../net/host-port.ts';
-import { GraveyarError } from '../client/errors.ts';
 import { EXIT, interruptionCode } from './exit-code.ts';
 import type { ExitCode } from './exit-code.ts';
 
@@ -89,9 +88,9 @@ export function describeFailure(error: unknown): Failure {
   const { code } = error as { code?: unknown };
   const known = typeof code === 'string' ? CLIENT_EXIT_CODES[code] : undefined;
   if (known !== undefined) return { lines: [error.message], exitCode: known };
-  // An error that this version does not know, for example because the server lacks a method, is not
-  // a bug of this program.
-  if (error instanceof GraveyarError) return { lines: [error.message], exitCode: EXIT.failed };
+  // An error of the SDK that this version does not know, for example because the server lacks a
+  // method, is not a bug of this program.
+  if (typeof code === 'string' && 'retryable' in error) return { lines: [error.message], exitCode: EXIT.failed };
   return { lines: [error.stack ?? error.message], exitCode: EXIT.internal };
 }
 

@@ -3,7 +3,6 @@
  * records and indexes of the state, and that log and state belong together. Does not modify log or
  * state. Prints nothing.
  */
-import { access, constants } from 'node:fs/promises';
 import { StoreError } from '../../domain/errors.ts';
 import { checkState } from './check-state.ts';
 import type { StateReport } from './check-state.ts';
@@ -11,9 +10,7 @@ import { DataDirectory } from '../files/directory/data-directory.ts';
 import { nodeFileSystem } from '../files/node-file-system.ts';
 import { inspectRaftLog } from '../log/raft-log/inspect.ts';
 import type { RaftLogInspection } from '../log/raft-log/inspect.ts';
-import { openState } from '../../storage/rocks/open-state.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { openState } from '../rocks/open-state.ts';
 
 /** A violation found by the check. */
 export interface CheckProblem {
@@ -51,12 +48,11 @@ export interface CheckReport {
 export type CheckProgress = (checked: number, total: number) => void;
 
 /**
- * Checks the data directory at `path` and locks it meanwhile. The report contains any damage.
- * Rejects with STORAGE_LOCKED, STORAGE_FORMAT_TOO_NEW or STORAGE_IO when the directory cannot be
- * checked.
+ * Checks the data directory at `path`, which must exist, and locks it meanwhile. The report
+ * contains any damage. Rejects with STORAGE_LOCKED, STORAGE_FORMAT_TOO_NEW or STORAGE_IO when the
+ * directory cannot be checked.
  */
 export async function checkDirectory(path: string, onProgress: CheckProgress): Promise<CheckReport> {
-  await requireDataDirectory(path);
   const directory = await DataDirectory.open({ path });
   try {
     const state = await inspectState(directory.statePath, onProgress);
@@ -66,23 +62,6 @@ export async function checkDirectory(path: string, onProgress: CheckProgress): P
     return makeReport(path, state, log);
   } finally {
     await directory.close();
-  }
-}
-
-/**
- * Rejects with a CommandFailure when there is no data directory, or this user may not read it.
- * Opening a missing directory would create it.
- */
-async function requireDataDirectory(path: string): Promise<void> {
-  try {
-    await access(`${path}/identity.json`, constants.R_OK);
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') {
-      throw new CommandFailure(`${path} is not a data directory: it has no identity.json`, EXIT.usage);
-    }
-    const advice = code === 'EACCES' ? 'permission denied; run this as the user of the server' : message;
-    throw new CommandFailure(`cannot read ${path}: ${advice}`, EXIT.disk, { cause: error });
   }
 }
 

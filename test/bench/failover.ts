@@ -1,5 +1,5 @@
 /**
- * Measures failover: `npm run bench:failover -- --rounds 50`. The leader of three members is killed
+ * Measures failover: `npm run bench -- failover --rounds 50`. The leader of three members is killed
  * with SIGKILL while a client with default settings appends one event after the other.
  *
  * Each round prints the time from the kill to the next acknowledged append and, from the logs of

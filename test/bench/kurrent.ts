@@ -8,7 +8,7 @@
  * A round is long enough to fill a write buffer of RocksDB, and ends when the server is idle.
  * Otherwise the slowest load would pay for the flushes and compactions of the others.
  *
- * Usage: npm run bench:kurrent -- [appends in a round] [rounds]
+ * Usage: npm run bench -- kurrent [appends in a round] [rounds]
  */
 import { GraveyarClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:reclaim`: fills one node on local disk, deletes nine of ten streams, and measures
+ * `npm run bench -- reclaim`: fills one node on local disk, deletes nine of ten streams, and measures
  * how much of the data directory is given back, and what that costs appends meanwhile. The last
  * line is one JSON object: `freedShare` is the part of the directory that is free again,
  * `appendRatio` the rate of appends while space is reclaimed, relative to the rate before. It is
@@ -10,7 +10,7 @@
  * what the server adds). Everything else counts, also the log and the engine's journal, whose sizes
  * do not depend on the number of events.
  *
- * npm run bench:reclaim -- [--events 5000000] [--seconds 10] [--minutes 10] [--json]
+ * npm run bench -- reclaim [--events 5000000] [--seconds 10] [--minutes 10] [--json]
  */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { readdir, stat } from 'node:fs/promises';

@@ -7,7 +7,7 @@
  * with TLS alone, TLS with plain text. It is the median of the ratios of the rounds. Exits with 1
  * if tokens cost more than 5 %.
  *
- * Usage: `npm run bench:security -- --rounds 48 --seconds 0.5 --in-flight 64`
+ * Usage: `npm run bench -- security --rounds 48 --seconds 0.5 --in-flight 64`
  */
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * The long test of consumer groups: `npm run soak:groups -- --minutes 60 --seed 1`. Consumers
+ * The long test of consumer groups: `npm run chaos -- groups --minutes 60 --seed 1`. Consumers
  * restart at random on a cluster of three processes, and now and then a member is killed. Prints a
  * JSON line each minute, and exits with 1 if an event was lost or is stuck, if the order of a
  * stream was broken, or if the memory of a member has grown.

@@ -7,7 +7,7 @@
  *   members each.
  * - Idle: the append rate of a server with 10,000 idle consumer groups, relative to none.
  *
- * Usage: `npm run bench:groups -- --events 200000 --rounds 3 --in-a-row 10 [--without-nats]
+ * Usage: `npm run bench -- groups --events 200000 --rounds 3 --in-a-row 10 [--without-nats]
  * [--without-idle]`. `--in-a-row`: how many consecutive events belong to one stream.
  */
 import { randomUUID } from 'node:crypto';

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:cql -- [--seconds 10] [--rounds 3] [--events 1000000]`: measures the CQL engine on
+ * `npm run bench -- cql [--seconds 10] [--rounds 3] [--events 1000000]`: measures the CQL engine on
  * three Cassandra nodes that sync every write. First it fills a store, and measures restarts and
  * take-overs as it grows. Then it compares reads and appends, in alternating rounds; with
  * `--only <pattern>`, only the loads whose name matches it. The first phase is `take-overs`.

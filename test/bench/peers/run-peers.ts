@@ -1,9 +1,9 @@
 /**
- * `npm run bench:peers`: compares us with other systems on this machine. All sync every write to
+ * `npm run bench -- peers`: compares us with other systems on this machine. All sync every write to
  * disk. They run side by side and take turns, so both sides meet the same conditions.
  * Prints the median round of each comparison. A ratio above 1 means that we are better.
  *
- * npm run bench:peers -- [--seconds 2] [--rounds 3] [--warm-up 20]
+ * npm run bench -- peers [--seconds 2] [--rounds 3] [--warm-up 20]
  *   [--only etcd|nats|umadb|postgres]… [--json]
  */
 import { execFile } from 'node:child_process';

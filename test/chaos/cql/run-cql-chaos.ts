@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:cql -- --minutes 20 --seed 1`: chaos on three servers over three Cassandra nodes,
+ * `npm run chaos -- cql --minutes 20 --seed 1`: chaos on three servers over three Cassandra nodes,
  * with the clients and the checker of `npm run chaos`. Exits with 1 on any violation. The history
  * and the logs stay in the directory that is printed.
  */
@@ -17,7 +17,7 @@ import type { RunReport } from '../run.ts';
 import { databaseFaults } from './database-faults.ts';
 import { ServersUnderTest } from './servers-under-test.ts';
 
-const USAGE = `usage: npm run chaos:cql -- [--minutes <number>] [--seed <number>] [--clients <count>]
+const USAGE = `usage: npm run chaos -- cql [--minutes <number>] [--seed <number>] [--clients <count>]
                             [--only <part of a fault's name>] [--except <name>]`;
 
 const { values } = parseArgs({

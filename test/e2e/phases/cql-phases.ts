@@ -1,5 +1,5 @@
 /**
- * The phases of `npm run e2e:cql`: a store over a real Cassandra, with the security defaults of its
+ * The phases of `npm run e2e:kubernetes -- --cql`: a store over a real Cassandra, with the security defaults of its
  * chart. The runner checks the appends, as for `phases.ts`.
  */
 import { join } from 'node:path';

@@ -1,12 +1,12 @@
 /**
- * `npm run simulate:cql -- --seeds 1..20000`: simulates whole nodes over a model of a CQL database,
+ * `npm run simulate -- cql --seeds 1..20000`: simulates whole nodes over a model of a CQL database,
  * or with `--what log` only their log. Prints each violation with its seed, and exits with 1 then.
  */
 import { parseArgs } from 'node:util';
 import { simulateLog } from './log-simulation.ts';
 import { simulateStore } from './store-simulation.ts';
 
-const USAGE = 'usage: npm run simulate:cql -- [--seeds <first>[..<last>]] [--what store|log] [--cpu-seconds <limit>]';
+const USAGE = 'usage: npm run simulate -- cql [--seeds <first>[..<last>]] [--what store|log] [--cpu-seconds <limit>]';
 const VIOLATIONS_MAX = 10;
 
 const { values } = parseArgs({
@@ -37,7 +37,7 @@ for (let seed = first; seed <= last && cpuSeconds() < limit && totals.violations
     for (const count of ['committed', 'unknown', 'epochs'] as const) totals[count] += run[count];
   } catch (error) {
     totals.violations += 1;
-    console.log(`npm run simulate:cql -- --what ${values.what} --seeds ${seed}\n`, error);
+    console.log(`npm run simulate -- cql --what ${values.what} --seeds ${seed}\n`, error);
   }
 }
 console.log(JSON.stringify({ ...totals, cpuSeconds: Math.round(cpuSeconds()) }));

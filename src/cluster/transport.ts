@@ -1,6 +1,7 @@
 /**
- * The transport port: carries messages, snapshots and introductions to other members. `src/cluster/peer`
- * and the simulator's in-memory network implement it. Must not know the wire format.
+ * The transport port: carries messages, snapshots and introductions to other members.
+ * `src/cluster/peer` and the simulator's in-memory network implement it. Must not know the wire
+ * format.
  *
  * Contract of an implementation: sending never blocks the caller and never throws. Queues are
  * bounded for each peer; a message that does not fit is dropped and reported with
@@ -30,8 +31,8 @@ export interface SnapshotChunk {
   readonly firstPosition: number;
   readonly endPosition: number;
   /**
-   * A group in the store's own encoding (src/storage/record/group.ts), about a mebibyte or one large
-   * record. The receiver owns it.
+   * A group in the store's own encoding (src/storage/record/group.ts), about a mebibyte or one
+   * large record. The receiver owns it.
    */
   readonly bytes: Uint8Array;
   /**

@@ -6,7 +6,8 @@
  * retry (below), the gRPC status and details (src/wire/error-details.ts), the SDK's error class
  * (src/client/error-from-status.ts), the exit code (src/exit/failure.ts), and the test of them all
  * (test/unit/wire/status.test.ts). Add a row to the table in src/grpc/README.md, and check
- * `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY` (src/jobs/consumer-groups/state/journal.ts) by hand.
+ * `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY`
+ * (src/jobs/consumer-groups/state/journal.ts) by hand.
  */
 import type { StoreIdentity } from './store-identity.ts';
 import { MiB } from '../lib/sizes.ts';

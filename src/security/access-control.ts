@@ -23,7 +23,7 @@ import { mayManage } from './decide.ts';
 import type { Rights } from './decide.ts';
 import { Directory } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
-import { GroupGuard } from './consumer-group-guard.ts';
+import { ConsumerGroupGuard } from './consumer-group-guard.ts';
 import { GuardedPipeline } from './guarded-pipeline.ts';
 import type { GuardedCaller } from './guarded-pipeline.ts';
 import { IssuerKeys } from './authentication/jwt/issuer-keys.ts';
@@ -248,11 +248,11 @@ export class AccessControl {
   }
 
   /** Consumer groups as the caller may use them. */
-  groupsFor(caller: Caller, call: CallInfo): GroupGuard {
+  groupsFor(caller: Caller, call: CallInfo): ConsumerGroupGuard {
     const { visibility } = this.#guardedFor(caller, call);
     const caughtUp = (): Promise<void> | null => this.#catchUp(this.#stopped.signal);
     const parts = { acls: this.#pipeline.acls, operations: this.#operations, visibility, caughtUp };
-    return new GroupGuard(parts, this.#identify(caller, call));
+    return new ConsumerGroupGuard(parts, this.#identify(caller, call));
   }
 
   #guardedFor(caller: Caller, call: CallInfo): GuardedPipeline {

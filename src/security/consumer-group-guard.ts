@@ -26,7 +26,7 @@ interface Missing {
   readonly why: string;
 }
 
-export class GroupGuard {
+export class ConsumerGroupGuard {
   readonly #parts: GroupGuardParts;
   readonly #caller: GuardedCaller;
 

@@ -1,8 +1,8 @@
 /**
- * `npm run bench -- growth`: compares the cost of a large store of three members with that of an empty
- * one. Measures single appends and batches before and after filling the store, by rate and by the
- * members' processor time. Also records the members' memory while filling, and the restart time of
- * a follower. Prints one JSON line.
+ * `npm run bench -- growth`: compares the cost of a large store of three members with that of an
+ * empty one. Measures single appends and batches before and after filling the store, by rate and by
+ * the members' processor time. Also records the members' memory while filling, and the restart time
+ * of a follower. Prints one JSON line.
  *
  * npm run bench -- growth [--events 5000000] [--seconds 10]
  */

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- reads`: the processor time of one server and of its client for each event that is
- * read, or delivered to one of 1,000 subscribers. Prints the median of three rounds.
+ * `npm run bench -- reads`: the processor time of one server and of its client for each event that
+ * is read, or delivered to one of 1,000 subscribers. Prints the median of three rounds.
  */
 import { GraveyarClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';

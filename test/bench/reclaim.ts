@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- reclaim`: fills one node on local disk, deletes nine of ten streams, and measures
- * how much of the data directory is given back, and what that costs appends meanwhile. The last
- * line is one JSON object: `freedShare` is the part of the directory that is free again,
+ * `npm run bench -- reclaim`: fills one node on local disk, deletes nine of ten streams, and
+ * measures how much of the data directory is given back, and what that costs appends meanwhile. The
+ * last line is one JSON object: `freedShare` is the part of the directory that is free again,
  * `appendRatio` the rate of appends while space is reclaimed, relative to the rate before. It is
  * the lower one of two: while pages are rewritten, and while the engine compacts its tables.
  *

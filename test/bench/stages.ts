@@ -1,7 +1,8 @@
 /**
  * Measures the processor time of an append in each stage of the leader, without and with workers.
- * The main thread is one thread, so its time sets a ceiling that no number of cores can raise. Both stores
- * run side by side and take turns. The ratio of their rates is what workers gain or cost here.
+ * The main thread is one thread, so its time sets a ceiling that no number of cores can raise. Both
+ * stores run side by side and take turns. The ratio of their rates is what workers gain or cost
+ * here.
  *
  * Usage: npm run bench -- stages [--workers 2] [--members 3] [--seconds 2] [--rounds 3]
  *   [--only unary]

@@ -1,5 +1,6 @@
 // The CQL engine on one real Cassandra, over TLS and with a password: the checks at the start, the
-// contract of reads, and servers as their users run them. `npm run test:system -- test/cql` has all contracts.
+// contract of reads, and servers as their users run them. `npm run test:system -- test/cql` has all
+// contracts.
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 // A cluster over a CQL database in a real API server with its controllers, and the operator with
-// only the rights of its chart. Pods are created, but do not run: `npm run e2e:kubernetes -- --cql` runs them.
+// only the rights of its chart. Pods are created, but do not run: `npm run e2e:kubernetes -- --cql`
+// runs them.
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { installDefinition } from '../support/operator/cluster-objects.ts';
 import { clusterWith, MINIMAL_CQL } from '../support/operator/cluster-specs.ts';

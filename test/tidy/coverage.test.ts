@@ -49,14 +49,17 @@ describe('tests', () => {
     expect(opening).toEqual([]);
   });
 
-  it('import every file of cluster and pipeline, or test/README.md names the test that covers it', () => {
+  it('import every file of the members and the pipeline, or test/README.md names the test that covers it', () => {
     const rows = readFileSync(`${ROOT}/test/README.md`, 'utf8').matchAll(/^\| `(src\/[^`]+)` +\| (.+?) *\|$/gm);
     const covering = new Map([...rows].map(([, folder, cell]) => [folder, cell?.match(/test\/[\w./-]+/g) ?? []]));
     expect([...covering.values()].flat().filter((path) => !byPath.has(path))).toEqual([]);
     const imported = new Set(tests.flatMap(({ imports }) => imports));
     const untested = serverSources
       .map(({ path }) => path)
-      .filter((path) => /^src\/(cluster|pipeline)\//.test(path) && !imported.has(path))
+      .filter(
+        (path) =>
+          /^src\/(cluster\/(?!peer\/)|pipeline\/|storage\/cql\/node\/|transfer\/)/.test(path) && !imported.has(path),
+      )
       .filter((path) => {
         const larger = [...covering].flatMap(([folder, paths]) => (path.startsWith(`${folder ?? ''}/`) ? paths : []));
         return !reachedFrom(larger).has(path);

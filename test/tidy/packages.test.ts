@@ -61,6 +61,11 @@ describe('imports of', () => {
     expect(importersOf('@kubernetes/client-node').filter((path) => path.startsWith('src/'))).toEqual([]);
   });
 
+  it("the type of grpc-js's calls occur in one file", () => {
+    const users = productSources.filter(({ text }) => text.includes('ServerInterceptingCall'));
+    expect(users.map(({ path }) => path)).toEqual(['src/grpc/grpc-js/library-call.ts']);
+  });
+
   it('grpc-js occur only in wire, the two APIs, the SDK and the baseline of benchmarks', () => {
     const users = productSources
       .filter(({ imports }) => imports.some((to) => to.startsWith('@grpc/')))

@@ -22,7 +22,7 @@ import type { EncodedGroup, ItemGroup } from '../../storage/record/group.ts';
 import type { AppliedListener } from '../../ports/store.ts';
 import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { Failure } from './failure.ts';
-import type { Gathering } from './pacing/apply-batching.ts';
+import type { ApplyBatching } from './pacing/apply-batching.ts';
 
 /**
  * Decides the configuration change of a committed entry. Returns the configuration in force from
@@ -54,7 +54,7 @@ export class Applier {
   readonly #state: EventState;
   readonly #failure: Failure;
   readonly #nextTurn: () => Promise<void>;
-  readonly #gathering: Gathering;
+  readonly #batching: ApplyBatching;
   readonly #indexes: ThresholdWaiters;
   readonly #ends: ThresholdWaiters;
   readonly #listeners = new Set<AppliedListener>();
@@ -74,11 +74,11 @@ export class Applier {
   #gatheredIndex = 0;
 
   /** @param nextTurn Resolves one turn of the event loop later. */
-  constructor(state: EventState, failure: Failure, nextTurn: () => Promise<void>, gathering: Gathering) {
+  constructor(state: EventState, failure: Failure, nextTurn: () => Promise<void>, batching: ApplyBatching) {
     this.#state = state;
     this.#failure = failure;
     this.#nextTurn = nextTurn;
-    this.#gathering = gathering;
+    this.#batching = batching;
     this.#indexes = new ThresholdWaiters(state.appliedIndex);
     this.#ends = new ThresholdWaiters(state.appliedEnd);
   }
@@ -158,13 +158,13 @@ export class Applier {
 
   /** Resolves when `appliedEnd` is at least `end`. Rejects as {@link waitForIndex} does. */
   waitForEnd(end: number, signal?: AbortSignal): Promise<void> {
-    this.#gathering.recordRead();
+    this.#batching.recordRead();
     return this.#wait(this.#ends, end, signal);
   }
 
   /** See Store.keepCurrent. */
   keepCurrent(): () => void {
-    return this.#gathering.hold();
+    return this.#batching.hold();
   }
 
   /**
@@ -172,7 +172,7 @@ export class Applier {
    * the leader; the reader must wait until it is applied.
    */
   announceReader(): number {
-    this.#gathering.recordRead();
+    this.#batching.recordRead();
     return this.#gatheredIndex;
   }
 
@@ -190,7 +190,7 @@ export class Applier {
    */
   async drain(): Promise<void> {
     this.#isClosing = true;
-    this.#gathering.stop();
+    this.#batching.stop();
     await this.#running;
   }
 
@@ -214,13 +214,13 @@ export class Applier {
 
   #start(): void {
     if (this.#running === null && !this.#failed && !this.#isClosing) this.#running = this.#run();
-    if (!this.#gathering.isWaiting) return;
+    if (!this.#batching.isWaiting) return;
     this.#noteGathered();
-    if (!this.#mayGather()) this.#gathering.stop();
+    if (!this.#mayGather()) this.#batching.stop();
   }
 
   #noteGathered(): void {
-    if (this.#gathering.isLeading) this.#gatheredIndex = this.#lastIndex;
+    if (this.#batching.isLeading) this.#gatheredIndex = this.#lastIndex;
   }
 
   async #run(): Promise<void> {
@@ -229,10 +229,10 @@ export class Applier {
       while (this.#backlog.length > 0) {
         if (this.#mayGather()) {
           this.#noteGathered();
-          await this.#gathering.wait();
+          await this.#batching.wait();
         }
         await this.#step();
-        this.#gathering.recordApply();
+        this.#batching.recordApply();
       }
     } catch (error) {
       this.#failed = true;
@@ -249,7 +249,7 @@ export class Applier {
   #mayGather(): boolean {
     if (this.#isClosing || this.#backlogBytes >= GATHERED_BYTES_MAX || this.#urgentIndex > this.appliedIndex)
       return false;
-    return this.#gathering.isAllowed && !this.#backlog.some(isAlone);
+    return this.#batching.isAllowed && !this.#backlog.some(isAlone);
   }
 
   async #step(): Promise<void> {

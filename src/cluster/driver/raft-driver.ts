@@ -22,7 +22,7 @@ import { Applier } from './applier.ts';
 import { BlockingWrites } from './pacing/blocking-writes.ts';
 import { ConfChangeBarrier } from './conf-change-barrier.ts';
 import { FollowerActivity } from './follower-activity.ts';
-import { Gathering } from './pacing/apply-batching.ts';
+import { ApplyBatching } from './pacing/apply-batching.ts';
 import { Inbox } from './inbox.ts';
 import { LogWriter } from './log-writer.ts';
 import { PendingProposals } from './pending-proposals.ts';
@@ -65,8 +65,8 @@ export class RaftDriver {
       storage: log,
       applied: state.appliedIndex,
     });
-    const gathering = new Gathering(clock, settings.gatherMillis, () => this.role);
-    const applier = new Applier(state, failure, nextTurn, gathering);
+    const batching = new ApplyBatching(clock, settings.gatherMillis, () => this.role);
+    const applier = new Applier(state, failure, nextTurn, batching);
     const role = new RoleState(node, applier, configuration);
     const blocking = new BlockingWrites(clock, () => role.isSoleMember, nextTurn);
     const writer = new LogWriter({ log, clock, observer, failure, blocking });

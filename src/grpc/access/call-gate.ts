@@ -8,7 +8,7 @@ import type { GroupSource } from '../../domain/consumer-group.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { AccessControl, CallInfo } from '../../security/access-control.ts';
 import type { Caller } from '../../security/caller.ts';
-import type { GroupGuard } from '../../security/consumer-group-guard.ts';
+import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
 import type { ClusterAction, GroupAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
@@ -26,7 +26,7 @@ export class AdmittedCall {
   readonly #rule: MethodRule;
   readonly #call: CallInfo;
   #pipeline: CallerPipeline | null = null;
-  #groups: GroupGuard | null = null;
+  #groups: ConsumerGroupGuard | null = null;
   readonly #stops: (() => void)[] = [];
   #hasEnded = false;
 
@@ -57,7 +57,7 @@ export class AdmittedCall {
   }
 
   /** Consumer groups as the caller may use them. Throws UNAUTHENTICATED if there is no caller. */
-  get groups(): GroupGuard {
+  get groups(): ConsumerGroupGuard {
     if (this.caller === null) throw unauthenticated('the call has no credentials');
     return (this.#groups ??= this.#access.groupsFor(this.caller, this.#call));
   }

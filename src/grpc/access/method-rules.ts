@@ -15,7 +15,7 @@ export interface MethodRule {
    * - `user`: every user may call it;
    * - `streams`: the guarded pipeline decides, for each stream;
    * - otherwise the action that the caller's roles must grant. For consumer groups, the method then
-   *   asks `GroupGuard` about the one in the request.
+   *   asks `ConsumerGroupGuard` about the one in the request.
    */
   readonly needs: 'nothing' | 'user' | 'streams' | ClusterAction | GroupAction;
   /** Whether every call is in the audit log. Refused calls always are. */

@@ -1,8 +1,8 @@
 /**
  * Keeps finished calls out of V8's old generation. Node lists the streams of an HTTP/2 session in a
- * Map, which keeps deleted entries alive as `src/lib/collections/churning-map.ts` explains. This file replaces
- * that Map by a copy now and then. Only it knows where Node keeps the Map, and does nothing if it
- * is not there.
+ * Map, which keeps deleted entries alive as `src/lib/collections/churning-map.ts` explains. This
+ * file replaces that Map by a copy now and then. Only it knows where Node keeps the Map, and does
+ * nothing if it is not there.
  */
 import type { Http2Session } from 'node:http2';
 

@@ -1,6 +1,6 @@
 /**
- * What a worker and the main thread say to each other. Connections, sessions and calls have numbers that
- * are unique within one worker. A message about one that has gone is ignored.
+ * What a worker and the main thread say to each other. Connections, sessions and calls have numbers
+ * that are unique within one worker. A message about one that has gone is ignored.
  */
 import type { OutgoingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
@@ -61,8 +61,8 @@ export interface ToMain extends Lending {
   begin(call: number, session: number, method: number, deadline: number): void;
   /**
    * `isLast`: the worker reads no more until {@link ToWorker.read}. `taken`: the memory that it has
-   * taken for the message, which the main thread must release. `isChecked`: the worker has validated all
-   * appends in it (`../native/append/canonical/checked-messages.ts`).
+   * taken for the message, which the main thread must release. `isChecked`: the worker has
+   * validated all appends in it (`../native/append/canonical/checked-messages.ts`).
    */
   message(call: number, message: Uint8Array, isLast: boolean, taken: number, isChecked: boolean): void;
   halfClose(call: number): void;

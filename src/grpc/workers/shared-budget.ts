@@ -1,7 +1,7 @@
 /**
- * Lets workers use the main thread's account for requests, so there is one total and one queue of waiters.
- * A worker must decide at once whether a message fits, so it takes memory through shared cells.
- * Everything else is a message to the main thread.
+ * Lets workers use the main thread's account for requests, so there is one total and one queue of
+ * waiters. A worker must decide at once whether a message fits, so it takes memory through shared
+ * cells. Everything else is a message to the main thread.
  *
  * Invariant: the memory in use is the sum of two cells. Workers only raise the first one, and the
  * main alone writes the second one, so no lock is needed.
@@ -134,8 +134,8 @@ export class BorrowedBudget implements IntakeBudget {
   }
 
   /**
-   * Returns the bytes that `work` releases, instead of telling the main thread. The main thread can then release
-   * them in the same step in which it counts a message, which is never counted twice.
+   * Returns the bytes that `work` releases, instead of telling the main thread. The main thread can
+   * then release them in the same step in which it counts a message, which is never counted twice.
    */
   withhold(work: () => void): number {
     this.#withheld = 0;

@@ -1,7 +1,7 @@
 /**
- * One call in a worker. It passes the events of grpc-js to the main thread, and does what the main thread says.
- * It also validates canonical appends. Its counterpart is `relayed-call.ts`. Must not know the
- * pipeline.
+ * One call in a worker. It passes the events of grpc-js to the main thread, and does what the main
+ * thread says. It also validates canonical appends. Its counterpart is `relayed-call.ts`. Must not
+ * know the pipeline.
  *
  * Invariant: after the main thread has asked for a message, the worker reads at most
  * {@link READ_AHEAD_BYTES} and one message more.
@@ -91,7 +91,10 @@ export class WorkerCall implements IntakeCall {
     if (!this.stream.destroyed) this.report('finished', this.#id, isKeptOpen(this.stream));
   }
 
-  /** The main thread sends the status. Until then, the library must not assemble or inflate anything. */
+  /**
+   * The main thread sends the status. Until then, the library must not assemble or inflate
+   * anything.
+   */
   refuse(error: StoreError<'OVERLOADED'>): void {
     this.ended = true;
     this.decodeWith(DROP_ALL);

@@ -1,6 +1,6 @@
 /**
- * What runs in a worker: TLS, HTTP/2 and grpc-js for the connections that the main thread hands over. It
- * knows the paths of methods and what a valid append is, but no user or store.
+ * What runs in a worker: TLS, HTTP/2 and grpc-js for the connections that the main thread hands
+ * over. It knows the paths of methods and what a valid append is, but no user or store.
  */
 import type { Http2Session } from 'node:http2';
 import type { MessagePort } from 'node:worker_threads';

@@ -1,6 +1,6 @@
 /**
- * One worker, as the main thread sees it: starts the thread, hands connections over, and reports a worker
- * that dies or hangs. Its calls cannot be recovered then, so the process must end.
+ * One worker, as the main thread sees it: starts the thread, hands connections over, and reports a
+ * worker that dies or hangs. Its calls cannot be recovered then, so the process must end.
  */
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';

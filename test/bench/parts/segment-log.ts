@@ -6,7 +6,8 @@
  * and syncs it. The ratio shows the overhead of the log.
  *
  * Usage:
- * `node test/bench/parts/segment-log.ts [--seconds 3] [--records 100] [--bytes 270] [--in-flight 1]`
+ * `node test/bench/parts/segment-log.ts [--seconds 3] [--records 100] [--bytes 270] [--in-flight
+ * 1]`
  */
 import fs from 'node:fs';
 import os from 'node:os';

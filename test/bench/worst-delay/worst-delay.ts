@@ -3,9 +3,9 @@
  * expensive as the limits allow, against a real server, while another client appends every 20 ms on
  * its own connection. Prints a table.
  *
- * Usage: `node test/bench/worst-delay/worst-delay.ts [--events 300000] [--only TEXT] [--before DIRECTORY]
- * [--write]`. `--before` also measures the server of another checkout, attack by attack. `--write`
- * puts the table into the README.
+ * Usage: `node test/bench/worst-delay/worst-delay.ts [--events 300000] [--only TEXT] [--before
+ * DIRECTORY] [--write]`. `--before` also measures the server of another checkout, attack by attack.
+ * `--write` puts the table into the README.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';

@@ -1,6 +1,6 @@
 /**
- * The phases of `npm run e2e:kubernetes -- --cql`: a store over a real Cassandra, with the security defaults of its
- * chart. The runner checks the appends, as for `phases.ts`.
+ * The phases of `npm run e2e:kubernetes -- --cql`: a store over a real Cassandra, with the security
+ * defaults of its chart. The runner checks the appends, as for `phases.ts`.
  */
 import { join } from 'node:path';
 import { GraveyarClient } from '../../../src/client/index.ts';

@@ -148,8 +148,8 @@ export class SimulatedTransport implements Transport {
   }
 
   /**
-   * Offers the cluster to a member that has none yet, as `src/cluster/peer/connector.ts` does when it
-   * greets one.
+   * Offers the cluster to a member that has none yet, as `src/cluster/peer/connector.ts` does when
+   * it greets one.
    */
   #offer(target: WholeMachine, id: number, { introduction, credentials }: TransportSelf): void {
     const listener = target.process?.transport.listener ?? null;

@@ -11,7 +11,7 @@ import { StateType } from '../../../raft/ready.ts';
 /** How long a leader applies without delay after a reader. */
 export const AFTER_READER_MILLIS = 1_000;
 
-export class Gathering {
+export class ApplyBatching {
   readonly #clock: Clock;
   readonly #millis: number;
   readonly #role: () => StateType;

@@ -34,7 +34,7 @@ const never = (): never => {
   throw new Error('no configuration change');
 };
 
-const atOnce = (): Gathering => new Gathering(new ManualClock(), 0, () => StateType.Leader);
+const atOnce = (): ApplyBatching => new ApplyBatching(new ManualClock(), 0, () => StateType.Leader);
 
 describe('the applier', () => {
   it('applies entries in order, and decides a configuration change once all earlier entries are visible', async () => {
@@ -133,7 +133,7 @@ describe('the applier', () => {
 async function gathering(role: StateType = StateType.Follower, count = 2) {
   const clock = new ManualClock();
   const state = await EventState.open(new MemoryKeyValue());
-  const applier = new Applier(state, new Failure(), yieldToEventLoop, new Gathering(clock, 10, () => role));
+  const applier = new Applier(state, new Failure(), yieldToEventLoop, new ApplyBatching(clock, 10, () => role));
   const writes: number[] = [];
   applier.onApplied((appends) => writes.push(appends.length));
   const decider = new Decider();

@@ -1,6 +1,7 @@
 /**
- * Lets a worker validate the appends of a message, so that the main thread need not. The worker uses
- * {@link MESSAGE_CHECKS}, and the main thread marks the message that arrives with this verdict.
+ * Lets a worker validate the appends of a message, so that the main thread need not. The worker
+ * uses {@link MESSAGE_CHECKS}, and the main thread marks the message that arrives with this
+ * verdict.
  */
 import { EventStoreService } from '../../../../wire/gen/graveyar/v1/event_store.ts';
 import { readVarint, varintEnd } from '../../../../lib/varint.ts';

@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import type { ClientOptions } from '../client/index.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
-import { secretText } from '../lib/secret-text.ts';
+import { secretText } from '../lib/text/secret-text.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The flags of {@link addCredentialFlags}, as commander passes them. */

@@ -5,7 +5,7 @@
  * Data for programs stays exact: bytes, and JSON lines that go to a pipe or a file, because
  * `import` must get the data of an event as it was stored.
  */
-import { printableLines } from '../lib/printable.ts';
+import { printableLines } from '../lib/text/printable.ts';
 import type { Terminal } from './terminal.ts';
 
 type Output = Terminal['stdout'];

@@ -11,7 +11,7 @@ import { SETTING_KEYS, settingOf } from '../config/settings.ts';
 import type { SettingKey, Settings } from '../config/settings.ts';
 import { isStoreError } from '../domain/errors.ts';
 import type { StoreError } from '../domain/errors.ts';
-import { decodeText } from '../lib/decode-text.ts';
+import { decodeText } from '../lib/text/decode-text.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { createPinoLogger } from '../telemetry/pino-logger.ts';
 import { EXIT } from '../exit/exit-code.ts';

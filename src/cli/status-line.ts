@@ -3,7 +3,7 @@
  * line; otherwise it writes a new line every few seconds, so that logs show progress.
  */
 import type { Clock } from '../lib/clock.ts';
-import { printable } from '../lib/printable.ts';
+import { printable } from '../lib/text/printable.ts';
 import { unguarded } from './guarded-output.ts';
 
 export interface StatusLineOptions {

@@ -1,7 +1,7 @@
 /**
  * Formats tables as text. Each column is as wide as its widest cell.
  */
-import { printable } from '../lib/printable.ts';
+import { printable } from '../lib/text/printable.ts';
 
 export interface Column {
   readonly title: string;

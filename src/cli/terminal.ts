@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import type { Clock } from '../lib/clock.ts';
-import { printable } from '../lib/printable.ts';
+import { printable } from '../lib/text/printable.ts';
 
 export interface Terminal {
   readonly stdin: Readable & { readonly isTTY?: boolean };

@@ -3,7 +3,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
-import { parseExactJson } from '../lib/exact-json.ts';
+import { parseExactJson } from '../lib/text/exact-json.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import {
   DeleteStreamRequest,

@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
-import { parseObject } from '../lib/raw-members.ts';
+import { parseObject } from '../lib/text/raw-members.ts';
 import type { PasswordHash } from './authentication/password-hasher.ts';
 import { ACTIONS } from './role.ts';
 import type { Action, Grant, Role } from './role.ts';

@@ -8,7 +8,7 @@ import type { Settings } from '../config/settings.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { expectLeakedHandles } from '../lib/leaked-handles.ts';
-import { secretText } from '../lib/secret-text.ts';
+import { secretText } from '../lib/text/secret-text.ts';
 import { parseHostPort } from '../net/host-port.ts';
 import { certificatesOf } from '../net/tls/pem.ts';
 import { trustAnchors } from '../net/tls/trust-anchors.ts';

@@ -8,7 +8,7 @@
 import { writeSync } from 'node:fs';
 import { pino } from 'pino';
 import type { Logger as Pino } from 'pino';
-import { printable, printableLines } from '../lib/printable.ts';
+import { printable, printableLines } from '../lib/text/printable.ts';
 import type { LogFields, Logger, LogLevel } from './logger.ts';
 
 export type LogFormat = 'json' | 'pretty';

@@ -7,7 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { StoreError } from '../domain/errors.ts';
 import { countText, invalidArgument } from '../domain/validate/validate-text.ts';
-import { readRepeatedText } from '../lib/repeated-text.ts';
+import { readRepeatedText } from '../lib/text/repeated-text.ts';
 import { takeVarint } from '../lib/varint.ts';
 
 const LARGEST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER);

@@ -3,7 +3,7 @@
  */
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { secretText } from '../../lib/secret-text.ts';
+import { secretText } from '../../lib/text/secret-text.ts';
 import { readPayload } from '../events/payload-argument.ts';
 import type { Terminal } from '../terminal.ts';
 

@@ -6,7 +6,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { GraveyarError } from '../../client/index.ts';
 import type { Expected, NewEvent } from '../../client/index.ts';
-import { decodeText } from '../../lib/decode-text.ts';
+import { decodeText } from '../../lib/text/decode-text.ts';
 import { EventLineError, parseEventLine } from './event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';

@@ -13,7 +13,7 @@
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import { validateStreamAppend } from '../../domain/validate/validate-append.ts';
-import { rawMembers } from '../../lib/raw-members.ts';
+import { rawMembers } from '../../lib/text/raw-members.ts';
 import { formatEventTime } from './event-time.ts';
 
 /** The event of a line, and its stream. */

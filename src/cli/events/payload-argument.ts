@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer as readAll } from 'node:stream/consumers';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { withoutMark } from '../../lib/decode-text.ts';
+import { withoutMark } from '../../lib/text/decode-text.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The bytes, with the media type detected from them. */

@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline/promises';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { printable } from '../../lib/printable.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { unguarded } from '../guarded-output.ts';
 import type { Terminal } from '../terminal.ts';
 

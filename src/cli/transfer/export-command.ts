@@ -12,7 +12,7 @@ import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
-import { parseObject } from '../../lib/raw-members.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 import { formatEventLine } from '../events/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';

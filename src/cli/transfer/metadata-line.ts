@@ -16,8 +16,8 @@ import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { validateEventId, validateUserStreamId } from '../../domain/validate/validate-text.ts';
-import { parseExactJson } from '../../lib/exact-json.ts';
-import { parseObject } from '../../lib/raw-members.ts';
+import { parseExactJson } from '../../lib/text/exact-json.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 import { EventLineError } from '../events/event-line.ts';
 import type { IdOfLine } from '../events/event-line.ts';
 

@@ -5,7 +5,7 @@
  * An erased event keeps its id, type, place and time. Its data, metadata, content type and tags are
  * gone.
  */
-import { parseObject } from '../../lib/raw-members.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 
 /** The stream of all erasures. Only the calls that erase events append to it. */
 export const ERASURES_STREAM = '$erasures';

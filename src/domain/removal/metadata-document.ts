@@ -3,7 +3,7 @@
  * document uses the member names of other event stores, so their clients understand it. Pure.
  * Throws INVALID_ARGUMENT for invalid metadata.
  */
-import { parseObject, rawMembers } from '../../lib/raw-members.ts';
+import { parseObject, rawMembers } from '../../lib/text/raw-members.ts';
 import { limits } from '../limits.ts';
 import { readMetadataRules } from './stream-metadata.ts';
 import { invalidArgument, validateCount, validateInteger, validateText } from '../validate/validate-text.ts';

@@ -7,7 +7,7 @@
  * Invariants: removed events stay removed, however the metadata changes later. The remaining events
  * are the newest ones of the stream, without gaps.
  */
-import { parseObject } from '../../lib/raw-members.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 import { readMetadataRules } from './stream-metadata.ts';
 
 const MICROS_PER_SECOND = 1_000_000;

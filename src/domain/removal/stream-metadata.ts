@@ -3,7 +3,7 @@
  * `$$<stream>`. This file knows the names of system streams, and the document's members that the
  * store acts on. All other members belong to the user and are kept unchanged. Pure.
  */
-import { parseObject, rawMembers } from '../../lib/raw-members.ts';
+import { parseObject, rawMembers } from '../../lib/text/raw-members.ts';
 
 /** Every id of a system stream begins with this. Not every id that begins with it is one. */
 export const SYSTEM_PREFIX = '$';

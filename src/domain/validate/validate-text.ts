@@ -2,7 +2,7 @@
  * Validates single values of a request: text, numbers, ids. Pure. A failure is an INVALID_ARGUMENT
  * that names the rule, and the field by its path in the gRPC request. Callers supply the paths.
  */
-import { NOT_WELL_FORMED, utf8Length } from '../../lib/utf8-length.ts';
+import { NOT_WELL_FORMED, utf8Length } from '../../lib/text/utf8-length.ts';
 import type { EventId } from '../event.ts';
 import { StoreError } from '../errors.ts';
 import { limits } from '../limits.ts';

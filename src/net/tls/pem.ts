@@ -4,7 +4,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
-import { secretText } from '../../lib/secret-text.ts';
+import { secretText } from '../../lib/text/secret-text.ts';
 
 /** Matches each certificate of a PEM text. */
 export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;

@@ -7,7 +7,7 @@ import type { Settings } from '../../config/settings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { secretText } from '../../lib/secret-text.ts';
+import { secretText } from '../../lib/text/secret-text.ts';
 import { OperatorToken } from '../../security/authentication/operator-token.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 

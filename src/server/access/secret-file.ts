@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { REJOIN_FILE } from '../../cluster/self-repair.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { secretText } from '../../lib/secret-text.ts';
+import { secretText } from '../../lib/text/secret-text.ts';
 
 /**
  * Reads the file that `flag` names. Null: the flag is not set, or the file is missing and no longer

@@ -5,7 +5,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { secretText } from '../../lib/secret-text.ts';
+import { secretText } from '../../lib/text/secret-text.ts';
 import { pemOf } from '../../net/tls/pem.ts';
 
 export interface Credentials {

@@ -9,7 +9,7 @@ import { afterAll, expect, it } from 'vitest';
 import type { GraveyarClient, StreamMetadata } from '../../../src/client/index.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { writeStreamName } from '../../../src/grpc/kurrent/values/stream-name.ts';
-import { parseExactJson } from '../../../src/lib/exact-json.ts';
+import { parseExactJson } from '../../../src/lib/text/exact-json.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { append, proposed, read, streamsClient } from '../../support/kurrent/raw-streams.ts';

@@ -8,7 +8,7 @@ import { limits } from '../../../src/domain/limits.ts';
 import { validateStreamAppend, validateTransaction } from '../../../src/domain/validate/validate-append.ts';
 import { validateFilter, validateQuery } from '../../../src/domain/validate/validate-query.ts';
 import { validateStreamId } from '../../../src/domain/validate/validate-text.ts';
-import { NOT_WELL_FORMED, utf8Length } from '../../../src/lib/utf8-length.ts';
+import { NOT_WELL_FORMED, utf8Length } from '../../../src/lib/text/utf8-length.ts';
 import { at, eventId, part, proposed, transaction } from '../../support/events.ts';
 import { anyText } from '../../support/texts.ts';
 

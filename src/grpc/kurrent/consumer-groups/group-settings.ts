@@ -6,7 +6,7 @@ import { DEFAULT_GROUP_SETTINGS, GROUP_RANGES, HELD_EVENTS_MAX } from '../../../
 import type { GroupNumbers, GroupSettings, GroupStrategy } from '../../../domain/consumer-group.ts';
 import { countText, invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
-import { parseObject } from '../../../lib/raw-members.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
 import { groupFailed } from './group-failures.ts';
 
 /** The names of the strategies, in the order of their numbers. */

@@ -3,7 +3,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
-import { readRepeatedText } from '../../../lib/repeated-text.ts';
+import { readRepeatedText } from '../../../lib/text/repeated-text.ts';
 import type { StreamIdentifier } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 
 /** The stream id, not validated. Throws INVALID_ARGUMENT when it is missing or not UTF-8. */

@@ -8,7 +8,7 @@
  */
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../domain/event.ts';
-import { parseObject } from '../../../lib/raw-members.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { Checkpoint, OpenPlace } from '../dispatch/checkpoint.ts';
 import type { PostponedKey } from '../dispatch/postponed-keys.ts';
 import { isCount, isCounts, jsonEvent } from './records.ts';

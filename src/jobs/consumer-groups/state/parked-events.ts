@@ -6,7 +6,7 @@ import type { StreamAppend } from '../../../domain/append.ts';
 import { groupStreams } from '../../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { metadataStreamOf, METADATA_EVENT_TYPE } from '../../../domain/removal/stream-metadata.ts';
-import { parseObject } from '../../../lib/raw-members.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { Parking } from '../dispatch/checkpoint.ts';
 import { isCount, isCounts, jsonEvent } from './records.ts';
 

@@ -11,7 +11,7 @@ import { DEFAULT_GROUP_SETTINGS, validateGroupSettings, validateGroupSource } fr
 import type { GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
-import { parseObject } from '../../../lib/raw-members.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
 
 /** The stream of all definitions. */
 export const GROUPS_STREAM = '$groups';

@@ -8,7 +8,7 @@ import { readFile } from 'node:fs/promises';
 import http from 'node:http';
 import https from 'node:https';
 import { z } from 'zod';
-import { secretText } from '../../../lib/secret-text.ts';
+import { secretText } from '../../../lib/text/secret-text.ts';
 import { certificatesOf } from '../../../net/tls/pem.ts';
 import { trustAnchors } from '../../../net/tls/trust-anchors.ts';
 import { isTrustedUrl, isWebUrl } from '../../../net/web-url.ts';

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatEventLine, parseEventLine } from '../../../../src/cli/events/event-line.ts';
-import { rawMembers } from '../../../../src/lib/raw-members.ts';
+import { rawMembers } from '../../../../src/lib/text/raw-members.ts';
 import { anyText } from '../../../support/texts.ts';
 
 const ID = '00000000-0000-4000-8000-000000000001';

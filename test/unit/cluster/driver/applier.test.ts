@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { Failure } from '../../../../src/cluster/driver/failure.ts';
-import { AFTER_READER_MILLIS, Gathering } from '../../../../src/cluster/driver/pacing/apply-batching.ts';
+import { AFTER_READER_MILLIS, ApplyBatching } from '../../../../src/cluster/driver/pacing/apply-batching.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import type { Entry } from '../../../../src/raft/messages.ts';
 import { EntryType, NO_DATA } from '../../../../src/raft/messages.ts';

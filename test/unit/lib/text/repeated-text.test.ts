@@ -1,7 +1,7 @@
 // Texts that are remembered are never mistaken for other texts.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readRepeatedText, REPEATED_BYTES_MAX } from '../../../src/lib/repeated-text.ts';
+import { readRepeatedText, REPEATED_BYTES_MAX } from '../../../../src/lib/text/repeated-text.ts';
 
 const read = (text: string): string | null => {
   const bytes = Buffer.from(`<${text}>`);

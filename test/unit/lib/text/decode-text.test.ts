@@ -1,6 +1,6 @@
 // Text with and without a byte order mark.
 import { describe, expect, it } from 'vitest';
-import { decodeText, withoutMark } from '../../../src/lib/decode-text.ts';
+import { decodeText, withoutMark } from '../../../../src/lib/text/decode-text.ts';
 
 describe('text in a file', () => {
   it('has the encoding of its byte order mark, and is UTF-8 without one', () => {

@@ -1,7 +1,7 @@
 // Secrets read alike, however they were saved.
 import { expect, it } from 'vitest';
-import { secretText } from '../../../src/lib/secret-text.ts';
-import { savedForms } from '../../support/saved-forms.ts';
+import { secretText } from '../../../../src/lib/text/secret-text.ts';
+import { savedForms } from '../../../support/saved-forms.ts';
 
 it.each(savedForms(' pässword 1 '))('a password with %s keeps its spaces and nothing else', (_, bytes) => {
   expect(secretText(bytes)).toBe(' pässword 1 ');

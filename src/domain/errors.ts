@@ -4,9 +4,9 @@
  *
  * When you add a code, the compiler leads you through the places that must know it: whether to
  * retry (below), the gRPC status and details (src/wire/error-details.ts), the SDK's error class
- * (src/client/error-from-status.ts), the exit code (src/exit/failure.ts), and the test of them all
- * (test/unit/wire/status.test.ts). Add a row to the table in src/grpc/README.md, and check
- * `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY`
+ * (src/client/error-from-status.ts), the exit code (src/exit/failure.ts), the manual's advice
+ * (test/tooling/docs/errors-page.ts), and the test of them all (test/unit/wire/status.test.ts).
+ * Check `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY`
  * (src/jobs/consumer-groups/state/journal.ts) by hand.
  */
 import type { StoreIdentity } from './store-identity.ts';

@@ -1,5 +1,6 @@
 /**
- * The progress of reclaiming, stored in one entry of the state. Layout: FORMAT.md, "Keys".
+ * The progress of reclaiming, stored in one entry of the state. Layout: docs/internals/FORMAT.md,
+ * "Keys".
  */
 import { readU64, writeU64 } from '../record/big-endian.ts';
 import { corruption } from '../corruption.ts';
@@ -16,7 +17,7 @@ export interface ReclaimProgress {
 /** Before the first pass. */
 export const NOTHING_RECLAIMED: ReclaimProgress = { next: 0, end: 0, since: 0 };
 
-/** The value in the state. Layout: FORMAT.md. */
+/** The value in the state. Layout: docs/internals/FORMAT.md. */
 export function encodeProgress({ next, end, since }: ReclaimProgress): Uint8Array {
   const value = new Uint8Array(24);
   writeU64(value, 0, next);

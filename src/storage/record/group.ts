@@ -1,6 +1,6 @@
 /**
  * A group: appends that are decided together and become durable together, as one log entry. Layout:
- * FORMAT.md, "Group".
+ * docs/internals/FORMAT.md, "Group".
  */
 import type { DecidedAppend } from '../../domain/append.ts';
 import { assert } from '../../lib/assert.ts';

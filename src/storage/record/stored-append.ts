@@ -1,6 +1,7 @@
 /**
  * A stored append: a view of its record's bytes. The log, RocksDB and the replication to followers
- * use the same bytes; readers receive the events within them. Layout: FORMAT.md, "Append record".
+ * use the same bytes; readers receive the events within them. Layout: docs/internals/FORMAT.md,
+ * "Append record".
  */
 import type { EventFacts, EventId, RecordedEvent } from '../../domain/event.ts';
 

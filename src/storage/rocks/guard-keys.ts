@@ -3,7 +3,8 @@
  * an iterator lands on the key next to its range and loads its value. Without the guards, that is a
  * large record for every read of the newest page or of the first stream.
  *
- * Invariant: the guards lie outside `LARGE_RECORDS`, and mean nothing. Layout: FORMAT.md, "Keys".
+ * Invariant: the guards lie outside `LARGE_RECORDS`, and mean nothing. Layout:
+ * docs/internals/FORMAT.md, "Keys".
  */
 import { readMeta } from '../state/state-meta.ts';
 import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';

@@ -1,6 +1,7 @@
 /**
  * Writes a group to the event state, page by page. Needs no reads, because everything was decided
- * before. FORMAT.md documents the keys. The same group makes the same changes on every replica.
+ * before. docs/internals/FORMAT.md documents the keys. The same group makes the same changes on
+ * every replica.
  */
 import type { StreamHead } from '../../domain/append.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';

@@ -32,11 +32,11 @@ async function scene() {
   return { service, admin, client, call };
 }
 
-it('the samples and the README have every method, and all others are unimplemented', async () => {
+it('the samples and the manual have every method, and all others are unimplemented', async () => {
   const methods = Object.keys(sampleCalls('s'));
   expect(methods).toHaveLength(Object.values(RULES).flatMap((rules) => Object.keys(rules)).length);
   const rows = [
-    ...readFileSync(`${ROOT}/src/kurrent/README.md`, 'utf8').matchAll(/^\| `([A-Z]\w+)` +\|(.*)\|(.*)\|$/gm),
+    ...readFileSync(`${ROOT}/docs/applications/kurrentdb.md`, 'utf8').matchAll(/^\| `([A-Z]\w+)` +\|(.*)\|(.*)\|$/gm),
   ];
   const column = (at: number): string[] =>
     rows.flatMap((row) => (row[at]?.match(/\w+/g) ?? []).map((name) => `${row[1] ?? ''}/${name}`));

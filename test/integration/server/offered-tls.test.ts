@@ -1,5 +1,5 @@
-// Which TLS versions and ciphers the ports accept, as openssl sees them. `src/net/README.md` lists
-// them.
+// Which TLS versions and ciphers the ports accept, as openssl sees them. The manual lists them in
+// docs/operating/security.md.
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

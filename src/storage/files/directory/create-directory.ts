@@ -2,7 +2,8 @@
  * Creates a data directory, or repeats an interrupted creation.
  *
  * Invariants: the identity file is written last. A directory that has content but no identity is
- * refused, unless its creation was interrupted. Layout: FORMAT.md, section "Data directory".
+ * refused, unless its creation was interrupted. Layout: docs/internals/FORMAT.md, section "Data
+ * directory".
  */
 import { randomInt, randomUUID } from 'node:crypto';
 

@@ -48,7 +48,7 @@ export interface ClusterMember {
 /** The disk of a member. */
 export interface MemberDisk {
   /**
-   * `ample`; `full`: below the reserve, so that the member takes no new events; or `exhausted`: it
+   * `ample`; `full`: below the reserve, so that the member takes no snapshots; or `exhausted`: it
    * takes no entries at all.
    */
   readonly level: string;

@@ -47,7 +47,7 @@ export class Readiness {
 
   /** A limitation of a ready member, in a few words; null: none. */
   get limitation(): string | null {
-    return this.#isDiskFull ? 'the disk of this member is full: it takes no new events' : null;
+    return this.#isDiskFull ? 'the disk of this member is full: new events need a majority with free space' : null;
   }
 
   /** Whether {@link stop} was called. */

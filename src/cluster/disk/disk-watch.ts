@@ -156,6 +156,6 @@ export class DiskWatch implements MemberDisk {
 }
 
 const CONSEQUENCES = {
-  full: 'the disk is full: this member takes no new events; reads and deletions go on',
+  full: 'the disk is full: new events need a majority with free space; reads and deletions go on',
   exhausted: 'the disk is full and its reserve is used up: this member takes no entries',
 } as const;

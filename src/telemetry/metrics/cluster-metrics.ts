@@ -121,7 +121,7 @@ function createDiskMetrics(registry: Registry): Pick<ClusterObserver, 'diskMeasu
   });
   const full = new Gauge({
     name: `${METRIC_PREFIX}disk_full`,
-    help: '1 while the free space is below the reserve, and this member takes no new events.',
+    help: '1 while the free space is below the reserve. New events need a majority with free space.',
     registers,
   });
   return {

@@ -124,7 +124,7 @@ export interface ClusterMember {
 /** The free space on the file system that holds a member's data directory. */
 export interface DiskSpace {
   /**
-   * "ample"; "full": below the reserve, so that the member takes no new events; or "exhausted": it
+   * "ample"; "full": below the reserve, so that the member takes no snapshots; or "exhausted": it
    * takes no entries at all.
    */
   level: string;

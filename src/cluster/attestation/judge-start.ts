@@ -1,6 +1,6 @@
 /**
  * Judges a start of a member by what the others remember of it. Pure. Why this is correct, and what
- * it cannot detect, is in src/cluster/README.md, section "Members that were set back".
+ * it cannot detect, is in README.md in this folder.
  */
 import type { LogPlace, MemberStart, PeerRecord } from './attestation.ts';
 import { isBehind } from './attestation.ts';

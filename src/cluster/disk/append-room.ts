@@ -4,6 +4,8 @@
  *
  * Invariant: an append is refused before it is in the log, so that nothing is done. Must not know
  * how the space is measured.
+ *
+ * The check is part of deciding an append, so a retry of a stored append still succeeds.
  */
 import type { StoreError } from '../../domain/errors.ts';
 import { diskFull } from '../../domain/errors.ts';

@@ -3,6 +3,8 @@
  * election timeout, and a member that responded just before then looks inactive. So the time of
  * each response is also kept here: a member that responded within an election timeout always counts
  * as active.
+ *
+ * This is not part of the core, so that the core conforms to etcd-raft.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Message } from '../../raft/messages.ts';

@@ -53,7 +53,7 @@ export interface DriverSettings {
   readonly leaderWaitTimeouts: number;
   /**
    * How long a member waits after its start for voters that do not answer, in election timeouts.
-   * Then it takes part without them; see the README, section "Members that were set back".
+   * Then it takes part without them; see ../attestation/README.md.
    */
   readonly absentVoterTimeouts: number;
 }

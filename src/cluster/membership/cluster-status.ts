@@ -1,6 +1,9 @@
 /**
  * Builds the cluster status that a member reports, from the current state of its driver and what
  * the other members have reported, and streams it.
+ *
+ * A member is healthy if it has answered the leader within an election timeout, has caught up, and
+ * is not quarantined.
  */
 import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';

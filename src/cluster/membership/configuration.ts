@@ -4,6 +4,8 @@
  *
  * Format: JSON with a version, because it is small and rare, and people read it when something goes
  * wrong. Decoding is strict.
+ *
+ * It is one value, because roles, members and the cluster id change together.
  */
 import { z } from 'zod';
 import { StoreError } from '../../domain/errors.ts';

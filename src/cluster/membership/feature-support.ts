@@ -2,6 +2,9 @@
  * Decides whether all members can apply a kind of change. Every member reports its feature level
  * with its attestation, and the others remember it. So the answer holds for members that are down
  * and after leader changes.
+ *
+ * The level is not part of the greeting, because a greeting says nothing about a member that is
+ * down.
  */
 import { notServing, StoreError } from '../../domain/errors.ts';
 import type { PeerRecords } from '../attestation/peer-records.ts';

@@ -2,6 +2,8 @@
  * Rejects a removal that would leave the cluster without a quorum: nothing could be appended then,
  * and the removal could not be undone. A voter that does not answer may be removed. Must not know
  * how a change is made.
+ *
+ * The check cannot be overridden: without a quorum, the removal could not be committed anyway.
  */
 import type { StoreError } from '../../domain/errors.ts';
 import { membershipRefused } from '../../domain/errors.ts';

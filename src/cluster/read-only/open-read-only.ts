@@ -7,6 +7,9 @@
  * memory, and reads show every acknowledged event. Other members cannot know what they have missed.
  *
  * Invariant: acknowledges no change. Takes no disk space, except as `readTail` says.
+ *
+ * It does not run Raft over files in memory, because it could then acknowledge changes that are on
+ * no disk. A second reserve file would take space from compactions, and could be used up too.
  */
 import { diskFull, StoreError } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -6,6 +6,10 @@
  * A clock that is ahead by more than `stepMillisMax` is followed only after it has been steady for
  * a while. Until then, event time advances with the monotonic clock. The idea comes from the
  * stepout threshold of NTP (RFC 5905, section 11).
+ *
+ * The limit is large, because a store that was idle for weeks sees the same jump. A start does not
+ * trust the clock, because clocks are most often wrong then. Times from the future cannot be
+ * corrected in place: members have reclaimed different events by them, and retentions record them.
  */
 import type { Clock } from '../../lib/clock.ts';
 

@@ -1,6 +1,9 @@
 /**
  * Turns the request of a read into a scan plan: where the read begins and what it covers. All
  * lookups that precede the first event happen here.
+ *
+ * Queries always use the indexes, because there are no statistics to choose by: scanning for a rare
+ * tag costs far more than using the index for a frequent type.
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';

@@ -5,6 +5,9 @@
  *
  * A reservation lasts until the next turn of the event loop. By then, the consumer has dropped its
  * copy or counts it itself.
+ *
+ * A subscriber falls behind only after a long wait. Otherwise a brief shortage would send every
+ * subscriber to the disk.
  */
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';

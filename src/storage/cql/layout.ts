@@ -8,6 +8,9 @@
  *
  * The pages and large records of the event state are in the log, and its `meta` entries in the mark
  * of the log: see `cql-key-value.ts`.
+ *
+ * Partitions by hash would help streams that began far apart, but would grow with the store. With
+ * partitions by time, a read of a stream would visit every period in which it grew.
  */
 import { assert } from '../../lib/assert.ts';
 import { readU64, writeU32 } from '../record/big-endian.ts';

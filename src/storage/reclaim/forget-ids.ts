@@ -4,6 +4,9 @@
  *
  * Each write is small and atomic, and lookups and merges continue meanwhile. No progress is stored:
  * after a crash, a later pass over the pages finds what is left.
+ *
+ * Removing entries with their records would rewrite a bucket for each event. Removing them in
+ * merges would slow appends, and miss the largest runs, which are never merged again.
  */
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import type { LiveRun } from '../state/event-id-index/live-runs.ts';

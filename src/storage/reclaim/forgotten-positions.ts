@@ -1,7 +1,8 @@
 /**
  * A set of positions of forgotten events, filled in ascending order. It takes one bit for each
  * position, and next to nothing for long ranges. When the set is full
- * ({@link ForgottenPositions.isFull}), its owner must use and clear it.
+ * ({@link ForgottenPositions.isFull}), its owner must use and clear it. So runs of the event id
+ * index with more than about 500 million events shrink only where long ranges are forgotten.
  */
 
 /** Positions in a piece. Pieces whose events are all forgotten take no bits. */

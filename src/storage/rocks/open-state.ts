@@ -1,5 +1,9 @@
 /**
  * Opens the key-value store of the event state in a data directory.
+ *
+ * The runs of the stream index lie below the key-value port, so that reads, reclaiming and checks
+ * need not know them. They have a journal, because rebuilding them from the records would burden
+ * every offline tool, and reclaiming would have to spare those records.
  */
 import type { KeyValue } from '../key-value/key-value.ts';
 import { StreamRuns } from '../state/stream-runs/stream-runs.ts';

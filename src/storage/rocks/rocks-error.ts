@@ -4,7 +4,8 @@
  * apart.
  *
  * Invariant: an error is damage only if it is known to describe the stored bytes. A member may give
- * up damaged data, so an unknown error must never count.
+ * up damaged data, so an unknown error must never count. Neither does an I/O error: a detached
+ * volume fails just as a bad sector does.
  */
 import { existsSync } from 'node:fs';
 import { StoreError } from '../../domain/errors.ts';

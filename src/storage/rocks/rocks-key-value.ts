@@ -5,6 +5,9 @@
  * Writes go to RocksDB's own journal without a sync. A crash of the process loses nothing. A crash
  * of the machine may revert the state to an earlier write; replaying the Raft log restores the
  * rest.
+ *
+ * Records share one column family with the indexes. A family of their own gains too little for a
+ * migration and a private interface of the binding.
  */
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,13 +29,18 @@ export const DEFAULT_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** RocksDB's default size of the first sorted level, which a compaction may rewrite as a whole. */
 export const FIRST_LEVEL_BYTES = 256 * 1024 * 1024;
 
-/** Values of at least this size are kept outside the tables, each in a file of its own. */
+/**
+ * Values of at least this size are kept outside the tables, each in a file of its own, which takes
+ * an inode. In a table it would be one block, and scans and compactions hold a block of each table
+ * outside the memory budget.
+ */
 export const BLOB_BYTES_MIN = 2 * 1024 * 1024;
 
-/** Measured; see the decisions in the README. */
 const OPTIONS: RocksOptions = {
+  // Suits a small machine with two cores.
   maxBackgroundJobs: 2,
   // Each open table pins its index and filter in memory. A server sets its own limit.
+  // Unpinned, a filter larger than a shard of the block cache would be read for each lookup.
   maxOpenFiles: 256,
   skipStatsUpdateOnOpen: true,
   writeBufferSize: DEFAULT_WRITE_BUFFER_BYTES,

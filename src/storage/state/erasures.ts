@@ -10,6 +10,9 @@
  *
  * Invariants: every applied `$erasure` event at or above {@link Erasures.through} has an entry in
  * the state and in memory, and no other has. Must not know how an erasure is carried out.
+ *
+ * They are held in memory because every read would otherwise need a lookup in the engine while any
+ * erasure is pending.
  */
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';

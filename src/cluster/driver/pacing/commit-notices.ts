@@ -9,6 +9,8 @@
  * Invariants: the newest notice for a follower waits, for at most {@link NOTICE_MILLIS}; a follower
  * gets its messages in the order of {@link CommitNotices.send}, without the notices that a later
  * message covers. Must not know the core.
+ *
+ * Leaving the commit index to heartbeats would delay reads from followers for too long.
  */
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import type { Message } from '../../../raft/messages.ts';

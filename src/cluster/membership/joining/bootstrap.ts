@@ -3,6 +3,10 @@
  * installs it. It sends that to the other first members like any snapshot.
  *
  * Invariant: a member creates at most one cluster, however often it is asked.
+ *
+ * The other first members may vote before they have a configuration: an empty disk has a new id, so
+ * they have never voted. A caller that sends a `bootstrap` request must ask only one member, and
+ * record which one before it asks.
  */
 import { membershipRefused, StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';

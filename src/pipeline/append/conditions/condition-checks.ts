@@ -6,6 +6,9 @@
  *
  * Invariants: the number of searches at once and the number of appends here are bounded; a search
  * ends when its append is answered, at the latest after `waitMillisMax`.
+ *
+ * A search before admission would also run for duplicates and on followers. A search in order, with
+ * a budget, would reject conditions that are merely slow.
  */
 import type { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import { isStoreError, StoreError } from '../../../domain/errors.ts';

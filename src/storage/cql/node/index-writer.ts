@@ -4,6 +4,9 @@
  *
  * Invariant: groups are shown in order, and only when all their indexes are written. After a
  * failure nothing more is written: the next leader continues.
+ *
+ * Under full load, several groups share one write, and readers see them that much later. Keeping
+ * the newest heads only in memory would save more, but every read of heads would merge two sources.
  */
 import type { Clock } from '../../../lib/clock.ts';
 import { streamsPartOf } from '../layout.ts';

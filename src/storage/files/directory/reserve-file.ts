@@ -4,6 +4,8 @@
  *
  * Invariants: one call at a time. A reserve that cannot be written is no failure. Must not know
  * when the reserve is needed.
+ *
+ * It holds zeros, so it reserves nothing on a file system that compresses them.
  */
 import type { FileSystem } from '../file-system.ts';
 import { isOutOfSpace } from '../out-of-space.ts';

@@ -12,6 +12,9 @@
  * or in one bucket of one run. A write of the state includes the index changes it causes, so a
  * start can rebuild the memory from the records after the last run. Lookups return candidates by
  * hash: all matches are among them, and the caller verifies them against the records.
+ *
+ * A filter for each stream, or ids stored with each append, would make lookups slower as a stream
+ * grows.
  */
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { assert, defined } from '../../../lib/assert.ts';

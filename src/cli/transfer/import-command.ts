@@ -15,7 +15,6 @@ import { addServerFlags, withClient } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { ByteWindow } from './byte-window.ts';
 import { ErasedMarks } from './erased-marks.ts';
 import { idsThrough } from './former-ids.ts';
 import type { StoreImportFlags } from './from-store/run-store-import.ts';
@@ -24,7 +23,7 @@ import type { AppendBatch, ImportProgress } from './import-events.ts';
 import { importInOrder } from './import-in-order.ts';
 import { openInput } from './input/input-format.ts';
 import type { MetadataLine } from './metadata-line.ts';
-import { timedThrough } from './ordered-writer.ts';
+import { appendTimed } from './ordered-writer.ts';
 import type { TimedAppend } from './ordered-writer.ts';
 
 interface ImportFlags extends StoreImportFlags {
@@ -35,7 +34,6 @@ interface ImportFlags extends StoreImportFlags {
 }
 
 const CHUNK_BYTES = 1024 * 1024;
-const SESSION_WINDOW = 256;
 const UNMARKED = 'erased events have no content here, but lack the mark "erased": this user may not read or erase them';
 
 const HELP = `
@@ -111,8 +109,7 @@ async function runImport(file: string, flags: ImportFlags, terminal: Terminal): 
   try {
     const result = await withClient(flags, terminal, async (client) => {
       const { batches, isGzip, isPlain } = await openInput(source);
-      const session = client.session({ window: SESSION_WINDOW });
-      const window = new ByteWindow();
+      const session = client.session();
       const marks = new ErasedMarks();
       const options = {
         // A file has the same ids whether it is packed or not.
@@ -123,9 +120,9 @@ async function runImport(file: string, flags: ImportFlags, terminal: Terminal): 
         interrupted: terminal.interrupted,
       };
       const send: AppendBatch = async (stream, events) =>
-        marks.note(stream, events, await window.send(events, () => session.append(stream, events)));
+        marks.note(stream, events, await session.append(stream, events));
       const sendTimed = async (append: TimedAppend): Promise<AppendResult> => {
-        const result = await timedThrough(session)(append);
+        const result = await appendTimed(session, append);
         if (result.firstPosition === 0) await assertTimeKept(client, append.createdAt);
         return marks.note(append.stream, append.events, result);
       };

@@ -21,6 +21,7 @@ import type { ImportedLine } from './import-window.ts';
 import { LineParser } from './input/line-parser.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import type { LineBatch } from './input/line-source.ts';
+import { OrderedWriter } from './ordered-writer.ts';
 
 /**
  * Appends events to one stream atomically. Resolves when they are durable. Rejects with an error
@@ -58,7 +59,6 @@ export interface ImportOptions {
 
 const WINDOW_EVENTS = 200_000;
 const WINDOW_CHARACTERS = 64 * 1024 * 1024;
-const APPENDS_IN_FLIGHT = 256;
 const AGAIN = 'import the file again to continue: no event is appended twice';
 /** Derived ids count the lines of a stream that have no id. One more would change the later ids. */
 const MOVING =
@@ -158,18 +158,18 @@ class Import {
    * order within a stream holds even after a failure. Resolves when all appends have finished.
    */
   async #send(window: ImportWindow): Promise<void> {
-    const streams = window.appends();
+    const writer = new OrderedWriter();
     const failures: unknown[] = [];
-    const worker = async (): Promise<void> => {
-      for (const [stream, appends] of streams) {
-        for (const lines of appends) {
-          if (failures.length > 0) return;
-          await this.#append(stream, lines);
-        }
+    while (window.hasEvents && failures.length === 0) {
+      for (const [stream, lines] of window.takeRound()) {
+        const events = lines.map(({ event }) => event);
+        await writer.write(events, () =>
+          this.#append(stream, lines).catch((error: unknown) => void failures.push(error)),
+        );
+        if (failures.length > 0) break;
       }
-    };
-    const guarded = (): Promise<void> => worker().catch((error: unknown) => void failures.push(error));
-    await Promise.all(Array.from({ length: Math.min(APPENDS_IN_FLIGHT, window.events) }, guarded));
+      await writer.drain();
+    }
     const refused = failures.filter((error) => error instanceof LineRefused).sort((a, b) => a.number - b.number);
     const [first = refused[0]] = failures.filter((error) => !(error instanceof LineRefused));
     if (first !== undefined) throw first as Error;

@@ -11,6 +11,7 @@
  * - The events of the file are the only ones in the store, without gaps. Otherwise the import
  *   fails, because an event behind a newer one would get that one's time.
  */
+import type { AppendResult } from '../../domain/append.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../../exit/failure.ts';
 import { EventLineError } from '../events/event-line.ts';
 import type { EventLine } from '../events/event-line.ts';
@@ -21,10 +22,11 @@ import { LineParser } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { OrderedWriter } from './ordered-writer.ts';
-import type { SendTimed, TimedAppend } from './ordered-writer.ts';
+import type { TimedAppend } from './ordered-writer.ts';
 
 export interface OrderedImportOptions extends Omit<ImportOptions, 'append' | 'hasIds' | 'windowEvents'> {
-  readonly append: SendTimed;
+  /** Appends after all earlier calls, and resolves when the events are durable. */
+  readonly append: (append: TimedAppend) => Promise<AppendResult>;
 }
 
 /** Imports all lines. Rejects like `importEvents`. */
@@ -44,7 +46,7 @@ interface Run extends TimedAppend {
 class OrderedImport {
   readonly #options: OrderedImportOptions;
   readonly #parser: LineParser;
-  readonly #writer: OrderedWriter;
+  readonly #writer = new OrderedWriter();
   /** By stream: the revision of its last event. */
   readonly #revisions = new Map<string, number>();
   /** Set after all events: a change gets the current time, and later events cannot be older. */
@@ -59,7 +61,6 @@ class OrderedImport {
 
   constructor(options: OrderedImportOptions) {
     this.#options = options;
-    this.#writer = new OrderedWriter(options.append);
     this.#parser = new LineParser(options.name, {
       event: (line) => this.#add(line),
       metadata: (line) => this.#metadata.set(line.stream, line),
@@ -114,8 +115,8 @@ class OrderedImport {
     const run = this.#runs.shift();
     if (run === undefined) return;
     const place = this.#parser.place(run.line);
-    await this.#writer.write(run, async (answer) => {
-      const { duplicate, firstPosition, lastPosition } = await answer.catch((error: unknown) => {
+    await this.#writer.write(run.events, async () => {
+      const { duplicate, firstPosition, lastPosition } = await this.#options.append(run).catch((error: unknown) => {
         this.#nextPosition = null;
         const { lines, exitCode } = describeFailure(error);
         throw new CommandFailure(`${place}: ${lines.join('\n')}`, exitCode, { cause: error });

@@ -57,12 +57,28 @@ export class ImportWindow {
     this.characters += characters;
   }
 
+  /** Whether events are left for {@link takeRound}. */
+  get hasEvents(): boolean {
+    return this.#streams.size > 0;
+  }
+
   /**
-   * Yields each stream with its appends, in order. The result depends only on the lines, so a
+   * Removes and yields the next append of each stream. The result depends only on the lines, so a
    * repeated import makes the same appends.
    */
-  *appends(): Generator<readonly [stream: string, appends: Iterable<readonly ImportedLine[]>], void, undefined> {
-    for (const [stream, lines] of this.#streams) yield [stream, cut([...lines.values()])];
+  *takeRound(): Generator<readonly [stream: string, append: readonly ImportedLine[]], void, undefined> {
+    for (const [stream, lines] of this.#streams) {
+      const append: ImportedLine[] = [];
+      let bytes = 0;
+      for (const line of lines.values()) {
+        bytes += line.event.data.length + line.event.metadata.length;
+        if (append.length > 0 && !fitsAppend(append.length + 1, bytes)) break;
+        append.push(line);
+      }
+      if (append.length === lines.size) this.#streams.delete(stream);
+      else for (const { event } of append) lines.delete(event.id);
+      yield [stream, append];
+    }
   }
 }
 
@@ -75,20 +91,4 @@ function isSame(one: ProposedEvent, other: ProposedEvent): boolean {
     Buffer.compare(data, other.data) === 0 &&
     Buffer.compare(metadata, other.metadata) === 0
   );
-}
-
-/** Divides the events into parts that fit into an append. */
-function* cut(lines: readonly ImportedLine[]): Generator<readonly ImportedLine[], void, undefined> {
-  let start = 0;
-  let bytes = 0;
-  for (const [at, { event }] of lines.entries()) {
-    const size = event.data.length + event.metadata.length;
-    if (at > start && !fitsAppend(at - start + 1, bytes + size)) {
-      yield lines.slice(start, at);
-      start = at;
-      bytes = 0;
-    }
-    bytes += size;
-  }
-  if (start < lines.length) yield lines.slice(start);
 }

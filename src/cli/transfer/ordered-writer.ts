@@ -1,11 +1,10 @@
 /**
- * Writes appends in one order across streams, with their times, for the imports that keep both:
- * from a file with `--keep-times`, and from another store.
+ * Keeps the appends of an import in flight, limited in number and in bytes. The deadline of an
+ * append begins when it is sent, so over a slow link the end of a longer queue would expire.
  *
  * Invariants:
- * - Each append expects the revision that those before it lead to. So if one is rejected, no later
- *   event of its stream is appended.
- * - Appends are awaited in order, so the failure that is reported is the first one.
+ * - Appends are sent and awaited in order, so the failure that is reported is the first one.
+ * - A failure is reported after all answers, so that the caller can say what is in the store.
  */
 import type { AppendSession } from '../../client/index.ts';
 import type { AppendResult } from '../../domain/append.ts';
@@ -21,30 +20,23 @@ export interface TimedAppend {
   readonly after: number | null;
 }
 
-/** Appends after all earlier calls, and resolves when the events are durable. */
-export type SendTimed = (append: TimedAppend) => Promise<AppendResult>;
-
+/** The default window of a session. */
 const IN_FLIGHT_MAX = 256;
 /** With the default deadline of 30 s, this needs a link of about 2 Mbit/s. */
 const IN_FLIGHT_BYTES = 8 * 1024 * 1024;
 
 export class OrderedWriter {
-  readonly #send: SendTimed;
   readonly #inFlight: { readonly answered: Promise<void>; readonly bytes: number }[] = [];
   #bytes = 0;
 
-  constructor(send: SendTimed) {
-    this.#send = send;
-  }
-
   /**
-   * Sends an append, and resolves when the next one may follow. `check` gets its answer; if that
-   * rejects, so does this or a later call.
+   * Calls `send` once the events fit the limit; larger ones go alone. Resolves when the next call
+   * may follow. If `send` rejects, so does this or a later call.
    */
-  async write(append: TimedAppend, check: (answer: Promise<AppendResult>) => Promise<void>): Promise<void> {
-    const bytes = append.events.reduce((sum, { data, metadata }) => sum + data.length + metadata.length, 0);
+  async write(events: readonly ProposedEvent[], send: () => Promise<void>): Promise<void> {
+    const bytes = events.reduce((sum, { data, metadata }) => sum + data.length + metadata.length, 0);
     while (this.#inFlight.length > 0 && this.#bytes + bytes > IN_FLIGHT_BYTES) await this.#oldest();
-    const answered = check(this.#send(append));
+    const answered = send();
     answered.catch(() => undefined);
     this.#inFlight.push({ answered, bytes });
     this.#bytes += bytes;
@@ -60,15 +52,17 @@ export class OrderedWriter {
     const oldest = this.#inFlight.shift();
     this.#bytes -= oldest?.bytes ?? 0;
     await oldest?.answered.catch(async (error: unknown) => {
-      // So that the caller can say how many events are in the store.
-      await Promise.allSettled(this.#inFlight.splice(0).map(({ answered }) => answered));
+      await this.drain().catch(() => undefined);
       throw error;
     });
   }
 }
 
-/** Sends through a session, which keeps the order. */
-export function timedThrough(session: Pick<AppendSession, 'append'>): SendTimed {
-  return ({ stream, events, createdAt, after }) =>
-    session.append(stream, events, { createdAt, expectedVersion: after ?? 'no-stream' });
+/**
+ * Appends after all earlier appends of the session. It expects the revision that those lead to, so
+ * if one is rejected, no later event of its stream is appended.
+ */
+export function appendTimed(session: AppendSession, append: TimedAppend): Promise<AppendResult> {
+  const { stream, events, createdAt, after } = append;
+  return session.append(stream, events, { createdAt, expectedVersion: after ?? 'no-stream' });
 }

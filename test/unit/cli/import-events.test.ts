@@ -208,6 +208,17 @@ describe('import', () => {
     expect([...store.streams.values()].map((ids) => ids.length).sort()).toEqual([49, 50]);
   });
 
+  it('sends nothing of a stream behind a rejected append, and reports the first of the rejected lines', async () => {
+    const sent: string[] = [];
+    const append: AppendBatch = (stream) => {
+      sent.push(stream);
+      const field = stream === 's0' ? 'events[5].data' : 'events[1].data';
+      return Promise.reject(Object.assign(new Error('refused'), { code: 'INVALID_ARGUMENT', field }));
+    };
+    await expect(importEvents(source(file(2002, 2)), options(append, 5000))).rejects.toThrow(/^line 4: refused\n/);
+    expect(sent).toEqual(['s0', 's1']);
+  });
+
   it('rejects one id for two different events, and imports a repeated line once', async () => {
     const store = fakeStore();
     const [line = ''] = file(1, 1);

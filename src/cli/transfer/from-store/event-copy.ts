@@ -9,9 +9,8 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { validateStreamAppend } from '../../../domain/validate/validate-append.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
-import { OrderedWriter, timedThrough } from '../ordered-writer.ts';
+import { appendTimed, OrderedWriter } from '../ordered-writer.ts';
 
-const SESSION_WINDOW = 256;
 const ANEW = 'import into a new, empty store, and turn on --authentication only afterwards';
 
 export class EventCopy {
@@ -19,7 +18,7 @@ export class EventCopy {
   readonly #session: AppendSession;
   readonly #stored: AsyncIterator<RecordedEvent, unknown>;
   readonly #sent = createHash('sha256');
-  readonly #writer: OrderedWriter;
+  readonly #writer = new OrderedWriter();
   /** The next event of this store to compare. Null: there is none; undefined: it was not read. */
   #next: RecordedEvent | null | undefined;
   /** Whether this store has metadata, which may have removed events. */
@@ -31,8 +30,7 @@ export class EventCopy {
 
   constructor(client: GraveyarClient) {
     this.#client = client;
-    this.#session = client.session({ window: SESSION_WINDOW });
-    this.#writer = new OrderedWriter(timedThrough(this.#session));
+    this.#session = client.session();
     this.#stored = client.readAll({ includeSystem: true })[Symbol.asyncIterator]();
   }
 
@@ -112,8 +110,8 @@ export class EventCopy {
     }
     this.#sent.update(fingerprint(event));
     const append = { stream: streamId, events: [event], createdAt, after: revision === 0 ? null : revision - 1 };
-    await this.#writer.write(append, async (answer) => {
-      const result = await answer;
+    await this.#writer.write(append.events, async () => {
+      const result = await appendTimed(this.#session, append);
       if (result.firstRevision !== revision) refuse('the stream has this id twice, and ids are unique here');
       if (result.firstPosition !== position)
         throw new CommandFailure(`another client is writing to this store; ${ANEW}`);

@@ -4,6 +4,9 @@
  *
  * Every field has a description. Every list and string that a rule reads has a size limit, which
  * the API server needs to estimate the cost of the rule.
+ *
+ * The default of an object is complete, because the API server validates it before it fills in
+ * missing fields.
  */
 import { z } from 'zod';
 import { CQL_SERVERS_MAX, cqlStorage } from './cql-storage.ts';

@@ -1,7 +1,8 @@
 /**
  * `spec.security` of a GraveyarCluster: whether its members require TLS and authentication, and the
  * rules for changing that. Members with and without TLS cannot connect to each other, so
- * `Preferred` is the intermediate step.
+ * `Preferred` is the intermediate step. The operator does not take both steps by itself, because
+ * only users know when their clients have credentials.
  */
 import { z } from 'zod';
 import type { Rule } from './member-settings.ts';

@@ -8,6 +8,9 @@
  * The library creates a connection pool for each request and never closes it. Instead, one pool
  * serves all requests, and is replaced after a connection failure (certificates may have changed)
  * or ten minutes.
+ *
+ * The library's generated calls are not used, because they take no deadline and turn timestamps
+ * into objects.
  */
 import { createConfiguration, KubeConfig, RequestContext } from '@kubernetes/client-node';
 import type { DispatcherOptions, ResponseContext } from '@kubernetes/client-node';
@@ -44,7 +47,11 @@ type Dispatcher = NonNullable<ReturnType<RequestContext['getDispatcher']>>;
 const POOL_MILLIS = 10 * 60_000;
 const transport = createConfiguration().httpApi;
 
-/** A configuration whose connections use HTTP/1.1. The operator's README says why. */
+/**
+ * A configuration whose connections use HTTP/1.1, at the cost of a connection for each watch. A
+ * request that misses its deadline then takes its dead connection with it, and Node's HTTP/2 client
+ * can hang in a native loop. A kubeconfig without any TLS setting keeps the library's default.
+ */
 class Http1Config extends KubeConfig {
   override createDispatcherOptions(...args: Parameters<KubeConfig['createDispatcherOptions']>): DispatcherOptions {
     const options = super.createDispatcherOptions(...args);

@@ -4,6 +4,9 @@
  * server have no manager and never count as edits.
  *
  * https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management
+ *
+ * Comparing fields instead would miss additions such as `hostNetwork`, and cannot compare
+ * quantities, which the API server normalizes.
  */
 import type { FieldSet, KubernetesObject, ManagedFields } from './object.ts';
 

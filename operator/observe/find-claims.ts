@@ -4,6 +4,9 @@
  *
  * The operator's caches select by label, but users can remove labels. So this lists all claims of
  * the namespace, and recognizes those of the cluster by name, label, annotation or owner.
+ *
+ * Released PersistentVolumes are not searched, because that needs rights on all volumes of the
+ * Kubernetes cluster.
  */
 import { KIND } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';

@@ -3,6 +3,8 @@
  * priority class or account, webhook), which only Events of the StatefulSet report.
  *
  * It remembers since when a pod is missing. That is allowed because only messages depend on it.
+ *
+ * It lists Events only while a pod is missing: a watch would cause most of the operator's traffic.
  */
 import type { Clock } from '../../src/lib/clock.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';

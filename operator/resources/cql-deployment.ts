@@ -1,6 +1,8 @@
 /**
  * The Deployment of a cluster over a CQL database. Its servers have no data and no votes, so
- * Kubernetes scales and updates them by itself. A new pod is ready before an old one stops.
+ * Kubernetes scales and updates them by itself. A new pod is ready before an old one stops. Its
+ * pods have no leader label and no rights, because a Role cannot be limited to random names. So
+ * appends usually take one more hop, and an update may change the leader once for each pod.
  */
 import type { V1Container, V1Deployment, V1EnvVar } from '@kubernetes/client-node';
 import type { CqlStorage } from '../api/cql-storage.ts';

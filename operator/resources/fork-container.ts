@@ -1,7 +1,8 @@
 /**
  * The init container that creates a cluster from copied volumes (`spec.bootstrap.fromVolumes`). It
  * is part of the pod template only until the cluster exists. Then the rolling update removes it,
- * and the copies can be deleted.
+ * and the copies can be deleted. It copies the data once more, so that a failed attempt can be
+ * repeated, and nobody has to know beforehand which copy is the most up-to-date.
  */
 import type { V1Container, V1Volume } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';

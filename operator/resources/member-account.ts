@@ -1,6 +1,8 @@
 /**
  * The service account of members and its rights: label the pods of their own cluster, and list
- * pods. The operator can only grant rights that it has, so its chart must include these.
+ * pods. The operator can only grant rights that it has, so its chart must include these. The
+ * account's name has a suffix, so that a cluster called `default` does not take over the
+ * namespace's default account.
  */
 import type { V1PolicyRule, V1Role, V1RoleBinding, V1ServiceAccount } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';

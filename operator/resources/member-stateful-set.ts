@@ -4,6 +4,9 @@
  *
  * The update strategy is OnDelete: the plan decides when each member restarts. Deleting the
  * StatefulSet never deletes the volume.
+ *
+ * A volume grows through its claim: recreating the StatefulSet around its running pod would put the
+ * volume at risk.
  */
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import { volumeSizeOf } from '../api/graveyar-cluster.ts';

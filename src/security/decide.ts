@@ -1,5 +1,6 @@
 /**
- * Decides whether a user may do something. This is the only place that does. Pure.
+ * Decides whether a user may do something. This is the only place that does. Pure. `backup` does
+ * not read `$users` and `$tokens`: the credentials of a nightly job must not reveal hashes.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
 import type { StreamAcl } from '../domain/removal/metadata-document.ts';

@@ -1,6 +1,6 @@
 /**
  * The program of a worker thread; see `src/grpc/workers`. An error here ends the thread, and the
- * core then ends the process.
+ * main thread then ends the process.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import type { WorkerSetup } from '../grpc/workers/protocol.ts';

@@ -3,6 +3,9 @@
  * serves) and a status page. Connections, request durations and sizes are limited. Must not
  * know what is measured.
  *
+ * A connection that pipelines requests is closed, because one packet could ask for the metrics a
+ * thousand times.
+ *
  * Invariant: a new connection is always accepted, so that probes are answered however many
  * connections are open. At the limit, the longest idle connection is closed.
  */

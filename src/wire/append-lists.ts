@@ -2,7 +2,10 @@
  * The lists of a session: several appends in one message, and several answers. Written by hand,
  * because these messages carry most of what a busy store does, and the generated code converts each
  * number through bigint and text. Knows the field numbers of AppendSessionRequest and
- * AppendSessionResponse (event_store.proto); a test compares the results with the generated code.
+ * AppendSessionResponse (event_store.proto); a test compares the results with the generated code. A
+ * client sends lists only after an answer with `accepts_lists`, and a server only to a client that
+ * has sent one. So all versions work together, even through a follower, which relays messages but
+ * might drop a header.
  */
 import type { AppendResult } from '../domain/append.ts';
 import { varintLength, writeVarint } from '../lib/varint.ts';

@@ -3,6 +3,9 @@
  * typed details. Server, members and SDK share this table. It does not compile when an error code
  * is missing. Knows no calls and no headers.
  *
+ * NOT_LEADER is UNAVAILABLE, which clients that know nothing of leaders retry with another member.
+ * EVENT_ID_CONFLICT is ALREADY_EXISTS, so that it differs from a wrong version without its details.
+ *
  * Invariant: text that is sent is well-formed Unicode of at most {@link TEXT_MAX} characters.
  */
 import { status as Code } from '@grpc/grpc-js';

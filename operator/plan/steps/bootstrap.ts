@@ -9,6 +9,9 @@
  * With `spec.bootstrap.fromVolumes`, and without kept volumes, the status first records the member
  * whose pod creates the cluster from the copies. That cluster is then adopted.
  *
+ * A bootstrap member that lost its volume is reported, not replaced: bootstrapping again could hide
+ * a loss.
+ *
  * Invariant: a volume with data, or one whose content is unknown, prevents a new cluster. So does a
  * claim without a slot that may belong to this cluster, and so does `status.formed`: a member has
  * reported data before.

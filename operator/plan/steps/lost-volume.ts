@@ -7,6 +7,9 @@
  * The claim and its pod are deleted once the other members have a majority without it, and both are
  * created again. Volumes of former members are emptied the same way. The new member then joins as a
  * learner, and `learner.ts` gives it the vote of the old one.
+ *
+ * A quarantined member gets a new volume, because the old one may be on a failing disk. Members run
+ * without `--heal`, so that only the operator repairs them.
  */
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
 import type { Concern, Intent, LedSituation } from '../concern.ts';

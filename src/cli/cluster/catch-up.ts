@@ -3,6 +3,9 @@
  * how far the learner is behind. Only the error code tells a refusal from other errors, never the
  * message.
  *
+ * The command waits, not the server, because a call of several minutes would not survive a change
+ * of leader.
+ *
  * Invariant: gives up when the wait time is over, plus one call; when interrupted; or when the
  * learner has been silent for `SILENT_MILLIS`.
  */

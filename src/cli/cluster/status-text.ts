@@ -1,6 +1,7 @@
 /**
  * Formats a cluster's status as text, with the terms of the GraveyarCluster resource (`kubectl get
- * graveyarclusters`): leader, voters, health, match index. Pure.
+ * graveyarclusters`): leader, voters, health, match index. Pure. Only the operator knows about pods
+ * and volumes, so it may call a member unhealthy that is healthy here.
  */
 import type { ClusterMember, ClusterState } from '../../client/index.ts';
 import { describeRisks } from '../../config/exposure.ts';

@@ -1,5 +1,6 @@
 /**
- * Says what an export cannot carry: what an import of its file would do differently.
+ * Says what an export cannot carry: what an import of its file would do differently. Removed events
+ * get no placeholders to keep the revisions, because subscribers would see them.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';

@@ -4,6 +4,9 @@
  *
  * The store has no lookup by id, but it recognises a repeated append before it checks the expected
  * version. So an append that expects an impossible version finds ids and never stores anything.
+ *
+ * A line that the first release imported from another file, with the same number and text, counts
+ * as imported.
  */
 import type { AppendSession } from '../../client/index.ts';
 import { derivedId } from './line-ids.ts';

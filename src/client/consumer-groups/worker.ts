@@ -1,6 +1,8 @@
 /**
  * Handles the events of a consumer group with a function: acknowledges an event when the function
- * returns, and refuses it when the function throws.
+ * returns, and refuses it when the function throws. It asks for twice as many events as it handles
+ * at once, so that the next ones are there when a handler ends. More would only keep them from
+ * other consumers.
  */
 import { inspect } from 'node:util';
 import { CREDITS_MAX } from '../../domain/consumer-group.ts';

@@ -2,6 +2,9 @@
  * The time limits of a read, over all its attempts: a deadline for the whole read, and a limit for
  * the time between two answers. Independent of calls.
  *
+ * Neither has a default: a selective filter may search for minutes before its first match, and
+ * keepalive detects a server that is gone.
+ *
  * Invariant: while the read waits for an answer, `signal` is aborted no later than the first limit.
  */
 import type { CancelTimer } from '../../lib/clock.ts';

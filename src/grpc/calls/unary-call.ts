@@ -1,5 +1,6 @@
 /**
- * Calls with one request and one response.
+ * Calls with one request and one response. A call begins when its message has arrived, so a second
+ * message is ignored, not rejected.
  */
 import type { CallContext } from './call-context.ts';
 import { LARGE_REQUEST_BYTES } from '../native/append/prepared-events.ts';

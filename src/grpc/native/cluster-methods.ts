@@ -1,6 +1,7 @@
 /**
  * The methods of the Cluster service: their requests, actions and responses. The leader answers
- * changes and the list of members.
+ * changes and the list of members. Removing an unknown member succeeds, so that a client can repeat
+ * the request after a lost response. Ids are never reused.
  */
 import type { ClusterAdmin, ErasureStatus, InvitationToken, MemberStatus } from '../../ports/cluster-admin.ts';
 import { invalidArgument, validateText } from '../../domain/validate/validate-text.ts';

@@ -1,7 +1,7 @@
 /**
  * Server reflection, so that tools such as grpcurl need no proto files. Versions v1 and v1alpha
  * differ only in their name. A request is read only after the client has received the previous
- * response.
+ * response. The library's implementation is not used, because it answers without that limit.
  */
 import { status as Code } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';

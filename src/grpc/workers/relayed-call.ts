@@ -1,6 +1,6 @@
 /**
  * The Call port, and a stand-in for the HTTP/2 stream, while the connection is in a worker. So the
- * main handles the call with the same code as one on its own thread. Its counterpart is
+ * main thread handles the call with the same code as one on its own thread. Its counterpart is
  * `worker-call.ts`.
  *
  * Invariants: a listener gets `onCancel` exactly once, and nothing after it. A message is counted

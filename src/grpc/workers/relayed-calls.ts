@@ -1,6 +1,6 @@
 /**
  * The main thread's view of the sessions and calls of one worker. It begins each call like one that
- * arrived on the main thread's own thread, so all limits on calls hold for all workers together.
+ * arrived on the main thread itself, so all limits on calls hold for all workers together.
  */
 import { EventEmitter } from 'node:events';
 import { constants } from 'node:http2';

@@ -4,7 +4,7 @@
  * cells. Everything else is a message to the main thread.
  *
  * Invariant: the memory in use is the sum of two cells. Workers only raise the first one, and the
- * main alone writes the second one, so no lock is needed.
+ * main thread alone writes the second one, so no lock is needed.
  */
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { IntakeBudget } from '../calls/limits/request-intake.ts';

@@ -1,7 +1,8 @@
 /**
  * A client for the part of the Kubernetes API that a member uses: reading the pods of its namespace
  * and changing their labels and annotations. Each call has a deadline, its own connection (calls
- * are rare) and a limit on the size of the response. Does not interpret labels.
+ * are rare) and a limit on the size of the response. Does not interpret labels. Three kinds of
+ * calls do not justify loading the Kubernetes client.
  */
 import { request } from 'node:https';
 import type { RequestOptions } from 'node:https';

@@ -7,6 +7,9 @@
  *
  * V8's young generation has a minimum size, which is a flag. By default it is so small that
  * requests in progress count as old objects, which are expensive to collect.
+ *
+ * The server restarts itself for both, because NODE_OPTIONS does not accept that flag, and a flag
+ * in the image could not depend on the memory.
  */
 import { isMainThread } from 'node:worker_threads';
 import { availableMemory, isMemoryLimited, planMemory } from './memory-plan.ts';

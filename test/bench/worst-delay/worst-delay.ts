@@ -3,13 +3,10 @@
  * expensive as the limits allow, against a real server, while another client appends every 20 ms on
  * its own connection. Prints a table.
  *
- * Usage: `node test/bench/worst-delay/worst-delay.ts [--events 300000] [--only TEXT] [--before
- * DIRECTORY] [--write]`. `--before` also measures the server of another checkout, attack by attack.
- * `--write` puts the table into the README.
+ * Usage: `npm run bench -- worst-delay [--events 300000] [--only TEXT] [--before DIRECTORY]`.
+ * `--before` also measures the server of another checkout, attack by attack.
  */
-import { readFile, writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
-import { format, resolveConfig } from 'prettier';
 import { ROOT } from '../../tooling/source-tree.ts';
 import type { Attack } from './attack.ts';
 import { EVENT_ATTACKS } from './event-attacks.ts';
@@ -19,15 +16,12 @@ import { OTHER_ATTACKS } from './other-attacks.ts';
 
 const ATTACKS = [...EVENT_ATTACKS, ...OTHER_ATTACKS, ...MANAGEMENT_ATTACKS];
 const QUIET_MILLIS = 2_000;
-const README = `${ROOT}/test/bench/worst-delay/README.md`;
-const FIGURES = /(<!-- figures -->\n)[^]*(<!-- end of figures -->)/;
 
 const { values } = parseArgs({
   options: {
     events: { type: 'string', default: '300000' },
     only: { type: 'string', default: '' },
     before: { type: 'string' },
-    write: { type: 'boolean', default: false },
   },
 });
 const releases: (() => unknown)[] = [];
@@ -42,11 +36,8 @@ const quiet: Attack = {
   },
 };
 
-const rows: string[] = [];
 const print = (cells: readonly string[]): void => {
-  const row = `| ${cells.join(' | ')} |`;
-  rows.push(row);
-  console.log(row);
+  console.log(`| ${cells.join(' | ')} |`);
 };
 
 try {
@@ -64,12 +55,6 @@ try {
     for (const server of servers) results.push(await server.measure(run));
     const figures = results.flatMap(({ worstAppend, fiveTurns }) => [worstAppend, fiveTurns]);
     print([call, `${what}: ${results.at(-1)?.outcome ?? ''}`, ...figures.map((millis) => `${millis.toFixed(0)} ms`)]);
-  }
-  if (values.write) {
-    const text = (await readFile(README, 'utf8')).replace(FIGURES, (_, begin: string, end: string) => {
-      return `${begin}\n${rows.join('\n')}\n\n${end}`;
-    });
-    await writeFile(README, await format(text, { ...(await resolveConfig(README)), filepath: README }));
   }
 } finally {
   for (const release of releases.reverse()) await release();

@@ -4,6 +4,10 @@
  * groups later ones, entries are applied separately, and a node with a stalled disk does not
  * campaign.
  *
+ * Every driver must also install a snapshot that only the log has before it creates the core, and
+ * report the outcome of every MsgSnap. This one handles the outputs of each input before the next,
+ * so that the checks see role, term and commit index together.
+ *
  * Invariants: responses leave in the order of their tasks, and only when the log has reported these
  * as durable. Apply tasks run one after the other. After a failed write, nothing leaves. Must not
  * know the simulation: it sees a {@link DriverHost}.

@@ -84,8 +84,8 @@ export class RecoveryPhase {
   /**
    * Whether the configuration is orphaned: of its healthy voters, none that knows it has the
    * longest log. These voters cannot win an election. The others may need the vote of a removed
-   * node, which refuses it when its own log is longer. etcd-raft has the same limit (README.md,
-   * "Known limits").
+   * node, which refuses it when its own log is longer. etcd-raft has the same limit. It takes a
+   * member that is gone before the change that removes it is durable.
    */
   #isOrphaned(): boolean {
     const { latestConfiguration } = this.#world.history;

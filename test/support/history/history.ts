@@ -1,7 +1,10 @@
 /**
  * The format of a recorded history: what each client requested, when, and the answer; and the final
- * log of events. One JSON object per line; ../../chaos/README.md specifies the format. Independent
- * of how a history was recorded.
+ * log of events. `history.jsonl` has a {@link HistoryLine} for each operation, and a member's
+ * `.log.jsonl` a {@link LogEvent} for each event. Independent of how a history was recorded.
+ *
+ * A line stands for all attempts of its operation, and has the answer of the last. A client whose
+ * operation had no outcome continues under a new name.
  *
  * Times are whole microseconds of one monotonic clock: `call` is taken before the request is sent,
  * `ret` after the answer has arrived.

@@ -3,6 +3,9 @@
  * calls in one packet, and close them with another. Each costs little, but all of them together
  * would hold up the calls of others for seconds. Must not know what the work is.
  *
+ * Sockets are not paused instead, because that has no public interface. A lower limit on concurrent
+ * calls would make clients queue their appends behind their subscriptions.
+ *
  * Invariants: the work of a caller runs in order. While callers compete, their work takes one slice
  * of each turn of the event loop, and they alternate, one piece of work each. A caller that is
  * alone does not wait.

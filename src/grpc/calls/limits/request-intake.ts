@@ -4,6 +4,10 @@
  * announced length, and pauses its stream until there is room. HTTP/2 flow control then holds the
  * client back. Knows the framing of gRPC; must not know what messages mean.
  *
+ * Counting only the bytes that have arrived would let all requests block each other half-way.
+ * Compressed requests are accepted, because clients enable compression for all servers at once;
+ * until they are inflated, they count with the maximum expansion of DEFLATE.
+ *
  * Invariants: an uncompressed message that arrives in one chunk costs one comparison; for any other
  * message, either its bytes are counted in the budget, or its stream is paused. Once a call has
  * received a message, the call counts its memory (ServerCall). Source: gRPC over HTTP/2,

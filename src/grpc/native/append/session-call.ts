@@ -7,6 +7,9 @@
  * are cancelled; otherwise they could take effect before it, and break the order of the session. An
  * unordered one answers each append as soon as its outcome is known, and cancels none.
  *
+ * AppendUnordered is a method, not an option, so that a server without it answers UNIMPLEMENTED
+ * before it has done anything.
+ *
  * Invariants: the appends that were begun, but whose responses the transport has not accepted, stay
  * within {@link SessionBounds}, even when one message has more. At the limit nothing is read, and
  * HTTP/2 flow control holds the client back. After a half-close, the remaining appends are still

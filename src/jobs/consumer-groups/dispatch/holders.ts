@@ -3,7 +3,8 @@
  * events are delivered.
  *
  * A consumer that lets an event time out may be frozen although its connection is open. It stands
- * by until it answers again, so that the others get its share.
+ * by until it answers again, so that the others get its share. Disconnecting it would also take the
+ * events that have not timed out.
  */
 import type { Entry } from './entry.ts';
 

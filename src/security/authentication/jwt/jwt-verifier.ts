@@ -2,6 +2,9 @@
  * Verifies JSON Web Tokens of one issuer, and says which user and roles they stand for. A verified
  * token is remembered until it expires or the issuer's keys change.
  *
+ * A JWT never maps to a user of the store, and its groups are roles only through `--jwt-roles`.
+ * Otherwise anybody who may choose a name or a group at the issuer could become `admin`.
+ *
  * Invariants: only public keys of the issuer and asymmetric algorithms are accepted. A token
  * without an expiry is rejected. No token is kept, only its hash.
  */

@@ -25,6 +25,8 @@ export interface StreamAppend {
   readonly createdAt?: number | undefined;
   /** Set for a metadata stream (`$$<stream>`): what its single event does. */
   readonly change?: MetadataChange;
+  /** For `set`: the caller's API shows a deletion in the document, so it may be an outdated one. */
+  readonly mayBeWrittenBack?: boolean;
   /**
    * Set for the stream `$erasures`: what its single event erases. The leader fills in the event's
    * data. The expected version refers to the stream whose events are erased.

@@ -10,7 +10,7 @@
 import type { Append, AppendCondition, DecidedAppend, StreamAppend } from './append.ts';
 import { beyondEnd } from './beyond-end.ts';
 import { checkErasure, resolveErasure } from './removal/decide-erasure.ts';
-import { isRedundantChange, resolveChange, subjectOfPart } from './removal/decide-metadata.ts';
+import { checkWriteBack, isRedundantChange, resolveChange, subjectOfPart } from './removal/decide-metadata.ts';
 import type { DecisionPlace, DecisionView, StreamView } from './decision-view.ts';
 import { StoreError, streamTombstoned } from './errors.ts';
 import type { ProposedEvent } from './event.ts';
@@ -122,7 +122,7 @@ function checkPart(part: StreamAppend, stream: StreamView | undefined, view: Dec
   const retention = view.retention(subject);
   // Tombstoning a stream again changes nothing, so any expected version holds.
   if (retention.state === 'tombstoned') return null;
-  return checkVersion(part.expectedVersion, subject, lastRevision, retention);
+  return checkVersion(part.expectedVersion, subject, lastRevision, retention) ?? checkWriteBack(part, view);
 }
 
 /**

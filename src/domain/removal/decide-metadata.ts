@@ -5,10 +5,12 @@
 import { defined, unreachable } from '../../lib/assert.ts';
 import type { MetadataChange, StreamAppend } from '../append.ts';
 import type { DecisionView } from '../decision-view.ts';
+import type { StoreError } from '../errors.ts';
 import type { ProposedEvent } from '../event.ts';
 import { changeRetention, encodeRetention, streamExists, tombstone } from './retention.ts';
 import type { Retention } from './retention.ts';
-import { subjectOf, withDeletion } from './stream-metadata.ts';
+import { readMetadataRules, subjectOf, withDeletion } from './stream-metadata.ts';
+import { invalidArgument } from '../validate/validate-text.ts';
 
 /** The stream that a part affects: its own, or the one that it changes or erases. */
 export function subjectOfPart(part: StreamAppend): string {
@@ -28,6 +30,22 @@ export function isRedundantChange(part: StreamAppend, view: DecisionView): boole
   if (part.change === 'tombstone') return retention.state === 'tombstoned';
   const head = view.stream(subject)?.head;
   return head !== undefined && retention.state === 'deleted' && !streamExists(retention, head.lastRevision);
+}
+
+/**
+ * Refuses a document that deletes a stream which was deleted before and has new events. Its sender
+ * may have read it before these were appended, and nothing tells that from a second deletion.
+ */
+export function checkWriteBack(part: StreamAppend, view: DecisionView): StoreError | null {
+  if (part.mayBeWrittenBack !== true || !part.events.some(({ data }) => readMetadataRules(data).deletes)) return null;
+  const subject = subjectOfPart(part);
+  const { state, forgottenBelow, removedBelow } = view.retention(subject);
+  const wasDeleted = state === 'deleted' || forgottenBelow > 0;
+  if (!wasDeleted || (view.stream(subject)?.head.lastRevision ?? -1) < removedBelow) return null;
+  return invalidArgument(
+    '$tb',
+    `would delete the events that stream "${subject}" has got since its deletion: read the metadata again, or use Delete`,
+  );
 }
 
 /**

@@ -161,6 +161,25 @@ describe.each(packages)('%s', (name) => {
     expect(last).toMatchObject({ streamId: '$$s', type: '$metadata', data: { $tb: 2 } });
   });
 
+  it('keeps new events when the metadata that was read of a deleted stream is written back', async () => {
+    const client = await connect();
+    const read = async () => ({ ...(await client.getStreamMetadata('s')).metadata });
+    const revisions = async () => (await eventsOf(client.readStream('s'))).map(({ revision }) => revision);
+    await client.appendToStream('s', event(0));
+    await client.setStreamMetadata('s', { truncateBefore: 2 ** 63 });
+    await expect(revisions()).rejects.toMatchObject({ type: 'stream-not-found' });
+    const deleted = await read();
+    await client.setStreamMetadata('s', deleted);
+    await client.appendToStream('s', event(1));
+    for (const owner of ['Ann', 'Zoë']) {
+      await expect(client.setStreamMetadata('s', deleted)).rejects.toThrow('read the metadata again');
+      await client.setStreamMetadata('s', { ...(await read()), owner });
+      expect(await revisions()).toEqual([1n]);
+    }
+    await client.deleteStream('s');
+    await expect(revisions()).rejects.toMatchObject({ type: 'stream-not-found' });
+  });
+
   const collected = (subscription: SdkSubscription): { readonly events: string[]; readonly failed: unknown[] } => {
     const events: string[] = [];
     const failed: unknown[] = [];

@@ -25,5 +25,6 @@ export function streamPart(
 ): StreamAppend {
   refuseSystemName(subjectOf(streamId) ?? streamId, 'stream_id');
   const part = { streamId, expectedVersion, events };
-  return subjectOf(streamId) === null ? validateStreamAppend(part) : validateMetadataAppend(part);
+  if (subjectOf(streamId) === null) return validateStreamAppend(part);
+  return { ...validateMetadataAppend(part), mayBeWrittenBack: true };
 }

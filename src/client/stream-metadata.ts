@@ -3,7 +3,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
-import { parseExactJson } from '../lib/text/exact-json.ts';
+import { parseWithDigits, stringifyWithDigits } from '../lib/text/exact-json.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import {
   DeleteStreamRequest,
@@ -41,7 +41,7 @@ export interface StreamMetadata {
   readonly acl?: StreamAcl;
   /**
    * Further members, stored as a JSON object. A number with more digits than `number` holds is read
-   * as an object of `JSON.rawJSON`, so that it can be written back unchanged.
+   * rounded. It keeps its digits when you write this object back, or a spread of it.
    */
   readonly custom?: Readonly<Record<string, unknown>>;
 }
@@ -131,7 +131,7 @@ export function metadataMessage(metadata: StreamMetadata): MetadataMessage {
 function customText(custom: StreamMetadata['custom']): string {
   if (custom === undefined) return '';
   try {
-    return JSON.stringify(custom);
+    return stringifyWithDigits(custom);
   } catch (error) {
     const reason = errorMessage(error);
     throw new InvalidArgumentError(
@@ -152,6 +152,6 @@ function fromMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: M
     ...(maxAgeSeconds === undefined ? {} : { maxAgeSeconds }),
     ...(truncateBefore === undefined ? {} : { truncateBefore }),
     ...(acl === undefined ? {} : { acl: Object.fromEntries(lists) }),
-    ...(custom === '' ? {} : { custom: parseExactJson(custom) as Record<string, unknown> }),
+    ...(custom === '' ? {} : { custom: parseWithDigits(custom) }),
   };
 }

@@ -9,7 +9,7 @@ import { expectArgument } from '../events/append-command.ts';
 import { describeDuration } from '../../config/duration.ts';
 import { parseWord } from '../../config/word.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { parseExactJson } from '../../lib/text/exact-json.ts';
+import { parseExactJson, parseWithDigits, stringifyWithDigits } from '../../lib/text/exact-json.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { addServerFlags, countArgument, durationArgument, withClient } from '../server-address.ts';
@@ -114,7 +114,8 @@ async function show(name: string, flags: ServerFlags & { json?: boolean }, termi
     if (events === null && state.revision === null) throw notFound(name);
     if (flags.json === true) {
       const { metadata, deleted } = state;
-      await writeJson(terminal.stdout, { stream: name, deleted, ...events, metadata });
+      const custom = metadata.custom && parseExactJson(stringifyWithDigits(metadata.custom));
+      await writeJson(terminal.stdout, { stream: name, deleted, ...events, metadata: { ...metadata, custom } });
       return;
     }
     const lines = [
@@ -126,7 +127,7 @@ async function show(name: string, flags: ServerFlags & { json?: boolean }, termi
         state.metadata.maxAgeSeconds === undefined ? 'none' : describeDuration(state.metadata.maxAgeSeconds * 1000),
       ],
       ...aclLines(state.metadata.acl),
-      ...(state.metadata.custom === undefined ? [] : [['custom', JSON.stringify(state.metadata.custom)]]),
+      ...(state.metadata.custom === undefined ? [] : [['custom', stringifyWithDigits(state.metadata.custom)]]),
     ];
     await write(terminal.stdout, lines.map(([title = '', value = '']) => `${title.padEnd(10)} ${value}\n`).join(''));
   });
@@ -176,7 +177,7 @@ function withChanges(metadata: StreamMetadata, flags: SetFlags): StreamMetadata 
 
 function customMembers(text: string): Readonly<Record<string, unknown>> {
   if (parseObject(text) === null) throw new CommandFailure('--custom must be a JSON object', EXIT.usage);
-  return parseExactJson(text) as Record<string, unknown>;
+  return parseWithDigits(text);
 }
 
 async function truncate(

@@ -9,7 +9,7 @@ import { afterAll, expect, it } from 'vitest';
 import type { GraveyarClient, StreamMetadata } from '../../../src/client/index.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { writeStreamName } from '../../../src/grpc/kurrent/values/stream-name.ts';
-import { parseExactJson } from '../../../src/lib/text/exact-json.ts';
+import { parseWithDigits, stringifyWithDigits } from '../../../src/lib/text/exact-json.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { append, proposed, read, streamsClient } from '../../support/kurrent/raw-streams.ts';
@@ -36,7 +36,7 @@ const metadata = fc.record(
     maxAgeSeconds: fc.constant(86_400),
     truncateBefore: fc.constantFrom(0, 1, 3, 100),
     acl: fc.constantFrom({ read: ['ann'] }, { write: [], metadataRead: ['bob', '$all'] }),
-    custom: fc.constantFrom({ team: 'Zoë' }, parseExactJson(LONG) as Record<string, unknown>),
+    custom: fc.constantFrom({ team: 'Zoë' }, parseWithDigits(LONG)),
   },
   { requiredKeys: [] },
 );
@@ -80,7 +80,12 @@ async function answers(client: GraveyarClient, detail: Detail): Promise<unknown[
       ...(detail === 'foreign' ? [] : [event.tags, event.contentType, event.erased]),
       ...(detail === 'exact' ? [event.revision] : []),
     ]).catch(refusal);
-    const kept = JSON.stringify([found.maxCount, found.maxAgeSeconds, found.acl, found.custom]);
+    const kept = JSON.stringify([
+      found.maxCount,
+      found.maxAgeSeconds,
+      found.acl,
+      found.custom && stringifyWithDigits(found.custom),
+    ]);
     if (detail === 'exact') return { kept, events, deleted };
     return { kept, events: events === 'STREAM_NOT_FOUND' ? [] : events };
   };

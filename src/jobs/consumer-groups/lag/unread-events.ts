@@ -7,6 +7,7 @@
  *
  * Invariant: the ranges are adjacent and ascending. The count of a stale one is an upper bound.
  */
+import { isStoreError } from '../../../domain/errors.ts';
 import type { EventSource } from '../feed/event-source.ts';
 import type { Removals } from '../feed/removals.ts';
 import { NO_EVENTS, sum, tallyOf } from './tally.ts';
@@ -51,7 +52,11 @@ export class UnreadEvents {
     this.#cover(after, upTo);
     for (const range of this.#ranges.filter(isStale).sort((a, b) => a.call - b.call)) {
       if (!counting.hasTime()) break;
-      const parts = await recount(range, now, counting);
+      const parts = await recount(range, now, counting).catch((error: unknown) => {
+        // The limit of subscriptions also stalls consumer groups, whose status must then say so.
+        if (isStoreError(error) && error.is('OVERLOADED')) return [range];
+        throw error;
+      });
       this.#ranges = this.#ranges.flatMap((other) => (other === range ? parts : other));
     }
     const found = this.#ranges.filter(({ tally }) => tally.count > 0);

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { GroupSource } from '../../../../src/domain/consumer-group.ts';
+import { StoreError } from '../../../../src/domain/errors.ts';
 import type { GroupStatus } from '../../../../src/jobs/consumer-groups/group-status.ts';
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { ANY, proposed } from '../../../support/events.ts';
@@ -127,4 +128,18 @@ it('is an upper bound until all is counted, and then reads only new events', asy
   await subject.appendOrder();
   expect(await lag(subject)).toBe(9);
   expect(spy.mock.calls.map(([{ start }]) => start)).toEqual([{ kind: 'after', value: end - 1 }]);
+});
+
+it('the status is an upper bound while the server takes no more subscriptions', async () => {
+  const subject = await openGroups();
+  await subject.create('g', {}, CATEGORY);
+  await append(subject, 'orders', 3);
+  const { pipeline } = subject;
+  const subscribe = pipeline.subscribe.bind(pipeline);
+  pipeline.subscribe = () => {
+    throw new StoreError('OVERLOADED', 'too many', { queue: 'subscriptions', limit: 1 });
+  };
+  expect(await lag(subject)).toBe('not exact');
+  pipeline.subscribe = subscribe;
+  expect(await lag(subject)).toBe(3);
 });

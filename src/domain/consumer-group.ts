@@ -54,7 +54,7 @@ export interface GroupNumbers {
 /** The settings of a consumer group. */
 export interface GroupSettings extends GroupNumbers {
   readonly strategy: GroupStrategy;
-  /** For `by-tag`: the first tag that begins with this decides. */
+  /** For `by-tag`: the first tag that begins with this decides. See {@link CORRELATION_ID}. */
   readonly tagPrefix: string;
   readonly parkedPolicy: ParkedPolicy;
 }
@@ -201,6 +201,14 @@ export function retryDelay({ firstRetryMillis, longestRetryMillis }: GroupNumber
 /** Whether events of the same stream (or tag) are delivered one at a time, in order. */
 export function isKeyed({ strategy }: GroupSettings): boolean {
   return strategy === 'ordered' || strategy === 'by-tag';
+}
+
+/** With this tag prefix, the member of that name in an event's metadata counts as its tag. */
+export const CORRELATION_ID = '$correlationId';
+
+/** Whether events are ordered by their {@link CORRELATION_ID}. */
+export function isByCorrelation({ strategy, tagPrefix }: Pick<GroupSettings, 'strategy' | 'tagPrefix'>): boolean {
+  return strategy === 'by-tag' && tagPrefix === CORRELATION_ID;
 }
 
 /** The streams that hold the state of a consumer group. */

@@ -111,6 +111,8 @@ export type SubscriptionTarget = (
    * leader. By default, it follows those that this member has applied.
    */
   readonly linearizable?: boolean;
+  /** The most events in a batch that is read from the store. Default: only bytes limit it. */
+  readonly catchUpEvents?: number | undefined;
 };
 
 /** `after`: after this revision (stream) or position (all). */

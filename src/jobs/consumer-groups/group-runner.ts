@@ -29,6 +29,7 @@ import { GroupJournal } from './state/journal.ts';
 import { parkedAppends } from './state/parked-events.ts';
 import type { ParkedList } from './state/parked-list.ts';
 import type { Unparking } from './state/parked-events.ts';
+import { tuningOf } from './state/tuning.ts';
 
 /** What consumer groups work with. */
 export interface GroupParts {
@@ -62,6 +63,7 @@ export class GroupRunner implements ConsumerHost {
   readonly memory: GroupMemory;
   readonly #journal: GroupJournal;
   readonly #schedule: CheckpointSchedule;
+  readonly #liveBufferSize: number;
   readonly #keys: EventKeys;
   readonly #feed: GroupFeed;
   /** Null: all events have the same key. */
@@ -87,10 +89,12 @@ export class GroupRunner implements ConsumerHost {
     this.#journal = journal;
     this.ended = this.#closed.promise;
     this.dispatcher = new Dispatcher(definition.settings, journal.checkpoint);
-    this.#schedule = new CheckpointSchedule(definition.settings, journal.checkpoint, clock.monotonicMillis());
     const { dispatcher } = this;
     const { settings } = definition;
-    const source = new EventSource(pipeline, definition);
+    const { liveBufferSize, readBatchSize, minCheckpointCount } = tuningOf(definition);
+    this.#liveBufferSize = liveBufferSize;
+    this.#schedule = new CheckpointSchedule(settings, journal.checkpoint, clock.monotonicMillis(), minCheckpointCount);
+    const source = new EventSource(pipeline, definition, readBatchSize);
     this.#keys = source.keys;
     const changed = (): void => {
       this.changed();
@@ -277,7 +281,8 @@ export class GroupRunner implements ConsumerHost {
   #hasRoom(): boolean {
     const { waiting, bytes } = this.dispatcher;
     if (waiting === 0) return true;
-    const isFull = waiting >= this.definition.settings.bufferEvents || bytes >= BUFFER_BYTES;
+    const most = this.#feed.isLive ? this.#liveBufferSize : this.definition.settings.bufferEvents;
+    const isFull = waiting >= most || bytes >= BUFFER_BYTES;
     return !isFull && this.memory.hasRoom;
   }
 

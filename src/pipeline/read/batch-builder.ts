@@ -25,6 +25,7 @@ export function sharedBatches(): SharedBatches {
 
 export class BatchBuilder {
   readonly #bytesMax: number;
+  readonly #countMax: number;
   readonly #shared: SharedBatches | null;
   #pieces: Piece[] = [];
   #bytes = 0;
@@ -33,7 +34,8 @@ export class BatchBuilder {
   #lastPosition = 0;
   #full = false;
 
-  constructor(bytesMax: number, shared: SharedBatches | null = null) {
+  constructor(bytesMax: number, shared: SharedBatches | null = null, countMax = 2 ** 30) {
+    this.#countMax = countMax;
     this.#shared = shared;
     this.#bytesMax = bytesMax;
   }
@@ -54,7 +56,7 @@ export class BatchBuilder {
    * were. Requires from < to, and a batch that is not full.
    */
   add(append: StoredAppend, from: number, to: number): number {
-    const end = this.#fitting(append, from, to);
+    const end = this.#fitting(append, from, Math.min(to, from + this.#countMax - this.#count));
     if (end > from) {
       this.#pieces.push({ append, from, to: end });
       this.#bytes += append.wireLength(from, end);
@@ -62,12 +64,13 @@ export class BatchBuilder {
       this.#lastRevision = append.firstRevision + end - 1;
       this.#lastPosition = append.firstPosition + end - 1;
     }
-    this.#full = end < to || this.#bytes >= this.#bytesMax;
+    this.#full = end < to || this.#bytes >= this.#bytesMax || this.#count === this.#countMax;
     return end;
   }
 
   /** Adds all events of the append, unless they would fill the batch. Returns whether it did. */
   addWhole(append: StoredAppend): boolean {
+    if (this.#count + append.count >= this.#countMax) return false;
     if (this.#bytes + append.wireLength(0, append.count) >= this.#bytesMax) return false;
     this.add(append, 0, append.count);
     return true;

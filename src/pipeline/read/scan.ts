@@ -41,6 +41,8 @@ export interface ScanPlan {
   readonly limit: number | null;
   readonly filter: CompiledFilter | null;
   readonly batchBytesMax: number;
+  /** Default: only bytes limit a batch. */
+  readonly batchEventsMax?: number | undefined;
 }
 
 /**
@@ -159,7 +161,7 @@ class ChunkScan {
 
   constructor(plan: ScanPlan) {
     this.#plan = plan;
-    this.#builder = new BatchBuilder(plan.batchBytesMax);
+    this.#builder = new BatchBuilder(plan.batchBytesMax, null, plan.batchEventsMax);
     this.#testsAtOnce = testsAtOnce(plan.filter);
     this.#remaining = plan.limit ?? Number.MAX_SAFE_INTEGER;
     this.#looked = plan.looked ?? (plan.direction === 'forwards' ? plan.from - 1 : plan.from + 1);

@@ -53,7 +53,7 @@ async function* passSteps(
   slices: WorkSlices,
 ): AsyncGenerator<ScanStep, void, undefined> {
   if (progress.position >= end) return;
-  const bounds = { ...wholeScan, untilPosition: end, batchBytesMax };
+  const bounds = { ...wholeScan, untilPosition: end, batchBytesMax, batchEventsMax: target.catchUpEvents };
   let plan: ScanPlan;
   if (target.kind === 'stream') {
     const { streamId } = target;

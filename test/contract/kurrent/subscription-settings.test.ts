@@ -124,6 +124,7 @@ it('values up to the limits take effect, and larger ones are refused', async () 
     ['checkPointUpperBound', 'max_checkpoint_count', 100_000],
     ['maxSubscriberCount', 'max_subscriber_count', 1_000],
     ['historyBufferSize', 'history_buffer_size', 10_000],
+    ['liveBufferSize', 'live_buffer_size', 10_000],
   ] as const;
   for (const [name, field, max] of limits) await expect(create({ [name]: max + 1 })).rejects.toThrow(field);
   await expect(create({ extraStatistics: true })).rejects.toThrow('extra_statistics');
@@ -138,6 +139,39 @@ it('values up to the limits take effect, and larger ones are refused', async () 
     await update({ [name]: max });
     expect((await info()).settings).toMatchObject({ [name]: max });
   }
+});
+
+it('a program that creates its subscription at each start learns that it exists, whatever its settings', async () => {
+  const { create } = await scene();
+  await create();
+  for (const settings of [{ maxRetryCount: 1_001 }, { extraStatistics: true }]) {
+    await expect(create(settings)).rejects.toMatchObject({ type: 'persistent-subscription-exists' });
+  }
+});
+
+it('values that an earlier release has clamped may be sent again', () => {
+  const stored = { maxRetryCount: 5_000, extraStatistics: true, liveBufferSize: 20_000, startFrom: '0' };
+  const source = { kind: 'stream', streamId: 's' } as const;
+  const settings = { ...DEFAULT_GROUP_SETTINGS, retriesMax: 1_000 };
+  const definition = { name: 's::g', id: '', source, settings, annotation: JSON.stringify(stored) };
+  const update = (retries: number) => {
+    const given = { 3: 1, 5: retries, 8: 7, 10: 20_000, 11: 20, 12: 500 };
+    const request = encodeFields({ 1: { 4: { 1: { 3: 's' }, 3: {} }, 2: 'g', 3: given } });
+    return redefinition(readUpdate(request), null)(definition, true);
+  };
+  expect(update(5_000).settings).toMatchObject({ retriesMax: 1_000, checkpointEvents: 7 });
+  expect(() => update(5_001)).toThrow('max_retry_count');
+});
+
+it('the info shows the buffers, the checkpoint counts and the strategy that are in effect', async () => {
+  const { own, create, update, info } = await scene();
+  const given = { liveBufferSize: 7, readBatchSize: 3, checkPointLowerBound: 5 };
+  await create({ ...given, consumerStrategyName: 'PinnedByCorrelation' });
+  expect((await info()).settings).toMatchObject({ ...given, consumerStrategyName: 'PinnedByCorrelation' });
+  expect((await own.groups.get('s::g')).settings).toMatchObject({ strategy: 'by-tag', tagPrefix: '$correlationId' });
+  await update({ ...given, checkPointUpperBound: 2 });
+  expect((await info()).settings).toMatchObject({ checkPointLowerBound: 2, consumerStrategyName: 'RoundRobin' });
+  expect((await own.groups.get('s::g')).settings).toMatchObject({ tagPrefix: '' });
 });
 
 it('a consumer group of our own API shows its start, and keeps the settings that clients have no word for', async () => {

@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSource } from '../../../domain/consumer-group.ts';
+import type { StoreError } from '../../../domain/errors.ts';
 import { invalidArgument, validateInteger } from '../../../domain/validate/validate-text.ts';
 import type { GroupStart, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { Redefinition } from '../../../jobs/consumer-groups/group-directory.ts';
@@ -21,22 +22,26 @@ import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { printFirst, startInEffect } from './group-info.ts';
 import type { FirstPlace } from './group-info.ts';
-import { readSettings, settingsInEffect, toGroupSettings, writeAnnotation } from './group-settings.ts';
+import { readSettings, refusalOf, settingsInEffect, toGroupSettings, writeAnnotation } from './group-settings.ts';
 import type { SubscriptionSettings } from './group-settings.ts';
 import { ALL, checkTarget, nameOf } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 
 type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'];
 
-/** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of invalid settings. */
-export function readCreate(message: Uint8Array): NewGroup {
+/**
+ * Reads a CreateReq message. With a `refusal`, the consumer group must not be created. Throws
+ * INVALID_ARGUMENT, or the error of contradictory settings.
+ */
+export function readCreate(message: Uint8Array): { readonly group: NewGroup; readonly refusal: StoreError | null } {
   const { options } = decodeRequest(CreateReq, message);
   const { target, first, given } = readOptions(options);
   const settings = toGroupSettings(given, null);
   const annotation = writeAnnotation(given, printFirst(target.stream, first));
   const source = sourceOf(target, options?.streamOption);
   validateGroupSource(source, 'options');
-  return { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
+  const group = { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
+  return { group, refusal: refusalOf(given) };
 }
 
 function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']): GroupSource {
@@ -73,6 +78,8 @@ export function redefinition({ target, first, given }: Asked, userAgent: string 
       const problem = `cannot move the start from ${before} to ${asked}, because the subscription has begun`;
       throw invalidArgument('options.stream_option', problem, 'the same start; or delete it, and create it again');
     }
+    const refusal = refusalOf(given, definition.annotation);
+    if (refusal !== null) throw refusal;
     const settings = toGroupSettings(given, definition.settings);
     validateGroupSettings(settings, 'options.settings');
     const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };

@@ -2,10 +2,18 @@
  * The settings of persistent subscriptions. Most of them mean the same as a setting of a consumer
  * group, from which they are read back. The others are kept in its annotation.
  */
-import { DEFAULT_GROUP_SETTINGS, GROUP_RANGES, HELD_EVENTS_MAX } from '../../../domain/consumer-group.ts';
+import {
+  CORRELATION_ID,
+  DEFAULT_GROUP_SETTINGS,
+  GROUP_RANGES,
+  HELD_EVENTS_MAX,
+  isByCorrelation,
+} from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupStrategy } from '../../../domain/consumer-group.ts';
+import type { StoreError } from '../../../domain/errors.ts';
 import { countText, invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
+import { tuningOf } from '../../../jobs/consumer-groups/state/tuning.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { groupFailed } from './group-failures.ts';
 
@@ -15,8 +23,7 @@ const STRATEGIES: Readonly<Record<string, GroupStrategy>> = {
   DispatchToSingle: 'single',
   RoundRobin: 'round-robin',
   Pinned: 'ordered',
-  // This still guarantees one consumer per correlation id, but does not spread the load.
-  PinnedByCorrelation: 'single',
+  PinnedByCorrelation: 'by-tag',
 };
 
 const TICKS_PER_MILLI = 10_000n;
@@ -63,7 +70,7 @@ export interface SettingsMessage extends Omit<
     | undefined;
 }
 
-/** Throws INVALID_ARGUMENT, or the error that clients expect for contradictory settings. */
+/** Throws the error that clients expect for contradictory settings. */
 export function readSettings(message: SettingsMessage): SubscriptionSettings {
   const { messageTimeout: timeout, checkpointAfter: after, namedConsumerStrategy, consumerStrategy = '' } = message;
   const strategy = consumerStrategy === '' ? (STRATEGY_NAMES[namedConsumerStrategy] ?? '') : consumerStrategy;
@@ -73,9 +80,6 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
     throw groupFailed(
       `the history buffer (${historyBufferSize}) must be larger than the read batch (${readBatchSize})`,
     );
-  }
-  if (message.extraStatistics) {
-    throw invalidArgument('options.settings.extra_statistics', 'is true, but no statistics are measured', 'false');
   }
   return {
     resolveLinks: message.resolveLinks,
@@ -99,33 +103,63 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
   };
 }
 
+/** The numbers that have a limit: their field in a request, and the setting with that limit. */
+const LIMITED = [
+  ['maxSubscriberCount', 'max_subscriber_count', 'consumersMax'],
+  ['messageTimeoutMillis', 'message_timeout_ms', 'acknowledgeMillis'],
+  ['maxRetryCount', 'max_retry_count', 'retriesMax'],
+  ['maxCheckpointCount', 'max_checkpoint_count', 'checkpointEvents'],
+  ['checkpointAfterMillis', 'checkpoint_after_ms', 'checkpointMillis'],
+  ['historyBufferSize', 'history_buffer_size', 'bufferEvents'],
+  ['liveBufferSize', 'live_buffer_size', 'bufferEvents'],
+] as const;
+
+/**
+ * Why the settings cannot take effect; null: they can. A value that `annotation` has already is not
+ * refused: an earlier release has accepted it, and programs send it again at each start.
+ */
+export function refusalOf(settings: SubscriptionSettings, annotation = ''): StoreError | null {
+  const kept = parseObject(annotation) ?? {};
+  if (settings.extraStatistics && kept['extraStatistics'] !== true) {
+    return invalidArgument('options.settings.extra_statistics', 'is true, but no statistics are measured', 'false');
+  }
+  for (const [name, field, range] of LIMITED) {
+    const [value, { max }] = [settings[name], GROUP_RANGES[range]];
+    if ((value >= 0 && value <= max) || value === kept[name]) continue;
+    return invalidArgument(`options.settings.${field}`, `is ${countText(value)}`, `0 to ${countText(max)}`);
+  }
+  return null;
+}
+
 /**
  * The settings of the consumer group. It keeps those of `before` for which clients have no word.
- * Throws INVALID_ARGUMENT for a value out of range.
+ * Ask {@link refusalOf} first.
  */
 export function toGroupSettings(settings: SubscriptionSettings, before: GroupSettings | null): GroupSettings {
-  const consumersMax = within('consumersMax', 'max_subscriber_count', settings.maxSubscriberCount || UNLIMITED);
-  const timeout = within('acknowledgeMillis', 'message_timeout_ms', settings.messageTimeoutMillis || NO_TIMEOUT);
+  const consumersMax = within('consumersMax', settings.maxSubscriberCount || UNLIMITED);
+  const timeout = within('acknowledgeMillis', settings.messageTimeoutMillis || NO_TIMEOUT);
   // Each client says how many events it takes at once.
   const inFlightMax = Math.min(GROUP_RANGES.inFlightMax.max, Math.floor(HELD_EVENTS_MAX / consumersMax));
+  const strategy = STRATEGIES[settings.strategy] ?? DEFAULT_GROUP_SETTINGS.strategy;
+  const ownPrefix = before === null || isByCorrelation(before) ? '' : before.tagPrefix;
   return {
     ...(before ?? { ...DEFAULT_GROUP_SETTINGS, firstRetryMillis: 0, longestRetryMillis: 0 }),
-    strategy: STRATEGIES[settings.strategy] ?? DEFAULT_GROUP_SETTINGS.strategy,
+    strategy,
+    tagPrefix: strategy === 'by-tag' ? CORRELATION_ID : ownPrefix,
     consumersMax,
     inFlightMax: before?.consumersMax === consumersMax ? before.inFlightMax : inFlightMax,
     acknowledgeMillis: timeout === before?.acknowledgeMillis ? timeout : Math.max(SHORTEST_TIMEOUT_MILLIS, timeout),
-    retriesMax: within('retriesMax', 'max_retry_count', settings.maxRetryCount),
-    checkpointEvents: within('checkpointEvents', 'max_checkpoint_count', settings.maxCheckpointCount),
-    checkpointMillis: within('checkpointMillis', 'checkpoint_after_ms', settings.checkpointAfterMillis),
-    bufferEvents: within('bufferEvents', 'history_buffer_size', settings.historyBufferSize),
+    retriesMax: within('retriesMax', settings.maxRetryCount),
+    checkpointEvents: within('checkpointEvents', settings.maxCheckpointCount),
+    checkpointMillis: within('checkpointMillis', settings.checkpointAfterMillis),
+    bufferEvents: within('bufferEvents', settings.historyBufferSize),
   };
 }
 
 /** Values below the range mean "as little as possible". */
-function within(name: keyof GroupNumbers, field: string, value: number): number {
+function within(name: keyof GroupNumbers, value: number): number {
   const { min, max } = GROUP_RANGES[name];
-  if (value >= 0 && value <= max) return Math.max(min, value);
-  throw invalidArgument(`options.settings.${field}`, `is ${countText(value)}`, `0 to ${countText(max)}`);
+  return Math.min(max, Math.max(min, value));
 }
 
 /** The annotation of a consumer group. `startFrom`: where it began, as clients read it. */
@@ -140,24 +174,19 @@ export function annotatedStart({ annotation = '' }: GroupDefinition): string | n
 }
 
 /** The settings that are in effect, whichever client has set them. Never throws. */
-export function settingsInEffect({ annotation = '', settings: own }: GroupDefinition): SubscriptionSettings {
-  const kept = parseObject(annotation) ?? {};
-  const hint = (name: keyof SubscriptionSettings, otherwise: number): number =>
-    typeof kept[name] === 'number' ? kept[name] : otherwise;
-  const names = Object.keys(STRATEGIES).filter((name) => STRATEGIES[name] === own.strategy);
+export function settingsInEffect(definition: GroupDefinition): SubscriptionSettings {
+  const { annotation = '', settings: own } = definition;
+  const name = STRATEGY_NAMES.find((one) => STRATEGIES[one] === own.strategy) ?? own.strategy;
   return {
-    resolveLinks: kept['resolveLinks'] === true,
+    ...tuningOf(definition),
+    resolveLinks: parseObject(annotation)?.['resolveLinks'] === true,
     extraStatistics: false,
     messageTimeoutMillis: own.acknowledgeMillis,
     maxRetryCount: own.retriesMax,
     checkpointAfterMillis: own.checkpointMillis,
-    minCheckpointCount: hint('minCheckpointCount', 1),
     maxCheckpointCount: own.checkpointEvents,
     maxSubscriberCount: own.consumersMax,
-    liveBufferSize: hint('liveBufferSize', own.bufferEvents),
-    // Clients send it back with an update, which needs a larger history buffer.
-    readBatchSize: Math.min(own.bufferEvents - 1, hint('readBatchSize', own.inFlightMax)),
     historyBufferSize: own.bufferEvents,
-    strategy: names.find((name) => name === kept['strategy']) ?? names[0] ?? own.strategy,
+    strategy: isByCorrelation(own) ? 'PinnedByCorrelation' : name,
   };
 }

@@ -5,9 +5,13 @@
  * tag is its hash.
  */
 import { hash } from 'node:crypto';
+import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
-import type { EventFacts } from '../../../domain/event.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
+import type { EventSummary } from '../../../storage/record/event-summaries.ts';
+import { readEvent } from '../../../storage/record/read-event.ts';
 
+const DECODER = new TextDecoder();
 const HASHED = /^\$#[\w-]{16}$/u;
 /** Erased events whose key is remembered. One that is forgotten may be delivered again. */
 const CLAIMS_MAX = 4_096;
@@ -15,11 +19,13 @@ const CLAIMS_MAX = 4_096;
 export class EventKeys {
   /** Null: events are ordered by their streams. */
   readonly #tagPrefix: string | null;
+  readonly #isByCorrelation: boolean;
   /** The keys of erased events, by place. */
   readonly #claims = new Map<number, string>();
 
-  constructor({ strategy, tagPrefix }: GroupSettings) {
-    this.#tagPrefix = strategy === 'by-tag' ? tagPrefix : null;
+  constructor(settings: GroupSettings) {
+    this.#tagPrefix = settings.strategy === 'by-tag' ? settings.tagPrefix : null;
+    this.#isByCorrelation = isByCorrelation(settings);
   }
 
   /** Estimated memory. */
@@ -27,10 +33,14 @@ export class EventKeys {
     return this.#claims.size * 100;
   }
 
-  /** The key of an event. */
-  of({ streamId, tags }: EventFacts): string {
+  /** The key of an event of the response `wire`. */
+  of({ streamId, tags, start, end }: EventSummary, wire: Uint8Array): string {
     const prefix = this.#tagPrefix;
-    return prefix === null ? streamId : this.current(tags.find((tag) => tag.startsWith(prefix)) ?? streamId);
+    if (prefix === null) return streamId;
+    const tag = tags.find((one) => one.startsWith(prefix));
+    if (tag !== undefined || !this.#isByCorrelation) return this.current(tag ?? streamId);
+    const id = parseObject(DECODER.decode(readEvent(wire, start, end).metadata))?.[prefix];
+    return this.current(typeof id === 'string' || typeof id === 'number' ? `${prefix}:${id}` : streamId);
   }
 
   /** The key for one that was stored, possibly by a release that did not hash tags. */

@@ -58,9 +58,12 @@ export class EventSource {
   readonly #settings: GroupSettings;
   /** Null: no stream is left out. */
   readonly #visibility: Visibility | null;
+  readonly #catchUpEvents: number | undefined;
   #filter: CompiledFilter | null = null;
 
-  constructor(pipeline: SourcePipeline, { source, settings, aclNames }: GroupDefinition) {
+  /** `batchEvents`: the most stored events in a step of {@link follow}. 0: any number. */
+  constructor(pipeline: SourcePipeline, { source, settings, aclNames }: GroupDefinition, batchEvents = 0) {
+    this.#catchUpEvents = batchEvents || undefined;
     this.#visibility = aclNames === undefined ? null : pipeline.acls.visibleTo(aclNames);
     this.#pipeline = pipeline;
     this.#source = source;
@@ -209,7 +212,10 @@ export class EventSource {
   #target(after: number | null): SubscriptionTarget {
     const start: SubscriptionStart = after === null ? { kind: 'beginning' } : { kind: 'after', value: after };
     const [source, visibility] = [this.#source, this.#visibility];
-    return source.kind === 'stream' || visibility === null ? { ...source, start } : { ...source, start, visibility };
+    const common = { start, catchUpEvents: this.#catchUpEvents };
+    return source.kind === 'stream' || visibility === null
+      ? { ...source, ...common }
+      : { ...source, ...common, visibility };
   }
 
   #events({ wire }: EventBatch, filter: CompiledFilter | null = null): ReadEvent[] {
@@ -222,7 +228,7 @@ export class EventSource {
       place: isStream ? event.revision : event.position,
       streamId: event.streamId,
       revision: event.revision,
-      key: this.keys.of(event),
+      key: this.keys.of(event, wire),
       isErased: event.erased,
       createdAt: event.createdAt,
       // A copy, because one small event would keep a whole group of appends in memory.

@@ -49,11 +49,15 @@ export class GroupFeed {
   #missing: number[] = [];
   #loading = false;
   #wake: (() => void) | null = null;
-  /** Whether new events arrive as they are appended. */
   #isLive = false;
 
   constructor(parts: FeedParts) {
     this.#parts = parts;
+  }
+
+  /** Whether new events arrive as they are appended. */
+  get isLive(): boolean {
+    return this.#isLive;
   }
 
   /** Whether the dispatcher has got all events of the source. */

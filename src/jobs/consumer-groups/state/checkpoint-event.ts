@@ -6,6 +6,7 @@
  * event says how events are ordered, and also has a checkpoint without postponed keys: it ends
  * before the first of them. A release that computes keys differently uses that one.
  */
+import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../domain/event.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
@@ -59,6 +60,7 @@ export function readCheckpoint(data: Uint8Array, ordering: Ordering): Checkpoint
 
 /** What decides the key of an event. */
 export function orderOf({ strategy, tagPrefix }: Ordering): string {
+  if (isByCorrelation({ strategy, tagPrefix })) return 'by-correlation';
   return strategy === 'by-tag' ? `by-tag-hash ${tagPrefix}` : strategy;
 }
 

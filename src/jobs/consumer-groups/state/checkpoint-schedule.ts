@@ -16,11 +16,14 @@ type Progress = Pick<Dispatcher, 'changes' | 'examined' | 'counts'>;
 
 export class CheckpointSchedule {
   readonly #settings: GroupSettings;
+  readonly #changesMin: number;
   #writtenAt: number;
   #changes = 0;
   #after: number;
 
-  constructor(settings: GroupSettings, { after }: Checkpoint, now: number) {
+  /** `changesMin`: time causes a checkpoint only after this many changes. */
+  constructor(settings: GroupSettings, { after }: Checkpoint, now: number, changesMin = 1) {
+    this.#changesMin = changesMin;
     this.#settings = settings;
     this.#writtenAt = now;
     this.#after = after ?? -1;
@@ -38,9 +41,9 @@ export class CheckpointSchedule {
     return progress.counts.open === 0 && (progress.examined ?? -1) - this.#after >= IDLE_POSITIONS;
   }
 
-  /** When to write at the latest. Infinity: there is nothing to write. */
+  /** When to write at the latest. Infinity: there is too little to write. */
   dueAt({ changes }: Progress): number {
-    return changes > this.#changes ? this.#writtenAt + this.#settings.checkpointMillis : Infinity;
+    return changes - this.#changes >= this.#changesMin ? this.#writtenAt + this.#settings.checkpointMillis : Infinity;
   }
 
   /** A checkpoint is durable. It contains the first `changes` of {@link Dispatcher.changes}. */

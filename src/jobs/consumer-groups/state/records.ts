@@ -25,7 +25,7 @@ export interface GroupDefinition {
   readonly id: string;
   /** The place after which it began; null: with the first event. Absent: not recorded. */
   readonly startsAfter?: number | null;
-  /** Text that its creator keeps with it. Consumer groups do not read it. */
+  /** Text that its creator keeps with it. Consumer groups read only their tuning from it. */
   readonly annotation?: string;
   /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
   readonly aclNames?: readonly string[];

@@ -8,7 +8,7 @@ import { limits } from '../../domain/limits.ts';
 import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { ServedCall } from '../calls/identified-call.ts';
 import type { CallContext } from '../calls/call-context.ts';
-import { ServerCall } from '../calls/server-call.ts';
+import { RequestStreamCall } from '../calls/request-stream-call.ts';
 import type { CallFactory } from '../calls/unary-call.ts';
 import type { Call } from '../calls/call.ts';
 
@@ -36,14 +36,11 @@ export function collecting(begin: () => Collector): CallFactory {
 
 const nothing = (): void => undefined;
 
-class CollectingCall extends ServerCall {
+class CollectingCall extends RequestStreamCall {
   override readonly expiresAt: number;
   readonly #collector: Collector;
   #bytes = 0;
   #count = 0;
-  /** Whether a request was taken, and the next one was not asked for. */
-  #wantsMore = false;
-  #reading = false;
   #hasEndOfRequests = false;
 
   constructor(base: Call, context: CallContext, method: string, collector: Collector) {
@@ -61,8 +58,7 @@ class CollectingCall extends ServerCall {
       if (this.#hasEndOfRequests) throw invalidArgument('request', 'must not follow the end marker');
       if (message.length === 0 && this.forwarded) this.#hasEndOfRequests = true;
       else this.#take(message);
-      this.#wantsMore = true;
-      this.#readOn();
+      this.readOn();
     } catch (error) {
       this.fail(error);
     }
@@ -98,17 +94,6 @@ class CollectingCall extends ServerCall {
     this.collectDecoded(DECODED_EVENT_BYTES * this.#collector.add(message));
     this.checkMemory();
     this.keep(message);
-  }
-
-  /** A loop, because the library delivers buffered messages synchronously. */
-  #readOn(): void {
-    if (this.#reading) return;
-    this.#reading = true;
-    while (this.#wantsMore && !this.ended) {
-      this.#wantsMore = false;
-      this.readMore();
-    }
-    this.#reading = false;
   }
 
   readonly #answer = (response: Uint8Array): void => {

@@ -5,16 +5,15 @@
  *
  * Invariant: the client holds at most as many events as it has asked for.
  */
-import { isStoreError, notServing } from '../../../domain/errors.ts';
+import { isStoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { Refusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
 import { CONSUMERS_QUEUE } from '../../../jobs/consumer-groups/group-runner.ts';
 import type { CallContext } from '../../calls/call-context.ts';
-import { admitConsumer } from '../../native/consumer-groups/admit-consumer.ts';
 import { checkDeliveries } from '../../native/consumer-groups/check-deliveries.ts';
-import { ServerCall } from '../../calls/server-call.ts';
+import { ConsumingCall } from '../../native/consumer-groups/consuming-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { ReadReq, ReadReq_Nack_Action as Action } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type {
@@ -55,23 +54,15 @@ interface Joined {
   readonly form: EventForm;
 }
 
-class ConsumerCall extends ServerCall {
+class ConsumerCall extends ConsumingCall {
   readonly #parts: StoreParts;
-  readonly #groups: ConsumerGroups;
   readonly #held = new HeldEvents();
   #joined: Joined | null = null;
-  #hasOptions = false;
-  #halfClosed = false;
-  /** A request was handled, and the next one may come. */
-  #wantsMore = false;
-  #reading = false;
   #sweeping = false;
 
   constructor(base: Call, context: CallContext, method: string, parts: StoreParts, groups: ConsumerGroups) {
-    super(base, context, method, context.clock.monotonicMillis());
+    super(base, context, method, groups);
     this.#parts = parts;
-    this.#groups = groups;
-    context.add(this);
   }
 
   onReceiveMessage(message: Uint8Array): void {
@@ -80,8 +71,8 @@ class ConsumerCall extends ServerCall {
     try {
       const { content } = decodeRequest(ReadReq, message);
       this.letGo(message.length);
-      if (content?.$case === 'options' && !this.#hasOptions) {
-        this.#hasOptions = true;
+      if (content?.$case === 'options' && !this.hasRequest) {
+        this.hasRequest = true;
         void this.#join(content.options);
         return;
       }
@@ -89,59 +80,28 @@ class ConsumerCall extends ServerCall {
       if (joined === null) throw invalidArgument('content', 'does not join a subscription', 'options, once and first');
       if (content?.$case === 'ack') this.#acknowledge(joined.consumer, content.ack.ids);
       else if (content?.$case === 'nack') this.#refuse(joined, content.nack);
-      this.#wantsMore = true;
-      this.#readOn();
+      this.readOn();
     } catch (error) {
       this.fail(error);
     }
   }
 
-  /** The client leaves the consumer group. */
-  onReceiveHalfClose(): void {
-    if (this.isCallerGone) return;
-    this.#halfClosed = true;
-    if (this.#joined !== null) this.#leave(this.#joined.consumer);
-    else if (!this.#hasOptions) this.failWithoutRequest();
-  }
-
-  drain(): void {
-    // The client has done nothing wrong, so its deliveries do not count as attempts.
-    this.#joined?.consumer.leave(true);
-    this.fail(notServing('the server is stopping'));
-  }
-
   /** Never rejects. */
   async #join(options: Options): Promise<void> {
     try {
-      const { signal } = this;
       const target = readTarget(options.streamOption, options.groupName);
-      const name = await groupName(this.#groups, target);
-      await admitConsumer(this, this.#groups, name, (error) => {
-        this.fail(error);
-      });
+      const name = await groupName(this.groups, target);
+      await this.authorize(name);
       const consumer = await this.#joinGroup(name, target);
       const { definition } = consumer;
-      if (signal.aborted) {
-        consumer.leave(true);
-        return;
-      }
-      const leave = (): void => {
-        consumer.leave(false);
-      };
-      signal.addEventListener('abort', leave, { once: true });
       const structured = options.uuidOption?.content?.$case === 'structured';
       const derived = definition.source.kind === 'all' && derivedFilter(target.stream) !== null ? target.stream : null;
       const { resolveLinks } = settingsInEffect(definition);
       const joined = { consumer, target, form: { structured, derived, resolveLinks } };
       this.#joined = joined;
-      void this.#deliver(joined);
-      if (this.#halfClosed) {
-        this.#leave(consumer);
-        return;
-      }
+      if (!this.attach(consumer, () => this.#deliver(joined))) return;
       consumer.request(Math.min(BUFFER_MAX, Math.max(1, options.bufferSize)));
-      this.#wantsMore = true;
-      this.#readOn();
+      this.readOn();
     } catch (error) {
       this.fail(error);
     }
@@ -149,7 +109,7 @@ class ConsumerCall extends ServerCall {
 
   async #joinGroup(name: string, target: GroupTarget): Promise<GroupConsumer> {
     try {
-      return await this.#groups.join(name, (this.header(CONNECTION_NAME) ?? '').slice(0, NAME_LENGTH_MAX));
+      return await this.groups.join(name, (this.header(CONNECTION_NAME) ?? '').slice(0, NAME_LENGTH_MAX));
     } catch (error) {
       const isFull = isStoreError(error) && error.is('OVERLOADED') && error.details.queue === CONSUMERS_QUEUE;
       throw isFull ? tooManySubscribers(target) : error;
@@ -209,11 +169,6 @@ class ConsumerCall extends ServerCall {
     if (deliveries.length > 0) consumer.request(deliveries.length);
   }
 
-  #leave(consumer: GroupConsumer): void {
-    consumer.leave(true);
-    this.succeed();
-  }
-
   /** The client need not settle events that it has held for too long, and gets others instead. */
   #sweepLater(consumer: GroupConsumer): void {
     if (this.#sweeping || this.#held.size === 0) return;
@@ -232,17 +187,6 @@ class ConsumerCall extends ServerCall {
     for (const delivery of expired)
       consumer.refuse(delivery, refusalOf(Action.Retry), 'the consumer did not settle it in time');
     if (expired.length > 0) consumer.request(expired.length);
-  }
-
-  /** A loop, because the library delivers buffered messages synchronously. */
-  #readOn(): void {
-    if (this.#reading) return;
-    this.#reading = true;
-    while (this.#wantsMore && !this.ended) {
-      this.#wantsMore = false;
-      this.readMore();
-    }
-    this.#reading = false;
   }
 }
 

@@ -1,0 +1,133 @@
+// The package as users install it into empty folders, on each Node that it supports.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { downloadNode } from '../../src/cli/download-node.ts';
+import { cleanEnvironment, startServerProcess } from '../support/processes/server-process.ts';
+import type { ServerProcess } from '../support/processes/server-process.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { cacheDirectory } from '../tooling/kubernetes/go-programs.ts';
+import { ROOT } from '../tooling/source-tree.ts';
+import { makeSources, run } from './sources.ts';
+import type { Environment } from './sources.ts';
+
+const VERSIONS = ['20.19.0', '22.22.0', process.versions.node] as const;
+const [OLDEST, MIDDLE, NEWEST] = VERSIONS;
+
+const APPLICATION = `
+import { GraveyarClient } from 'graveyar_db';
+const client = new GraveyarClient(process.argv[2]);
+const signal = new AbortController().signal;
+await client.append('carts-1', [{ type: 'added', data: { node: process.versions.node } }], { signal });
+for await (const event of client.readStream('carts-1')) console.log(event.json().node);
+await client.groups.create('mail', { stream: 'carts-1' });
+for await (const { event } of client.deliveries('mail')) {
+  console.log(event.type);
+  break;
+}
+client.close();
+`;
+
+const scratch = await temporaryDirectory();
+let sources: Awaited<ReturnType<typeof makeSources>>;
+let application: string;
+let command: string;
+let servers = 0;
+
+/** A user's shell with this Node: it has nothing of the npm script that runs the tests. */
+function shellWith(version: string): Environment {
+  const node = version === NEWEST ? process.execPath : downloadNode(version, cacheDirectory());
+  const path = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
+  const inherited = Object.entries(cleanEnvironment()).filter(([name]) => !name.startsWith('npm_'));
+  const own = { PATH: [dirname(node), ...path].join(delimiter), XDG_CACHE_HOME: join(scratch.path, 'cache') };
+  return { ...Object.fromEntries(inherited), ...own, npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
+}
+
+/** Installs into a new folder, and returns the path of the command. */
+async function install(name: string, source: string, place: 'local' | 'global', env: Environment): Promise<string> {
+  const folder = join(scratch.path, name);
+  mkdirSync(folder);
+  await run(folder, env, 'npm', 'install', source, '--prefix', folder, ...(place === 'global' ? ['--global'] : []));
+  return join(folder, place === 'global' ? 'bin' : 'node_modules/.bin', 'graveyar');
+}
+
+async function serve(main: string, env: Environment): Promise<ServerProcess> {
+  servers += 1;
+  const server = await startServerProcess({
+    main,
+    dataDirectory: join(scratch.path, `data-${servers}`),
+    // Drops this process's Node from the command line, so that the one on the PATH starts it.
+    wrapper: ['sh', '-c', 'exec "$@"'],
+    spawn: { env, cwd: scratch.path, detached: true },
+  });
+  onTestFinished(async () => void (await server.stop()));
+  return server;
+}
+
+async function appendAndRead(main: string, env: Environment, { address }: ServerProcess): Promise<void> {
+  const graveyar = (...args: string[]): Promise<string> => run(scratch.path, env, main, ...args, '--address', address);
+  await graveyar('append', 'orders-1', '--type', 'placed', '--data', '{"total":7}');
+  expect(await graveyar('read', 'orders-1')).toContain('{"total":7}');
+  await expect(graveyar('read', 'orders-2')).rejects.toMatchObject({ code: 10 });
+}
+
+beforeAll(async () => {
+  sources = await makeSources(scratch.path, shellWith(NEWEST));
+});
+afterAll(scratch.remove);
+
+describe('installed from the tarball', () => {
+  beforeAll(async () => {
+    command = await install('application', sources.tarball, 'local', shellWith(OLDEST));
+    application = join(scratch.path, 'application');
+    writeFileSync(join(application, 'main.mjs'), APPLICATION);
+  });
+
+  it.each(VERSIONS)('the command and the SDK work on Node %s', async (version) => {
+    const env = shellWith(version);
+    const server = await serve(command, env);
+    await appendAndRead(command, env, server);
+    expect(await run(application, env, 'node', 'main.mjs', server.address)).toBe(`${version}\nadded\n`);
+    // Like Ctrl-C, to the whole process group. A server that got it twice would exit with 130.
+    process.kill(-server.pid, 'SIGINT');
+    expect(await server.exited).toEqual({ code: 0, signal: null });
+  });
+
+  it('leaves no server behind when the command is killed on Node 20', async () => {
+    const server = await serve(command, shellWith(OLDEST));
+    server.kill('SIGKILL');
+    // It resolves when the last process has closed standard error.
+    expect((await server.exited).signal).toBe('SIGKILL');
+    await expect(fetch(`${server.metricsUrl}/readyz`)).rejects.toThrow();
+  });
+
+  it('names the Node that it needs if it cannot download it', async () => {
+    const empty = join(scratch.path, 'empty');
+    const env = { ...shellWith(OLDEST), XDG_CACHE_HOME: empty, npm_config_cache: empty, npm_config_offline: 'true' };
+    await expect(run(application, env, command, 'serve')).rejects.toThrow(
+      `graveyar: needs Node 24.12 or later, and this is Node ${OLDEST}`,
+    );
+    expect(existsSync(join(application, 'data'))).toBe(false);
+  });
+
+  it("leaves the application's scripts their Node, and has the types", () => {
+    expect(existsSync(join(application, 'node_modules/.bin/node'))).toBe(false);
+    const types = join(application, 'node_modules/graveyar_db/dist/src/client/index.d.ts');
+    expect(readFileSync(types, 'utf8')).toContain('GraveyarClient');
+  });
+});
+
+it.each([
+  ['local', MIDDLE],
+  ['global', OLDEST],
+] as const)('installed from a git URL (%s), the command works on Node %s', async (place, version) => {
+  const env = shellWith(version);
+  const main = await install(place, sources.git, place, env);
+  await appendAndRead(main, env, await serve(main, env));
+});
+
+it.each(['ci', 'install'])('npm %s in a checkout builds nothing', async (npmCommand) => {
+  // Without npm on the PATH, a build would fail.
+  const env = { PATH: '', npm_command: npmCommand };
+  expect(await run(scratch.path, env, process.execPath, join(ROOT, 'test/tooling/prepare-package.js'))).toBe('');
+});

@@ -44,9 +44,11 @@ export interface MemberParts extends Omit<DriverParts, 'failure' | 'votes' | 'qu
   readonly noteDamage: (finding: string) => Promise<void>;
   /**
    * Makes {@link MemberParts.release} discard the data. The next member then joins as `rejoining`
-   * says, or waits to be added.
+   * says, or waits to be added. `mayKeep`: the data may stay until that member has caught up.
    */
-  readonly discard: (rejoining: Rejoining | null) => void;
+  readonly discard: (rejoining: Rejoining | null, mayKeep: boolean) => void;
+  /** Whether the data of the member before is still on the disk. No erasure reaches it. */
+  readonly hasOldData: () => boolean;
   /** See `OpenReplicatedStoreOptions`. */
   readonly healsItself: boolean;
   readonly self: MemberInfo;
@@ -79,7 +81,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     quarantine: quarantine.reason?.kind ?? null,
     version: BUILD_VERSION,
     featureLevel,
-    erasedThrough: state.erasedThrough,
+    erasedThrough: parts.hasOldData() ? 0 : state.erasedThrough,
     erasures: { bytes: state.erasureBytes, limit: parts.settings.erasureBytesMax },
     reclaimRemaining: reclaimer.remaining,
     keyStep: copy.keyStep,
@@ -96,7 +98,8 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const bootstrap = new Bootstrap({ self, beginning, driver, state, newClusterKey, clock, logger, leadership, signal });
   const discarded = Promise.withResolvers<undefined>();
   const discard = (rejoining: Rejoining | null): void => {
-    parts.discard(rejoining);
+    // A learner is removed before its successor joins, so no erasure would wait for its data.
+    parts.discard(rejoining, !driver.configuration.confState.learners.includes(driver.id));
     discarded.resolve(undefined);
   };
   const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });

@@ -3,7 +3,8 @@
  * has caught up, or the disk needs the space. It must go then, because it has events that are
  * erased later.
  *
- * Invariant: no failure here keeps a member from being healed.
+ * Invariants: no failure here keeps a member from being healed. No erasure counts as done while a
+ * member of the cluster, or one that is about to take a member's place, has such data.
  */
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -29,6 +30,7 @@ export class OldData {
   /** Aborted when there is nothing left to watch. */
   readonly #over = new AbortController();
   #removing: Promise<void> = Promise.resolve();
+  #exists = false;
 
   private constructor(parts: OldDataParts) {
     this.#parts = parts;
@@ -38,13 +40,19 @@ export class OldData {
   /** Looks for old data, and deletes it whenever the disk is full. The caller must call `stop`. */
   static async open(parts: OldDataParts): Promise<OldData> {
     const old = new OldData(parts);
-    if (!(await nodeFileSystem.exists(old.#path))) old.#over.abort();
+    old.#exists = await nodeFileSystem.exists(old.#path);
+    if (!old.#exists) old.#over.abort();
     const look = (): void => {
       if (parts.disk.level !== 'ample') old.#remove('the disk needs the space');
     };
     parts.disk.onMeasured(look);
     look();
     return old;
+  }
+
+  /** Whether any of it may still be on the disk. */
+  get exists(): boolean {
+    return this.#exists;
   }
 
   /** Deletes the old data once the store has every acknowledged event. Never rejects. */
@@ -87,10 +95,12 @@ export class OldData {
     const path = this.#path;
     this.#removing = removeDiscarded(directory.path).then(
       () => {
+        this.#exists = false;
         logger.info('the old data is deleted', { path, reason });
       },
       (error: unknown) => {
-        logger.error('the old data was not deleted: delete the directory', { path, error });
+        const advice = 'no erasure completes until you delete the directory and restart this member';
+        logger.error(`the old data was not deleted: ${advice}`, { path, error });
       },
     );
   }

@@ -41,9 +41,11 @@ export interface MemberPlaces extends Omit<DataPlaces, 'segmentBytes'> {
   readonly release: () => Promise<void>;
   /**
    * Makes `release` discard all data; see DataDirectory.discard. The next member that is created
-   * there joins as `rejoining` says, or waits to be added.
+   * there joins as `rejoining` says, or waits to be added. `mayKeep`: see `OldData`.
    */
-  readonly discard: (rejoining: Rejoining | null) => void;
+  readonly discard: (rejoining: Rejoining | null, mayKeep: boolean) => void;
+  /** Whether the directory still has the data of the member before. Default: never. */
+  readonly hasOldData?: () => boolean;
   /** Returns a new, unique id. */
   readonly newClusterId: () => string;
   /** Returns a new key, as {@link newClusterKey} does. */
@@ -116,7 +118,7 @@ async function openStarted(
   const fields = { path, memberId, clusterId, generation };
   logger.info(directory.fresh ? 'data directory created' : 'data directory opened', fields);
   const rejoin = textFile(nodeFileSystem, path, REJOIN_FILE);
-  let discarded: { readonly rejoining: Rejoining | null } | null = null;
+  let discarded: { readonly rejoining: Rejoining | null; readonly mayKeep: boolean } | null = null;
   const places: MemberPlaces = {
     fileSystem: nodeFileSystem,
     path,
@@ -136,7 +138,7 @@ async function openStarted(
       try {
         await oldData.stop();
         if (discarded !== null) {
-          await oldData.keep();
+          if (discarded.mayKeep) await oldData.keep();
           await rejoin.write(encodeRejoining(discarded.rejoining));
           await directory.discard();
         }
@@ -144,9 +146,10 @@ async function openStarted(
         await directory.close();
       }
     },
-    discard: (rejoining) => {
-      discarded = { rejoining };
+    discard: (rejoining, mayKeep) => {
+      discarded = { rejoining, mayKeep };
     },
+    hasOldData: () => oldData.exists,
     newClusterId: randomUUID,
     newClusterKey,
   };
@@ -191,6 +194,7 @@ export async function openMemberAt(
       disk,
       healsItself: options.healsItself ?? false,
       discard: places.discard,
+      hasOldData: places.hasOldData ?? (() => false),
       log,
       state,
       configuration,

@@ -13,6 +13,8 @@ import { EntryType } from '../../raft/messages.ts';
 import { corruption } from '../../storage/corruption.ts';
 import { newId } from '../../storage/files/directory/create-directory.ts';
 import { DataDirectory } from '../../storage/files/directory/data-directory.ts';
+import { discardedPath } from '../../storage/files/directory/discarded-data.ts';
+import { IDENTITY_FILE } from '../../storage/files/directory/identity-file.ts';
 import type { Identity } from '../../storage/files/directory/identity.ts';
 import { newMember } from '../../storage/files/directory/identity.ts';
 import { EventState } from '../../storage/state/event-state.ts';
@@ -71,14 +73,15 @@ const APPLY_BYTES = 4 * 1024 * 1024;
  * not known to be committed, because they may have been acknowledged.
  *
  * Rejects with STORAGE_LOCKED when another process has the directory open, IDENTITY_CONFLICT when
- * it belongs to no cluster, STORAGE_CORRUPT when it is damaged, STORAGE_FORMAT_TOO_NEW or
- * STORAGE_IO.
+ * it belongs to no cluster or is being healed, STORAGE_CORRUPT when it is damaged,
+ * STORAGE_FORMAT_TOO_NEW or STORAGE_IO.
  */
 export async function forkDirectory(path: string, options: ForkOptions): Promise<Fork> {
   const directory = await DataDirectory.open({ path });
   try {
     const { identity } = directory;
     assertForkable(path, { damage: identity.damage, complete: true });
+    await refuseOldData(path);
     if (identity.clusterId === null) {
       const advice = 'use the data directory of a cluster member';
       throw new StoreError('IDENTITY_CONFLICT', `${path} belongs to no cluster: ${advice}`, { path, advice });
@@ -93,6 +96,15 @@ export async function forkDirectory(path: string, options: ForkOptions): Promise
   } finally {
     await directory.close();
   }
+}
+
+/** The first start of the fork would delete it, though it may have events that the fork lacks. */
+async function refuseOldData(path: string): Promise<void> {
+  const old = discardedPath(path);
+  if (!(await nodeFileSystem.exists(`${old}/${IDENTITY_FILE}`))) return;
+  const advice = `move ${old} elsewhere, and compare both directories with --inspect`;
+  const message = `${path} has not caught up since it was healed, so its old data may have more events: ${advice}`;
+  throw new StoreError('IDENTITY_CONFLICT', message, { path, advice });
 }
 
 /** Throws STORAGE_CORRUPT when a directory with this summary lacks events. */

@@ -1,6 +1,6 @@
 // A member that is healed keeps its old data until the new copy has caught up, where space allows.
 import { existsSync } from 'node:fs';
-import { truncate } from 'node:fs/promises';
+import { mkdir, rename, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { checkDirectory } from '../../../src/storage/check/check-directory.ts';
@@ -12,6 +12,7 @@ import { discardedPath, keepDiscarded } from '../../../src/storage/files/directo
 import { readIdentity } from '../../../src/storage/files/directory/identity-file.ts';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { forkDirectory } from '../../../src/transfer/fork/fork-directory.ts';
 import { FAST } from '../../support/cluster/memory-cluster.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
 import { FREE, SettableDisk } from '../../support/cluster/settable-disk.ts';
@@ -20,6 +21,7 @@ import { contents, Writer } from '../../support/store/group-writer.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const SMALL = { segmentBytes: 65_536, diskReserve: 0 };
+const { signal } = new AbortController();
 
 it('is kept while the others are down, and deleted when the new copy has caught up', { timeout: 120_000 }, async () => {
   const directory = await temporaryDirectory();
@@ -102,4 +104,57 @@ it.each([
   disk.setFree(FREE[level]);
   await old.stop();
   expect(existsSync(discardedPath(directory.path))).toBe(stays);
+});
+
+it('keeps erasures open for as long as it exists', async () => {
+  const { path } = await closedDirectory();
+  const obstacle = join(discardedPath(path), 'identity.json');
+  await mkdir(obstacle, { recursive: true });
+  const errors: string[] = [];
+  const logger = { ...silentLogger, error: (message: string) => errors.push(message) };
+  const stuck = await openReplicatedStore(path, { ...SMALL, logger });
+  onTestFinished(() => stuck.close());
+  await eventually('the deletion to fail', () => errors.length > 0);
+  expect(await stuck.admin.erasure(0, signal)).toMatchObject({ done: false });
+  await stuck.close();
+
+  await rm(obstacle, { recursive: true });
+  const node = await openReplicatedStore(path, SMALL);
+  onTestFinished(() => node.close());
+  await eventually('the erasure', async () => (await node.admin.erasure(0, signal)).done);
+  expect(existsSync(discardedPath(path))).toBe(false);
+});
+
+it('is not kept by a learner, which leaves the cluster before its successor joins', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const network = new MemoryNetwork();
+  const open = async (name: string, kind: 'alone' | 'wait'): Promise<ReplicatedNode> => {
+    const options = { ...SMALL, name, peerAddress: name, transport: network.transport(name), beginning: { kind } };
+    const node = await openReplicatedStore(join(path, name), options);
+    onTestFinished(() => node.close());
+    return node;
+  };
+  const [leader, learner] = [await open('a', 'alone'), await open('b', 'wait')];
+  const { id } = await leader.admin.addLearner('b', signal);
+  await (await Writer.over(leader.store)).commit([1]);
+  await eventually('the learner has the event', () => learner.store.appliedEnd === 1);
+  await learner.close();
+  await truncate(join(path, 'b', 'state', 'CURRENT'));
+  const damaged = await open('b', 'wait');
+  await damaged.admin.discard(id);
+  await damaged.close();
+  expect([existsSync(join(path, 'b', 'identity.json')), existsSync(discardedPath(join(path, 'b')))]).toEqual([
+    false,
+    false,
+  ]);
+});
+
+it('prevents a fork in place, whose first start would delete it, and can be forked itself', async () => {
+  const { path, identity } = await closedDirectory();
+  await keepDiscarded(path, identity, FREE.ample);
+  const options = { name: 'node-1', owner: null };
+  await expect(forkDirectory(path, options)).rejects.toThrow(discardedPath(path));
+  await rename(discardedPath(path), join(path, 'moved'));
+  await expect(forkDirectory(join(path, 'moved'), options)).resolves.toMatchObject({ events: 1 });
 });

@@ -4,16 +4,20 @@
  *
  * - 1: events.
  * - 2: also stream metadata, deletion and erasure.
+ * - 3: also events in ordinary streams whose ids begin with `$`. Lower levels take them for system
+ *   events, so their subscriptions and consumer groups would skip them.
  */
 import type { Append } from './append.ts';
+import { isSystemStream, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 
 /** The level of members that do not report one. */
 export const FIRST_LEVEL = 1;
 
 /** The level of this version. */
-export const FEATURE_LEVEL = 2;
+export const FEATURE_LEVEL = 3;
 
 /** The level that a member needs to apply the append. */
 export function levelOf({ streams }: Append): number {
+  if (streams.some(({ streamId }) => streamId.startsWith(SYSTEM_PREFIX) && !isSystemStream(streamId))) return 3;
   return streams.some(({ change, erasure }) => change !== undefined || erasure !== undefined) ? 2 : FIRST_LEVEL;
 }

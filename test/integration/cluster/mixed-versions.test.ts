@@ -4,7 +4,7 @@ import type { Append } from '../../../src/domain/append.ts';
 import { FIRST_LEVEL } from '../../../src/domain/feature-level.ts';
 import { metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
-import { ANY, proposed } from '../../support/events.ts';
+import { ANY, append as appendTo, proposed } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 
 const SIGNAL = new AbortController().signal;
@@ -13,10 +13,10 @@ let cluster: MemoryCluster;
 
 afterEach(() => cluster.stop());
 
-/** Starts three members. Those in `old` are of the first version. */
-async function start(old: readonly string[]): Promise<void> {
+/** Starts three members. Those in `old` have the level of an earlier version. */
+async function start(old: readonly string[], level = FIRST_LEVEL): Promise<void> {
   cluster = new MemoryCluster();
-  for (const name of old) cluster.levels.set(name, FIRST_LEVEL);
+  for (const name of old) cluster.levels.set(name, level);
   await Promise.all(NAMES.map((name) => cluster.open(name, cluster.initial(NAMES))));
   await cluster.append(1);
 }
@@ -71,6 +71,19 @@ describe('a cluster with a member of an earlier version', () => {
     await update('c');
     await eventually('the leader to learn of the update', async () => (await outcome(erasure(12))) === 'done');
     expect(await outcome(deletion(13))).toBe('done');
+  });
+
+  it('takes no event that the member would hide, because its stream begins with $', async () => {
+    await start(['c'], 2);
+    expect(await outcome(appendTo('$cash', [10]))).toBe('MEMBER_OUTDATED');
+    for (const change of [appendTo('$time', [11]), appendTo('ca$h', [12]), deletion(13)]) {
+      expect(await outcome(change)).toBe('done');
+    }
+    await update('c');
+    await eventually(
+      'the leader to learn of the update',
+      async () => (await outcome(appendTo('$cash', [14]))) === 'done',
+    );
   });
 
   it('remembers the version of a member that is down, also after the leader has changed', async () => {

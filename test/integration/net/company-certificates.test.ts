@@ -27,8 +27,9 @@ function issue(name: string, issuer: string | null, ...extensions: readonly stri
 
 const AUTHORITY = ['basicConstraints=critical,CA:true', 'keyUsage=keyCertSign'];
 issue('root', null, ...AUTHORITY);
-for (const team of ['ours', 'theirs']) {
-  issue(team, 'root', ...AUTHORITY);
+const PURPOSES = { ours: null, theirs: null, servers: 'serverAuth', clients: 'clientAuth', mail: 'emailProtection' };
+for (const [team, purpose] of Object.entries(PURPOSES)) {
+  issue(team, 'root', ...AUTHORITY, ...(purpose === null ? [] : [`extendedKeyUsage=${purpose}`]));
   issue(`${team}-host`, team, 'subjectAltName=DNS:localhost,IP:127.0.0.1', 'extendedKeyUsage=serverAuth,clientAuth');
   run(`cat ${team}-host.crt ${team}.crt root.crt > ${team}-chain.crt`);
 }
@@ -54,6 +55,22 @@ describe('an intermediate authority without its root', () => {
     await Promise.all([
       expect(append(materialOf('theirs'), materialOf('ours'), wait)).rejects.toThrow(/certificate/),
       expect(append(materialOf('ours'), materialOf('theirs'), wait)).rejects.toThrow(/certificate/),
+    ]);
+  });
+
+  it('vouches only for the purposes that its issuer gave it', async () => {
+    const between = (server: string, client: string, wait = {}): Promise<unknown> =>
+      append(
+        { ...materialOf(server), ca: read(`${client}.crt`) },
+        { ...materialOf(client), ca: read(`${server}.crt`) },
+        wait,
+      );
+    await expect(between('servers', 'clients')).resolves.toBeDefined();
+    const wait = { connectMillis: 3000 };
+    await Promise.all([
+      expect(between('ours', 'servers', wait)).rejects.toThrow(/certificate/),
+      expect(between('clients', 'ours', wait)).rejects.toThrow(/certificate/),
+      expect(between('ours', 'mail', wait)).rejects.toThrow(/certificate/),
     ]);
   });
 

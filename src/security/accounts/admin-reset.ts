@@ -6,7 +6,7 @@
  * Invariant: a request does not wait for its member to lead. A follower discards it, so it cannot
  * undo a later change of the password.
  */
-import { readFile, rm, stat } from 'node:fs/promises';
+import { constants, lstat, open, rm } from 'node:fs/promises';
 import { isStoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -51,27 +51,46 @@ export async function followResets(directory: string, parts: ResetParts): Promis
 }
 
 async function take(file: string, { access, leader, clock, logger }: ResetParts): Promise<void> {
-  const found = await stat(file).catch(() => null);
-  if (found === null) return;
+  if ((await lstat(file).catch(() => null)) === null) return;
   const leads = leader();
   if (leads === 'none') return;
-  // Others may be able to create the directory: a server over a CQL database does not.
-  if (found.uid !== 0 && found.uid !== process.geteuid?.()) {
-    throw new Error('the file belongs neither to root nor to the user of the server');
-  }
   if (leads === 'other') {
     await rm(file);
     logger.warn('discarded the reset of the administrator, because this member does not lead; run it on the leader');
     return;
   }
-  const user = userIn(await readFile(file));
+  const user = userIn(await readOwn(file));
   // First, so that a file that cannot be removed does not set the password again and again.
   await rm(file);
   const late = (): Error => new Error(`no result within ${APPEND_MILLIS / 1000} s; run the command again`);
-  await withDeadline(clock, APPEND_MILLIS, access.stopped, late, (signal) => access.accounts.resetAdmin(user, signal));
   const call = { caller: null, address: '', forwarded: false, client: null };
-  access.audit.called({ ...call, method: 'users reset-admin', target: user.name, outcome: 'ok' });
+  let outcome = 'ok';
+  try {
+    await withDeadline(clock, APPEND_MILLIS, access.stopped, late, (signal) =>
+      access.accounts.resetAdmin(user, signal),
+    );
+  } catch (error) {
+    outcome = isStoreError(error) ? error.code : 'OUTCOME_UNKNOWN';
+    throw error;
+  } finally {
+    access.audit.called({ ...call, method: 'users reset-admin', target: user.name, outcome });
+  }
   logger.warn('reset the password of an administrator, as a file in the data directory asked', { user: user.name });
+}
+
+/**
+ * Others may be able to write to the directory: a server over a CQL database does not create it.
+ * So the owner is that of the bytes that are read, and not of what a link names at some moment.
+ */
+async function readOwn(file: string): Promise<Uint8Array> {
+  const handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    const { uid } = await handle.stat();
+    if (uid === 0 || uid === process.geteuid?.()) return await handle.readFile();
+    throw new Error('the file belongs neither to root nor to the user of the server');
+  } finally {
+    await handle.close();
+  }
 }
 
 function userIn(data: Uint8Array): User {

@@ -1,14 +1,17 @@
 // A reset of the administrator waits for a leader, and only the leader carries it out.
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { notServing } from '../../../src/domain/errors.ts';
 import { followResets, LOOK_MILLIS, RESET_FILE } from '../../../src/security/accounts/admin-reset.ts';
 import type { ResetParts } from '../../../src/security/accounts/admin-reset.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { runCli } from '../../support/run-cli.ts';
 import { fastHasher, startSecured } from '../../support/security/secured-service.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { ROOT } from '../../tooling/source-tree.ts';
 
 const ANN = { username: 'ann', password: 'password 1' };
 
@@ -34,4 +37,49 @@ it.each([
   });
   expect([lines, wasThere, existsSync(file)]).toEqual([[expect.stringContaining(line)], [true, true, true], false]);
   expect((await as().access.users()).at(-1)).toEqual({ name: 'ann', roles, hasPassword: elected === 'self' });
+});
+
+/** A directory with the request that the command leaves there for a server over a CQL database. */
+async function requested(): Promise<string> {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  writeFileSync(join(path, 'password'), ANN.password);
+  const flags = ['--cql', '--user', 'ann', '--password-file', join(path, 'password')];
+  expect(await runCli(ROOT, ['users', 'reset-admin', path, ...flags])).toMatchObject({ code: 0 });
+  return path;
+}
+
+/** The first warning of a leader that looks for requests in `path`. */
+function outcomeIn(path: string, access: ResetParts['access']): Promise<string> {
+  return new Promise((warn) => {
+    void followResets(path, {
+      access,
+      leader: () => 'self',
+      clock: new ManualClock(),
+      logger: { ...silentLogger, warn },
+    });
+  });
+}
+
+it('can be requested in a directory of another user, like /tmp in a pod', async () => {
+  const user = vi.spyOn(process, 'geteuid').mockReturnValue(54_321);
+  const path = await requested().finally(() => {
+    user.mockRestore();
+  });
+  expect(await outcomeIn(path, (await startSecured()).access)).toContain('reset the password');
+});
+
+it('follows no link, whose owner may be anybody', async () => {
+  const [{ access, as }, path] = [await startSecured(), await requested()];
+  renameSync(join(path, RESET_FILE), join(path, 'elsewhere'));
+  symlinkSync(join(path, 'elsewhere'), join(path, RESET_FILE));
+  expect(await outcomeIn(path, access)).toContain('cannot reset');
+  expect(await as().access.users()).toHaveLength(1);
+});
+
+it('is audited also if the append fails, because it may still take effect', async () => {
+  const { access, audit } = await startSecured();
+  vi.spyOn(access.accounts, 'resetAdmin').mockRejectedValue(notServing('the leader has changed'));
+  expect(await outcomeIn(await requested(), access)).toContain('cannot reset');
+  expect(audit).toMatchObject([{ method: 'users reset-admin', target: 'ann', outcome: 'NOT_SERVING' }]);
 });

@@ -72,7 +72,8 @@ export class SourceStore {
    * store may silently hide streams and their ACLs.
    */
   async checkAdministrator(): Promise<void> {
-    const stream = { streamIdentifier: writeStreamName('$settings'), revisionOption: END };
+    // A system stream in both kinds of store: here, `$settings` is none.
+    const stream = { streamIdentifier: writeStreamName('$graveyar-import'), revisionOption: END };
     try {
       await Array.fromAsync(this.#events(() => request({ $case: 'stream', stream }, 'newest')));
     } catch (cause) {

@@ -4,9 +4,12 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
+import type { ReadReq_Options, ReadResp } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
+import { ANY, proposed } from '../../support/events.ts';
 import { streamSettings } from '../../support/kurrent/node-groups.ts';
 import type { SdkGroups } from '../../support/kurrent/node-groups.ts';
 import { eventsOf, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { login, read, streamsClient } from '../../support/kurrent/raw-streams.ts';
 import { fixedTls } from '../../support/net/fixed-tls.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -56,4 +59,22 @@ it('users may do what their roles grant, over TLS', async () => {
   // Events of system streams are hidden from those who may not read them.
   const all = await eventsOf(reader.readAll());
   expect(all.map(({ streamId }) => streamId)).toEqual(['s']);
+});
+
+it('takes the events that an application once wrote to `$$s` for no metadata of `s`', async () => {
+  const service = await startSecured({ more: kurrentMethods });
+  const old = proposed(1, { type: '$metadata', data: Buffer.from('{"$maxCount":1}'), metadata: Buffer.from('mine') });
+  const streams = [{ streamId: '$$s', events: [old], expectedVersion: ANY }];
+  await service.pipeline.append({ streams, condition: null }, new AbortController().signal);
+  await service.as().append('s', [{ type: 't' }]);
+  const shown = async (streamOption: ReadReq_Options['streamOption']): Promise<string[]> => {
+    const answers = await read(streamsClient(service.address), { streamOption }, login(ADMIN));
+    return (answers as ReadResp['content'][]).map((one) =>
+      String(one?.$case === 'event' ? one.event.event?.customMetadata : one?.$case),
+    );
+  };
+  const start = { $case: 'start', start: {} } as const;
+  const stream = { streamIdentifier: { streamName: Buffer.from('$$s') }, revisionOption: start };
+  expect(await shown({ $case: 'stream', stream })).toEqual([]);
+  expect(await shown({ $case: 'all', all: { allOption: start } })).toContain('mine');
 });

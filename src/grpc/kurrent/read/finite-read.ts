@@ -6,6 +6,7 @@ import { isStoreError } from '../../../domain/errors.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
 import { readMetadataRules, subjectOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
+import { isSystemEvent } from '../../../domain/system-events.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
@@ -66,6 +67,8 @@ async function* metadataAnswers(
   const form = { ...request, resolveLinks: false };
   for await (const { wire } of unguarded.readStream(request.read, signal)) {
     for (const { event } of wireEvents(wire)) {
+      // An inherited event is no metadata, and the right to read metadata does not cover it.
+      if (!isSystemEvent(event)) continue;
       const shown = isLive ? withoutDeletion(event) : event;
       yield answer({ $case: 'event', event: await resolvedEvent(shown, form, unguarded, signal) });
     }

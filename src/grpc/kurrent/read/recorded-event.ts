@@ -8,6 +8,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
 import { readMetadataRules, subjectOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
+import { isSystemEvent } from '../../../domain/system-events.ts';
 import type { ReadResp_ReadEvent_RecordedEvent as EventMessage } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { asBuffer } from '../../../wire/request-reader.ts';
 import { wirePosition } from '../values/position.ts';
@@ -24,7 +25,7 @@ const NO_BYTES = Buffer.alloc(0);
 
 /** `structured`: whether the client wants ids as numbers. */
 export function eventMessage(event: RecordedEvent, structured: boolean): EventMessage {
-  const subject = subjectOf(event.streamId);
+  const subject = isSystemEvent(event) ? subjectOf(event.streamId) : null;
   const message = {
     id: writeUuid(event.id, structured),
     streamIdentifier: writeStreamName(event.streamId),

@@ -154,7 +154,8 @@ export class EventReads {
       );
       last = some.at(-1)?.streamId ?? last;
       const range = systemEnd === 0 ? SYSTEM_RANGE.exec(last ?? '') : null;
-      if (range !== null) last = range[0] + RANGE_END;
+      // Never backwards: an id may go on after the same characters.
+      if (range !== null && last?.startsWith(range[0] + RANGE_END) === false) last = range[0] + RANGE_END;
       if (some.length < count) break;
     }
     return found.slice(0, limit);

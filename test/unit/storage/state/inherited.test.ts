@@ -47,3 +47,10 @@ describe('inherited events', () => {
     expect(await listed(fresh)).toEqual(['$cash', 'z']);
   });
 });
+
+it('a listing passes system streams whose ids sort after all others', async () => {
+  const store = await MemoryStore.open();
+  const late = Array.from({ length: 2100 }, (_, n) => own(`$$\u{10ffff}\u{10ffff}${n}`));
+  await new StoreWriter(store).write(...late, old('z'));
+  expect(await listed(store)).toEqual(['z']);
+});

@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Clock } from '../src/lib/clock.ts';
+import { onAbort, whenAborted } from '../src/lib/flow/abort.ts';
 import { randomFraction } from '../src/lib/random.ts';
 import { createHttpServer } from '../src/telemetry/http-server.ts';
 import type { Logger } from '../src/telemetry/logger.ts';
@@ -67,9 +68,9 @@ export async function runOperator(settings: OperatorSettings, environment: Opera
   logger.info('the operator is running', { version, metricsPort: port, namespaces: settings.namespaces ?? 'all' });
   const watching = caches.run(ended.signal);
   try {
-    await untilStopped(stopping, caches.synced());
+    await Promise.race([whenAborted(stopping), caches.synced()]);
     if (!stopping.aborted) await lead(settings, environment, parts);
-    await untilStopped(AbortSignal.timeout(RELEASE_MILLIS), recorder.flushed());
+    await Promise.race([whenAborted(AbortSignal.timeout(RELEASE_MILLIS)), recorder.flushed()]);
   } finally {
     ended.abort(new Error('the operator has ended'));
     parts.pool.close();
@@ -160,13 +161,11 @@ async function lead(
   const work = new AbortController();
   const done = new AbortController();
   let cancel = (): void => undefined;
-  const stop = (): void => {
+  const forget = onAbort(stopping, () => {
     cancel = clock.setTimer(settings.gracePeriod, () => {
       work.abort(new Error('the grace period is over'));
     });
-  };
-  stopping.addEventListener('abort', stop, { once: true });
-  if (stopping.aborted) stop();
+  });
   const working = controller.run(reconciler, stopping, work.signal).finally(() => {
     done.abort(new Error('the work is done'));
   });
@@ -177,22 +176,8 @@ async function lead(
     throw error;
   } finally {
     cancel();
-    stopping.removeEventListener('abort', stop);
+    forget();
   }
   await election.release(AbortSignal.timeout(RELEASE_MILLIS));
   logger.info('the operator is no longer active');
-}
-
-/** Resolves when `work` does or the signal is aborted. */
-function untilStopped(signal: AbortSignal, work: Promise<unknown>): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const stop = (): void => {
-      resolve();
-    };
-    signal.addEventListener('abort', stop, { once: true });
-    if (signal.aborted) stop();
-    work.then(stop, reject).finally(() => {
-      signal.removeEventListener('abort', stop);
-    });
-  });
 }

@@ -6,6 +6,7 @@
  * timer, the earliest. The number of objects bounds the queue.
  */
 import type { Clock } from '../../src/lib/clock.ts';
+import { onAbort } from '../../src/lib/flow/abort.ts';
 import { backoffMillis } from '../../src/lib/flow/backoff.ts';
 import type { BackoffRange } from '../../src/lib/flow/backoff.ts';
 
@@ -94,15 +95,11 @@ export class WorkQueue {
    * ended. `work` must not reject; it calls {@link retry} itself.
    */
   async run(workers: number, work: (key: string) => Promise<void>, signal: AbortSignal): Promise<void> {
-    const stop = (): void => {
-      this.#close();
-    };
-    signal.addEventListener('abort', stop, { once: true });
-    if (signal.aborted) stop();
+    const forget = onAbort(signal, () => this.#close());
     try {
       await Promise.all(Array.from({ length: workers }, () => this.#work(work)));
     } finally {
-      signal.removeEventListener('abort', stop);
+      forget();
     }
   }
 

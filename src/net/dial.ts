@@ -9,6 +9,7 @@
 import { connect, isIPv6 } from 'node:net';
 import type { Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
+import { onAbort } from '../lib/flow/abort.ts';
 import { unlessAborted } from '../lib/flow/deadline.ts';
 import { withResolvers } from '../lib/with-resolvers.ts';
 import type { HostPort } from './host-port.ts';
@@ -86,10 +87,7 @@ class Race {
 
   async run(): Promise<Socket> {
     const { signal } = this.#options;
-    const abort = (): void => {
-      this.#settle.reject(signal?.reason as Error);
-    };
-    signal?.addEventListener('abort', abort, { once: true });
+    const forget = onAbort(signal, () => this.#settle.reject(signal?.reason as Error));
     this.#startNext();
     try {
       const winner = await this.#settle.promise;
@@ -97,7 +95,7 @@ class Race {
       this.#attempts.delete(winner);
       return winner;
     } finally {
-      signal?.removeEventListener('abort', abort);
+      forget();
       this.#cancelStagger();
       for (const [socket, cancel] of this.#attempts) {
         cancel();

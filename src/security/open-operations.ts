@@ -4,6 +4,7 @@
  */
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
+import { onAbort } from '../lib/flow/abort.ts';
 
 interface OpenOperation {
   /** Throws or rejects when the operation is no longer allowed. */
@@ -60,11 +61,7 @@ export class OpenOperations {
     begin: (signal: AbortSignal) => AsyncIterable<T>,
   ): AsyncGenerator<T, void, undefined> {
     const controller = new AbortController();
-    const abort = (): void => {
-      controller.abort(signal.reason);
-    };
-    if (signal.aborted) abort();
-    else signal.addEventListener('abort', abort, { once: true });
+    const forget = onAbort(signal, () => controller.abort(signal.reason));
     const end = (reason: unknown): void => {
       controller.abort(reason);
     };
@@ -76,7 +73,7 @@ export class OpenOperations {
       yield* begin(controller.signal);
     } finally {
       stop();
-      signal.removeEventListener('abort', abort);
+      forget();
     }
   }
 

@@ -12,6 +12,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { describeFailure } from '../exit/failure.ts';
+import { whenAborted } from '../lib/flow/abort.ts';
 
 /**
  * How long a stop may take on top of the grace period, for closing files, before the process is
@@ -93,7 +94,7 @@ export async function runUntilSignal(server: Stoppable, options: LifecycleOption
   });
   const removed = server.removed.then(() => 'removed from the cluster');
   const discarded = server.discarded.then(() => DISCARDED);
-  const signal = aborted(interrupted).then(() => String(interrupted.reason));
+  const signal = whenAborted(interrupted).then(() => String(interrupted.reason));
   const writable = server.writable === undefined ? [] : [server.writable.then(() => WRITABLE)];
   const reason = await Promise.race([signal, removed, discarded, damaged, ...writable]);
   const isOver = ![DISCARDED, DAMAGED, WRITABLE].includes(reason);
@@ -115,13 +116,6 @@ export async function runUntilSignal(server: Stoppable, options: LifecycleOption
   cancel();
   logger.info('stopped');
   return isOver || interrupted.aborted ? { kind: 'over' } : { kind: 'again', fatalDamage };
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }
 
 function force(logger: Logger, signal: 'SIGTERM' | 'SIGINT'): never {

@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import type { Delivery } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
 import { createEventPrinter } from '../events/event-printer.ts';
 import { addServerFlags, countArgument, durationArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -80,11 +81,7 @@ async function consume(group: string, flags: ConsumeFlags, terminal: Terminal): 
       },
       { concurrency, name, signal: enough.signal, onError, onInterruption },
     );
-    const stop = (): void => {
-      enough.abort();
-    };
-    terminal.interrupted.addEventListener('abort', stop, { once: true });
-    if (terminal.interrupted.aborted) stop();
+    onAbort(terminal.interrupted, () => enough.abort());
     await worker.finished;
   });
 }

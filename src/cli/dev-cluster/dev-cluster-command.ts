@@ -7,6 +7,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { whenAborted } from '../../lib/flow/abort.ts';
 import { unguarded } from '../guarded-output.ts';
 import { countArgument } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
@@ -101,11 +102,7 @@ async function devCluster(flags: DevClusterFlags, terminal: Terminal): Promise<v
     });
   };
   for (const plan of plans) start(plan);
-  const stopped = new Promise<void>((resolve) => {
-    if (interrupted.aborted) resolve();
-    else interrupted.addEventListener('abort', () => resolve(), { once: true });
-  });
-  await Promise.race([stopped, noneLeft.promise]);
+  await Promise.race([whenAborted(interrupted), noneLeft.promise]);
   if (!interrupted.aborted && failed.first !== null) throw failureOf(failed.first);
   // One after the other, so that each leader can transfer leadership to a member that still runs.
   for (const { name } of plans) await running.get(name)?.stop();

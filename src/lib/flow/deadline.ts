@@ -3,6 +3,7 @@
  */
 import type { Clock } from '../clock.ts';
 import { withResolvers } from '../with-resolvers.ts';
+import { onAbort } from './abort.ts';
 
 /**
  * Runs `work` with a signal that is aborted as soon as one of `signals` is, with the same reason.
@@ -16,16 +17,7 @@ export async function withAnySignal<T>(
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const controller = new AbortController();
-  const stops = signals.map((signal) => {
-    const abort = (): void => {
-      controller.abort(signal.reason);
-    };
-    if (signal.aborted) abort();
-    else signal.addEventListener('abort', abort, { once: true });
-    return () => {
-      signal.removeEventListener('abort', abort);
-    };
-  });
+  const stops = signals.map((signal) => onAbort(signal, () => controller.abort(signal.reason)));
   try {
     return await work(controller.signal);
   } finally {
@@ -85,13 +77,10 @@ export async function unlessAborted<T>(signal: AbortSignal | undefined, work: ()
   if (signal === undefined) return work();
   signal.throwIfAborted();
   const aborted = withResolvers<never>();
-  const abort = (): void => {
-    aborted.reject(signal.reason as Error);
-  };
-  signal.addEventListener('abort', abort, { once: true });
+  const forget = onAbort(signal, () => aborted.reject(signal.reason as Error));
   try {
     return await Promise.race([work(), aborted.promise]);
   } finally {
-    signal.removeEventListener('abort', abort);
+    forget();
   }
 }

@@ -6,6 +6,7 @@
  * and the memory are bounded.
  */
 import type { Clock } from '../../src/lib/clock.ts';
+import { dropOldest } from '../../src/lib/collections/drop-oldest.ts';
 import type { Logger } from '../../src/telemetry/logger.ts';
 import { isApiError } from './api-error.ts';
 import { namespacedKind } from './kind.ts';
@@ -170,7 +171,7 @@ export class EventRecorder {
     const refill = Math.floor((now - allowance.since) / REFILL_MILLIS);
     allowance.tokens = Math.min(BURST, allowance.tokens + refill);
     allowance.since += refill * REFILL_MILLIS;
-    forgetOldest(this.#allowances, REMEMBERED_MAX);
+    dropOldest(this.#allowances, REMEMBERED_MAX);
     if (allowance.tokens === 0) return false;
     allowance.tokens--;
     return true;
@@ -179,19 +180,12 @@ export class EventRecorder {
   #remember(key: string, recorded: Recorded): void {
     this.#recorded.delete(key);
     this.#recorded.set(key, recorded);
-    forgetOldest(this.#recorded, REMEMBERED_MAX);
+    dropOldest(this.#recorded, REMEMBERED_MAX);
   }
 
   /** Like client-go, the object's name and a timestamp, plus a counter for uniqueness. */
   #nameFor(about: KubernetesObject): string {
     const micros = this.#options.clock.nowMicros();
     return `${about.metadata?.name ?? 'object'}.${Math.floor(micros).toString(16)}${(this.#names++ % 4096).toString(16)}`;
-  }
-}
-
-function forgetOldest(map: Map<string, unknown>, most: number): void {
-  for (const key of map.keys()) {
-    if (map.size <= most) return;
-    map.delete(key);
   }
 }

@@ -3,14 +3,14 @@
  */
 
 /** Actions on streams. */
-export const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup'] as const;
+const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup'] as const;
 /**
  * Actions on consumer groups, and so on the streams whose events they deliver. `group-admin`
  * includes `group-consume`.
  */
-export const GROUP_ACTIONS = ['group-consume', 'group-admin'] as const;
+const GROUP_ACTIONS = ['group-consume', 'group-admin'] as const;
 /** Actions on the cluster and on users. */
-export const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users'] as const;
+const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users'] as const;
 /** The actions that roles can grant. */
 export const ACTIONS = [...STREAM_ACTIONS, ...GROUP_ACTIONS, ...CLUSTER_ACTIONS] as const;
 

@@ -1,7 +1,7 @@
 /**
  * An event that a consumer group has delivered, and the messages that deliver it.
  */
-import { RequestReader } from '../../wire/request-reader.ts';
+import { RequestReader, skip } from '../../wire/request-reader.ts';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkObject, checkWord, invalid } from '../arguments.ts';
@@ -88,8 +88,7 @@ export function decodeDeliveries(message: Uint8Array, settler: Settler): Deliver
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) deliveries.push(readDelivery(reader, reader.uint32() + reader.pos, settler));
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
-    else reader.skip(tag & 7, tag >>> 3);
+    else skip(reader, tag);
   }
   return deliveries;
 }
@@ -103,8 +102,7 @@ function readDelivery(reader: RequestReader, end: number, settler: Settler): Del
     if (tag === 10) event = readEvent(reader, reader.uint32() + reader.pos);
     else if (tag === 16) id = reader.safeInteger();
     else if (tag === 24) attempt = reader.uint32();
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
-    else reader.skip(tag & 7, tag >>> 3);
+    else skip(reader, tag);
   }
   return new Delivery(event ?? new RecordedEvent(), attempt, id, settler);
 }

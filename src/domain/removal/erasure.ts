@@ -48,12 +48,12 @@ export function decodeErasure(bytes: Uint8Array): Erasure | null {
   return { streamId, ranges: mergeRanges(valid), reason: typeof reason === 'string' ? reason : '' };
 }
 
-/** The same revisions as ascending, disjoint ranges that are not adjacent. */
-export function mergeRanges(ranges: readonly RevisionRange[]): readonly RevisionRange[] {
+/** Sorts ranges, and joins those that are at most `gapMax` apart. Default: adjacent ones. */
+export function mergeRanges(ranges: readonly RevisionRange[], gapMax = 1): readonly RevisionRange[] {
   const merged: [number, number][] = [];
   for (const [from, to] of ranges.toSorted((a, b) => a[0] - b[0])) {
     const last = merged.at(-1);
-    if (last !== undefined && from <= last[1] + 1) last[1] = Math.max(last[1], to);
+    if (last !== undefined && from <= last[1] + gapMax) last[1] = Math.max(last[1], to);
     else merged.push([from, to]);
   }
   return merged;

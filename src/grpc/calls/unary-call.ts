@@ -49,7 +49,7 @@ export function unary<Request, Response>(definition: UnaryMethod<Request, Respon
 const nothing = (): void => undefined;
 
 /** One call of a unary method. */
-export class UnaryCall<Request, Response> extends ServerCall {
+class UnaryCall<Request, Response> extends ServerCall {
   override readonly expiresAt: number;
   readonly #definition: UnaryMethod<Request, Response>;
 

@@ -8,10 +8,9 @@
  * gets none twice.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
-import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
-import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
 import type { Store } from '../../ports/store.ts';
+import { affectedBy } from '../../storage/record/stored-append.ts';
 import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { LiveConsumer, LiveRoute } from './live-consumer.ts';
@@ -203,13 +202,4 @@ export class LiveHub {
     this.#cancelTimer?.();
     this.#cancelTimer = null;
   }
-}
-
-/** The streams whose events an append to a system stream may remove or erase. */
-function affectedBy(append: StoredAppend): readonly string[] {
-  const subject = subjectOf(append.streamId);
-  if (subject !== null) return [subject];
-  if (append.streamId !== ERASURES_STREAM) return [];
-  const streamIds = Array.from({ length: append.count }, (_, i) => decodeErasure(append.event(i).data)?.streamId);
-  return streamIds.filter((streamId) => streamId !== undefined);
 }

@@ -8,6 +8,7 @@
  * neighbours when entries are sorted. Entries of forgotten events count for nothing.
  */
 import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
+import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { hashId, hashIdBytes } from '../state/event-id-index/event-id-hash.ts';
 import type { EventIdHash } from '../state/event-id-index/event-id-hash.ts';
 import { checkedBucket, ENTRY_BYTES } from '../state/event-id-index/id-bucket.ts';
@@ -167,13 +168,8 @@ export class EventIdCheck {
 
   /** Whether the event's id is forgotten. Its entry may still exist. */
   #isForgotten(position: number): boolean {
-    let [low, high] = [0, this.#forgotten.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#forgotten[middle]?.end ?? 0) <= position) low = middle + 1;
-      else high = middle;
-    }
-    return (this.#forgotten[low]?.first ?? Infinity) <= position;
+    const found = partitionPoint(this.#forgotten.length, (at) => (this.#forgotten[at]?.end ?? 0) <= position);
+    return (this.#forgotten[found]?.first ?? Infinity) <= position;
   }
 
   /** Checks two events with equal hashes: they must not have the same id in the same stream. */

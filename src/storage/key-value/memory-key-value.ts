@@ -6,6 +6,7 @@
 import { Buffer } from 'node:buffer';
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
+import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { keyText } from '../state/keys.ts';
 import type { KeyRange } from '../state/keys.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from './key-value.ts';
@@ -80,25 +81,13 @@ class SortedLeaves {
 
   /** The last leaf that begins at or before the key, or the first leaf. */
   #leafFor(key: string): number {
-    let [low, high] = [0, this.#leaves.length - 1];
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if ((this.#leaf(middle).keys[0] ?? '') <= key) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return partitionPoint(this.#leaves.length - 1, (at) => (this.#leaf(at + 1).keys[0] ?? '') <= key);
   }
 }
 
 /** The first index whose key is `key` or greater. */
 function lowerBound(keys: readonly string[], key: string): number {
-  let [low, high] = [0, keys.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] ?? '') < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(keys.length, (at) => (keys[at] ?? '') < key);
 }
 
 const NOTHING = new Uint8Array(0);

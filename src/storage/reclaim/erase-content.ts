@@ -2,6 +2,7 @@
  * Removes the content of erased events from the pages of the state. The engine's files and the log
  * still have it afterwards.
  */
+import { mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import type { ErasedRevisions } from '../state/erased-revisions.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
@@ -53,7 +54,7 @@ export async function eraseContent(
     found.clear();
     await rewrite(state, positions, pace, wait.signal);
     pages += positions.length;
-    ranges = joinNear([...ranges, ...positions.map((position) => [position, position + 1] as const)]);
+    ranges = mergeRanges([...ranges, ...positions.map((position) => [position, position + 1] as const)], GAP_MAX);
   };
   for (const streamId of erased.streamIds) {
     for await (const places of placesOf(state, wait, streamId, erased.ranges(streamId))) {
@@ -144,14 +145,3 @@ async function* placesOf(
 
 /** How far apart joined ranges may be. */
 const GAP_MAX = 10_000;
-
-/** Sorts ranges, and joins those that are near each other. */
-function joinNear(ranges: readonly PositionRange[]): readonly PositionRange[] {
-  const joined: [number, number][] = [];
-  for (const [from, to] of ranges.toSorted((a, b) => a[0] - b[0])) {
-    const last = joined.at(-1);
-    if (last !== undefined && from - last[1] <= GAP_MAX) last[1] = Math.max(last[1], to);
-    else joined.push([from, to]);
-  }
-  return joined;
-}

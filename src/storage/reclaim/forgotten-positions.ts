@@ -4,6 +4,7 @@
  * ({@link ForgottenPositions.isFull}), its owner must use and clear it. So runs of the event id
  * index with more than about 500 million events shrink only where long ranges are forgotten.
  */
+import { partitionPoint } from '../../lib/collections/partition-point.ts';
 
 /** Positions in a piece. Pieces whose events are all forgotten take no bits. */
 const PIECE = 65_536;
@@ -75,12 +76,7 @@ export class ForgottenPositions {
   }
 
   #isWhole(piece: number): boolean {
-    let [low, high] = [0, this.#whole.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#whole[middle]?.[1] ?? 0) <= piece) low = middle + 1;
-      else high = middle;
-    }
-    return (this.#whole[low]?.[0] ?? Infinity) <= piece;
+    const found = partitionPoint(this.#whole.length, (at) => (this.#whole[at]?.[1] ?? 0) <= piece);
+    return (this.#whole[found]?.[0] ?? Infinity) <= piece;
   }
 }

@@ -4,6 +4,8 @@
  * "Append record".
  */
 import type { EventFacts, EventId, RecordedEvent } from '../../domain/event.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 
 /**
  * Read-only and shared: its bytes must not change. Events are addressed by their ordinal in the
@@ -45,4 +47,13 @@ export interface StoredAppend {
   repeatsFacts(ordinal: number): boolean;
   /** The complete decoded event. Data and metadata are views. */
   event(ordinal: number): RecordedEvent;
+}
+
+/** The streams whose events an append to a system stream may remove or erase. */
+export function affectedBy(append: StoredAppend): readonly string[] {
+  const subject = subjectOf(append.streamId);
+  if (subject !== null) return [subject];
+  if (append.streamId !== ERASURES_STREAM) return [];
+  const streamIds = Array.from({ length: append.count }, (_, i) => decodeErasure(append.event(i).data)?.streamId);
+  return streamIds.filter((streamId) => streamId !== undefined);
 }

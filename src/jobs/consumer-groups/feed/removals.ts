@@ -3,10 +3,8 @@
  * they drop the contents that they hold in memory. No event announces what a maximum age or count
  * removes, so that is looked up before each delivery.
  */
-import { decodeErasure, ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
-import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import type { Store } from '../../../ports/store.ts';
-import type { StoredAppend } from '../../../storage/record/stored-append.ts';
+import { affectedBy } from '../../../storage/record/stored-append.ts';
 import type { Dispatched } from '../dispatch/delivery.ts';
 import { messageEvent } from './wire-events.ts';
 
@@ -24,7 +22,7 @@ export class Removals {
   constructor(store: Pick<Store, 'onApplied' | 'expiries'>) {
     this.#store = store;
     this.close = store.onApplied((appends) => {
-      const streamIds = appends.flatMap((append) => (append.isSystem ? changedBy(append) : []));
+      const streamIds = appends.flatMap((append) => (append.isSystem ? affectedBy(append) : []));
       if (streamIds.length === 0) return;
       this.version += 1;
       for (const listener of this.#listeners) listener(streamIds);
@@ -55,11 +53,4 @@ export class Removals {
       this.#listeners.delete(listener);
     };
   }
-}
-
-function changedBy(append: StoredAppend): readonly string[] {
-  const subject = subjectOf(append.streamId);
-  if (subject !== null) return [subject];
-  if (append.streamId !== ERASURES_STREAM) return [];
-  return Array.from({ length: append.count }, (_, at) => decodeErasure(append.event(at).data)?.streamId ?? []).flat();
 }

@@ -2,6 +2,7 @@
  * Reads values of rows. The database may hold anything, so types and ranges are checked.
  */
 import { corruption } from '../../corruption.ts';
+import { asBuffer } from '../../record/utf8.ts';
 import type { Row } from './cql-connection.ts';
 
 /** A bigint column as a safe integer. Throws STORAGE_CORRUPT. */
@@ -18,7 +19,7 @@ export function textIn(row: Row, column: string): string {
   if (typeof value === 'string') return value;
   // The driver's UUIDs have their bytes in `buffer`.
   if (typeof value === 'object' && value !== null && 'buffer' in value && value.buffer instanceof Uint8Array) {
-    return blob(value.buffer)
+    return asBuffer(value.buffer)
       .toString('hex')
       .replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
   }
@@ -30,9 +31,4 @@ export function bytesIn(row: Row, column: string): Uint8Array | null {
   const value = row[column] ?? null;
   if (value === null || value instanceof Uint8Array) return value;
   throw corruption(`column ${column} of the database`, 'it has no bytes');
-}
-
-/** A blob as a parameter: the driver takes only Buffers. */
-export function blob(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

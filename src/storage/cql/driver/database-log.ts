@@ -1,10 +1,11 @@
 /**
  * The log's table in a CQL database.
  */
+import { asBuffer } from '../../record/utf8.ts';
 import type { LogCondition, LogRow, LogTable, LogTail, RowRange, TailChange } from '../log/log-table.ts';
 import { IN_VALUES_MAX } from './cql-connection.ts';
 import type { CqlConnection, Row, Statement } from './cql-connection.ts';
-import { blob, bytesIn, numberIn, textIn } from './columns.ts';
+import { bytesIn, numberIn, textIn } from './columns.ts';
 
 const TAIL = 'SELECT epoch, start, next, mark FROM log WHERE store = ? AND bucket = ? LIMIT 1';
 const ADD = 'INSERT INTO log (store, bucket, pos, grp, size, data) VALUES (?, ?, ?, ?, ?, ?)';
@@ -33,7 +34,7 @@ export function databaseLog(session: CqlConnection, store: string): LogTable {
 
     async swap(bucket, condition, change, rows) {
       const add = rows.map(({ position, group, size, data }): Statement => {
-        const params = [store, BigInt(bucket), BigInt(position), group, size, data === null ? null : blob(data)];
+        const params = [store, BigInt(bucket), BigInt(position), group, size, data === null ? null : asBuffer(data)];
         return { query: ADD, params };
       });
       const { applied, row } = await session.swap([advance(store, bucket, condition, change), ...add]);
@@ -62,7 +63,7 @@ export function databaseLog(session: CqlConnection, store: string): LogTable {
 
     async addChunk({ position, group, number, data }) {
       // Not applied: it was stored before.
-      await session.swap([{ query: CHUNK, params: [store, BigInt(position), group, number, blob(data)] }]);
+      await session.swap([{ query: CHUNK, params: [store, BigInt(position), group, number, asBuffer(data)] }]);
     },
 
     chunks(position, group, count) {
@@ -89,7 +90,7 @@ function advance(store: string, bucket: number, condition: LogCondition, change:
   }
   if (mark !== undefined) {
     sets.push('mark = ?');
-    params.push(mark === null ? null : blob(mark));
+    params.push(mark === null ? null : asBuffer(mark));
   }
   params.push(store, BigInt(bucket));
   if (condition !== null) params.push(BigInt(condition.epoch), BigInt(condition.next));

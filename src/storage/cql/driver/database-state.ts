@@ -1,10 +1,11 @@
 /**
  * The table of the state in a CQL database.
  */
+import { asBuffer } from '../../record/utf8.ts';
 import type { FoundRow, RowChange, RowPlace, StateTable } from '../state-table.ts';
 import { IN_VALUES_MAX } from './cql-connection.ts';
 import type { CqlConnection, Statement } from './cql-connection.ts';
-import { blob, bytesIn } from './columns.ts';
+import { bytesIn } from './columns.ts';
 
 const PUT = 'INSERT INTO state (store, part, row, value) VALUES (?, ?, ?, ?) USING TIMESTAMP ?';
 const DELETE = 'DELETE FROM state USING TIMESTAMP ? WHERE store = ? AND part = ? AND row = ?';
@@ -16,9 +17,9 @@ const EMPTY = new Uint8Array(0);
 /** The state of the store with this name. */
 export function databaseState(session: CqlConnection, store: string): StateTable {
   const statementOf = ({ part, row, value }: RowChange, stamp: number): Statement => {
-    const place = [store, blob(part), blob(row)];
+    const place = [store, asBuffer(part), asBuffer(row)];
     if (value === null) return { query: DELETE, params: [BigInt(stamp), ...place] };
-    return { query: PUT, params: [...place, blob(value), BigInt(stamp)] };
+    return { query: PUT, params: [...place, asBuffer(value), BigInt(stamp)] };
   };
   return {
     async get(places) {
@@ -26,7 +27,7 @@ export function databaseState(session: CqlConnection, store: string): StateTable
       const query = 'SELECT row, value FROM state WHERE store = ? AND part = ? AND row IN ?';
       await Promise.all(
         [...Map.groupBy(places, ({ part }) => textOf(part))].map(async ([key, some]) => {
-          const rows = [...new Map(some.map(({ row }) => [textOf(row), blob(row)])).values()];
+          const rows = [...new Map(some.map(({ row }) => [textOf(row), asBuffer(row)])).values()];
           for (let at = 0; at < rows.length; at += IN_VALUES_MAX) {
             const params = [store, Buffer.from(key, 'latin1'), rows.slice(at, at + IN_VALUES_MAX)];
             for (const one of await session.read(query, params)) {
@@ -42,7 +43,7 @@ export function databaseState(session: CqlConnection, store: string): StateTable
       const query = `SELECT row${keysOnly ? '' : ', value'} FROM state WHERE store = ? AND part = ? AND row >= ?${
         lt === null ? '' : ' AND row < ?'
       }${reverse ? ' ORDER BY row DESC' : ''} LIMIT ?`;
-      const params = [store, blob(part), blob(gte), ...(lt === null ? [] : [blob(lt)]), limit];
+      const params = [store, asBuffer(part), asBuffer(gte), ...(lt === null ? [] : [asBuffer(lt)]), limit];
       const rows = await session.read(query, params, limit);
       return rows.map((row): FoundRow => {
         return { row: bytesIn(row, 'row') ?? EMPTY, value: keysOnly ? EMPTY : (bytesIn(row, 'value') ?? EMPTY) };
@@ -78,7 +79,7 @@ function* batchesOf(changes: readonly RowChange[]): Generator<readonly RowChange
 }
 
 function textOf(bytes: Uint8Array): string {
-  return blob(bytes).toString('latin1');
+  return asBuffer(bytes).toString('latin1');
 }
 
 function textOfPlace({ part, row }: RowPlace): string {

@@ -4,6 +4,7 @@
  *
  * Invariant: it has every row from its first one up to its end.
  */
+import { partitionPoint } from '../../../lib/collections/partition-point.ts';
 import type { LogRow, RowRange } from './log-table.ts';
 
 /** Memory of a row besides its page. */
@@ -52,12 +53,6 @@ export class RecentRows {
 
   /** The number of rows before the position. */
   #indexOf(position: number): number {
-    let [low, high] = [0, this.#rows.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#rows[middle]?.position ?? 0) < position) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#rows.length, (at) => (this.#rows[at]?.position ?? 0) < position);
   }
 }

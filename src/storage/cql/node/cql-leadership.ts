@@ -2,7 +2,6 @@
  * Begins and ends the terms in which this node leads a store in a CQL database. It takes over when
  * no other node leads, and steps down when another one does or the database stops answering.
  */
-import { isStoreError } from '../../../domain/errors.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { newestTail } from '../log/buckets.ts';
 import { withDatabaseAdvice } from '../database-damage.ts';
@@ -10,6 +9,7 @@ import { giveUpAfter } from '../until-answered.ts';
 import type { Ask } from '../until-answered.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
+import { isDamage } from '../../corruption.ts';
 import type { Election } from './election.ts';
 import { LeaderTerm } from './leader-term.ts';
 import type { TermParts } from './leader-term.ts';
@@ -94,7 +94,7 @@ export class CqlLeadership {
     } catch (cause) {
       const error = withDatabaseAdvice(cause);
       // A later leader deletes rows that this one looks for. That is not corruption.
-      if (isCorruption(error) && epoch !== null && (await this.holds(epoch))) failed(error);
+      if (isDamage(error) && epoch !== null && (await this.holds(epoch))) failed(error);
       if (!closing.aborted) logger.warn('leader takeover failed', { error });
     } finally {
       this.#takingOver = null;
@@ -124,9 +124,4 @@ export class CqlLeadership {
       if (!closing.aborted) void this.look().catch(() => undefined);
     });
   }
-}
-
-/** Whether the error says that data is missing or damaged. */
-export function isCorruption(error: unknown): boolean {
-  return isStoreError(error) && error.is('STORAGE_CORRUPT');
 }

@@ -21,7 +21,8 @@ import { StateReads } from '../../state/state-reads.ts';
 import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from '../../../ports/store.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { LeaderHint } from '../../../ports/cluster-admin.ts';
-import { CqlLeadership, isCorruption } from './cql-leadership.ts';
+import { isDamage } from '../../corruption.ts';
+import { CqlLeadership } from './cql-leadership.ts';
 import type { Election } from './election.ts';
 import { LeaderTerm } from './leader-term.ts';
 import type { TermParts } from './leader-term.ts';
@@ -159,7 +160,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
       return await term.state.loadForDecision(need);
     } catch (error) {
       // A later leader deletes rows that this one looks for. That is not corruption.
-      const isDeposed = term.isOver || (isCorruption(error) && !(await this.#leadership.holds(term.epoch)));
+      const isDeposed = term.isOver || (isDamage(error) && !(await this.#leadership.holds(term.epoch)));
       throw isDeposed ? notLeader(this.#parts.election.hint) : withDatabaseAdvice(error);
     }
   }

@@ -1,0 +1,14 @@
+/**
+ * Binary search in anything that is sorted and has indexes.
+ */
+
+/** How many indexes below `length` are `isBefore`. These must come before all others. */
+export function partitionPoint(length: number, isBefore: (index: number) => boolean): number {
+  let [low, high] = [0, length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -52,4 +52,5 @@ export async function removeDiscarded(path: string): Promise<void> {
   await rm(to, { recursive: true, force: true }).catch((error: unknown) => {
     throw fileSystemError('remove', to, error);
   });
+  await files.syncDirectory(path);
 }

@@ -46,7 +46,7 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
     throw new CommandFailure(message, EXIT.usage, { cause });
   });
   const isRoot = process.geteuid?.() === 0;
-  // With CQL the directory may be anybody's, like /tmp in a pod. The server checks the file's owner.
+  // With CQL the directory may be anybody's, like /tmp in a pod. The server checks the owner.
   if (!isRoot && !cql && process.geteuid?.() !== owner.uid) {
     throw new CommandFailure(
       `${directory} belongs to user ${owner.uid}: run this as that user, or as root`,

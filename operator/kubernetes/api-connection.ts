@@ -16,6 +16,7 @@ import { createConfiguration, KubeConfig, RequestContext } from '@kubernetes/cli
 import type { DispatcherOptions, ResponseContext } from '@kubernetes/client-node';
 import type { Clock } from '../../src/lib/clock.ts';
 import { withDeadline } from '../../src/lib/flow/deadline.ts';
+import { describeDuration } from '../../src/lib/text/quantities.ts';
 import { ApiError, errorFromAnswer } from './api-error.ts';
 import { readLines } from './line-reader.ts';
 
@@ -96,7 +97,8 @@ export class ApiConnection {
   /** The JSON response. Rejects with {@link ApiError} or the signal's reason. */
   request(request: ApiRequest, { signal, deadlineMillis }: RequestLimits): Promise<unknown> {
     const what = describe(request);
-    const expired = (): Error => new ApiError('DEADLINE', `${what}: no response within ${deadlineMillis} ms`);
+    const expired = (): Error =>
+      new ApiError('DEADLINE', `${what}: no response within ${describeDuration(deadlineMillis)}`);
     // Otherwise a fast response could win against an expired timer.
     if (deadlineMillis <= 0) return Promise.reject(expired());
     return withDeadline(this.#clock, deadlineMillis, signal, expired, async (ended) => {
@@ -123,7 +125,7 @@ export class ApiConnection {
     signal.throwIfAborted();
     signal.addEventListener('abort', abort, { once: true });
     const silent = (): void => {
-      ended.abort(new ApiError('DEADLINE', `${what}: no data for ${inactivityMillis} ms`));
+      ended.abort(new ApiError('DEADLINE', `${what}: no data for ${describeDuration(inactivityMillis)}`));
     };
     let cancel = this.#clock.setTimer(inactivityMillis, silent);
     try {

@@ -10,6 +10,7 @@ import { grouped } from './table.ts';
 import { write, writeJson } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 import type { CheckReport } from '../storage/check/check-directory.ts';
+import { counted } from '../lib/text/quantities.ts';
 
 const HELP = `
 Reads the whole directory and verifies the checksum and format of every record, that positions and revisions have no gaps,
@@ -48,25 +49,21 @@ async function check(path: string, json: boolean, terminal: Terminal): Promise<v
   }
   if (json) await writeJson(terminal.stdout, report);
   else await write(terminal.stdout, describe(report));
-  if (!report.clean) throw new CommandFailure(`${path} has ${problems(report.problemCount)}`, EXIT.failed);
+  if (!report.clean) throw new CommandFailure(`${path} has ${counted(report.problemCount, 'problem')}`, EXIT.failed);
 }
 
 function describe(report: CheckReport): string {
   const { logFirstIndex, logLastIndex, logUnapplied } = report;
   const entries = logLastIndex < logFirstIndex ? 'no entries' : `entries ${logFirstIndex} to ${logLastIndex}`;
   const lines = [
-    `state  ${grouped(report.events)} events${removedText(report.removedEvents)} in ${grouped(report.streams)} streams, ${grouped(report.records)} records, applied up to entry ${report.appliedIndex}`,
-    `log    ${entries} in ${report.logSegments} files${logUnapplied > 0 ? `, ${grouped(logUnapplied)} of them to be applied at the next start` : ''}`,
+    `state  ${counted(report.events, 'event')}${removedText(report.removedEvents)} in ${counted(report.streams, 'stream')}, ${counted(report.records, 'record')}, applied up to entry ${report.appliedIndex}`,
+    `log    ${entries} in ${counted(report.logSegments, 'file')}${logUnapplied > 0 ? `, ${grouped(logUnapplied)} of them to be applied at the next start` : ''}`,
     ...report.problems.map(({ where, kind, message }) => `${where.padEnd(5)}  ${kind}: ${message}`),
   ];
   const hidden = report.problemCount - report.problems.length;
   if (hidden > 0) lines.push(`and ${grouped(hidden)} more`);
   lines.push(report.clean ? `${report.directory} is sound` : `${report.directory} is NOT sound`);
   return `${lines.join('\n')}\n`;
-}
-
-function problems(count: number): string {
-  return count === 1 ? '1 problem' : `${grouped(count)} problems`;
 }
 
 function removedText(events: number): string {

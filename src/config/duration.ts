@@ -15,7 +15,6 @@ const UNITS: Units = [
   { factor: 1000, symbol: 's', typed: /^(s|secs?|seconds?)$/ },
   { factor: 1, symbol: 'ms', typed: /^(ms|msecs?|millis|milliseconds?)$/ },
 ];
-const WORDS: Readonly<Record<string, string>> = { d: 'day', h: 'hour', m: 'minute', s: 'second' };
 
 /**
  * Parses a duration into milliseconds, a safe integer from 0. Its parts go from large units to
@@ -39,10 +38,4 @@ export function parseDuration(text: string): number | null {
 /** Formats milliseconds for a flag or a file: `30d`. {@link parseDuration} reads it back. */
 export function formatDuration(millis: number): string {
   return inLargestUnit(millis, UNITS).join('');
-}
-
-/** Formats milliseconds for a sentence: `30 days`. {@link parseDuration} reads it back. */
-export function describeDuration(millis: number): string {
-  const [count, symbol] = inLargestUnit(millis, UNITS);
-  return `${count} ${WORDS[symbol] ?? 'millisecond'}${count === 1 ? '' : 's'}`;
 }

@@ -11,6 +11,7 @@ import { limits } from '../domain/limits.ts';
 import type { Clock } from '../lib/clock.ts';
 import { dropOldest } from '../lib/collections/drop-oldest.ts';
 import { TokenBucket } from '../lib/flow/token-bucket.ts';
+import { describeDuration } from '../lib/text/quantities.ts';
 
 /** The limits of each user. Null: no limit. */
 export interface UserLimitSettings {
@@ -131,7 +132,7 @@ export class UserLimits {
 
   #refuse(user: string, name: UserLimit, limit: number, retryAfterMillis?: number): StoreError<'OVERLOADED'> {
     this.#refused(name);
-    const when = retryAfterMillis === undefined ? 'later' : `in ${retryAfterMillis} ms`;
+    const when = retryAfterMillis === undefined ? 'later' : `in ${describeDuration(retryAfterMillis)}`;
     const queue = `${TEXTS[name]} of user "${user}"`;
     return new StoreError('OVERLOADED', `the limit is ${limit} ${queue}; nothing was done, try again ${when}`, {
       queue,

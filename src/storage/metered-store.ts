@@ -11,6 +11,7 @@ import type { Query } from '../domain/query/query.ts';
 import { ByteBudget } from '../lib/flow/byte-budget.ts';
 import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
+import { describeDuration } from '../lib/text/quantities.ts';
 import type { ReadDirection, Store } from '../ports/store.ts';
 import type { StoredAppend } from './record/stored-append.ts';
 
@@ -151,7 +152,7 @@ class ReadMeter {
       const cancelTimer = this.#clock.setTimer(WAIT_MILLIS, () => {
         giveUp();
         const { limit } = budget;
-        const message = `all of the ${what} (${limit}) were in use for ${WAIT_MILLIS} ms; try again later`;
+        const message = `all of the ${what} (${limit}) were in use for ${describeDuration(WAIT_MILLIS)}; try again later`;
         reject(new StoreError('OVERLOADED', message, { queue: what, limit }));
       });
       const giveUp = budget.wait(amount, () => {

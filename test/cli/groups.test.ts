@@ -38,7 +38,7 @@ describe('graveyar groups', () => {
     expect(shown.stdout).toContain('--time-limit 30s --retries 0');
     expect((await graveyar('groups', 'list')).stdout).toMatch(/^name .*\nmailer +placed +ordered +0 +0 +0 s +1\n$/);
     expect((await graveyar('groups', 'parked', 'mailer')).stdout).toContain('the command ended with 3');
-    expect((await graveyar('groups', 'replay', 'mailer')).stdout).toBe('replayed: 1 events\n');
+    expect((await graveyar('groups', 'replay', 'mailer')).stdout).toBe('replayed: 1 event\n');
     const again = await graveyar('consume', 'mailer', '--limit', '1', '--json');
     expect(JSON.parse(again.stdout)).toMatchObject({ revision: 3 });
 

@@ -56,7 +56,7 @@ describe('graveyar stream', () => {
 
   it('erases the content of events', async () => {
     await fill('person', 5);
-    const question = 'Erase for good the content of 3 events (revision 1, 3 to 4) of stream "person"? Use --yes';
+    const question = 'Erase for good the content of 3 events (revisions 1, 3 to 4) of stream "person"? Use --yes';
     const asked = await graveyar('stream', 'erase', 'person', '--revisions', '1,3..4', '--reason', 'r');
     expect([asked.code, asked.stderr.includes(question)]).toEqual([2, true]);
     const erased = await graveyar('stream', 'erase', 'person', '--revisions', '1,3..4', '--reason', 'r', '--yes');
@@ -67,7 +67,7 @@ describe('graveyar stream', () => {
     expect(lines.map((line) => 'data' in (JSON.parse(line) as object))).toEqual([true, false, true, false, false]);
     const waited = await graveyar('stream', 'erasure', position, '--wait');
     expect(waited).toMatchObject({ code: 0, stdout: 'the content is gone from the disks of all members\n' });
-    expect((await graveyar('stream', 'erasure', position)).stdout).toBe('erased on 1 of 1 members\n');
+    expect((await graveyar('stream', 'erasure', position)).stdout).toBe('erased on 1 of 1 member\n');
     const beyond = await graveyar('stream', 'erase', 'person', '--revisions', '4..5', '--reason', 'r', '--yes');
     expect(beyond.stderr).toContain('revision 5 is beyond the end');
   });

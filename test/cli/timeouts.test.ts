@@ -43,7 +43,7 @@ describe('--timeout', () => {
     ]);
     expect({ code, stderr }).toMatchObject({
       code: EXIT.unavailable,
-      stderr: expect.stringContaining('the read got no answer for 3000 ms') as string,
+      stderr: expect.stringContaining('the read got no answer for 3 seconds') as string,
     });
     expect(stdout.split('\n').filter((line) => line.includes('\u0020t\u0020'))).toHaveLength(events);
   });

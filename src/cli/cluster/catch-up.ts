@@ -12,10 +12,10 @@
 import { GraveyarError } from '../../client/index.ts';
 import type { CallOptions, ClusterClient, ClusterMember } from '../../client/index.ts';
 import { delay } from '../../lib/clock.ts';
+import { counted, describeDuration } from '../../lib/text/quantities.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { StatusLine } from '../status-line.ts';
-import { grouped } from '../table.ts';
 import type { Terminal } from '../terminal.ts';
 
 export interface CatchUpOptions {
@@ -79,7 +79,7 @@ export async function onceCaughtUp(
       const over = waited + PAUSE_MILLIS > waitMillis;
       if (over || clock.monotonicMillis() - since >= limits[now.kind]) {
         if (now.kind === 'other') throw refusal;
-        const reason = `gave up after ${(waited / 1000).toFixed(0)} s: ${nameOf(learner)} ${now.words}`;
+        const reason = `gave up after ${describeDuration(Math.round(waited / 1000) * 1000)}: ${nameOf(learner)} ${now.words}`;
         throw new CommandFailure(reason, EXIT.conflict, { cause: refusal });
       }
       await delay(clock, PAUSE_MILLIS, signal);
@@ -110,7 +110,7 @@ function standingOf(members: readonly ClusterMember[], { id }: Pick<ClusterMembe
   if (learner?.role !== 'learner' || end === null) return { kind: 'other', words: 'cannot be promoted yet' };
   if (learner.active === false) return { kind: 'silent', words: 'does not respond to the leader' };
   const behind = Math.max(0, end - (learner.matchIndex ?? 0));
-  const entries = `${grouped(behind)} entries behind`;
+  const entries = `${counted(behind, 'entry', 'entries')} behind`;
   if (learner.snapshotting === true) return { kind: 'behind', words: `is receiving a snapshot, ${entries}` };
   return { kind: learner.caughtUp === true ? 'other' : 'behind', words: `is ${entries}` };
 }

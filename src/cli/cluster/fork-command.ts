@@ -5,9 +5,9 @@ import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
+import { counted } from '../../lib/text/quantities.ts';
 
 const HELP = `
 Never start a copy of a member's data directory (a volume snapshot, a copied volume) next to the original: it would take part in
@@ -72,5 +72,5 @@ async function fork(paths: readonly string[], flags: ForkFlags, { stdout }: Term
     return;
   }
   if (flags.json === true) await writeJson(stdout, made);
-  else await write(stdout, `${into ?? path} is now cluster ${made.clusterId} with ${grouped(made.events)} events\n`);
+  else await write(stdout, `${into ?? path} is now cluster ${made.clusterId} with ${counted(made.events, 'event')}\n`);
 }

@@ -11,6 +11,7 @@ import { GraveyarError } from '../../client/index.ts';
 import type { ClusterMember, GraveyarClient } from '../../client/index.ts';
 import { delay } from '../../lib/clock.ts';
 import { unlessAborted } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addServerFlags, durationArgument, withClient } from '../server-address.ts';
@@ -184,7 +185,10 @@ async function addAgain(
       if (!isStarting || clock.monotonicMillis() > end) throw error;
     }
     if (clock.monotonicMillis() > end)
-      throw new CommandFailure(`${nameOf(old)} did not restart within ${START_MILLIS / 1000} s`, EXIT.unavailable);
+      throw new CommandFailure(
+        `${nameOf(old)} did not restart within ${describeDuration(START_MILLIS)}`,
+        EXIT.unavailable,
+      );
     await delay(clock, PAUSE_MILLIS, interrupted);
   }
 }

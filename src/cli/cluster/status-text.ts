@@ -7,6 +7,7 @@ import type { ClusterMember, ClusterState } from '../../client/index.ts';
 import { describeRisks } from '../../config/exposure.ts';
 import { grouped, renderTable } from '../table.ts';
 import { MiB } from '../../lib/sizes.ts';
+import { counted } from '../../lib/text/quantities.ts';
 
 const MICROS_PER_MINUTE = 60_000_000;
 
@@ -68,7 +69,7 @@ function eventsText({ events, newestEventAt }: ClusterState, nowMicros: number):
 /** Which members give back the space of removed events. */
 function reclaimRows(members: readonly ClusterMember[]): string[][] {
   const busy = members.flatMap(({ name, reclaimRemaining = 0 }) =>
-    reclaimRemaining === 0 ? [] : [`${name} (${grouped(reclaimRemaining)} events left)`],
+    reclaimRemaining === 0 ? [] : [`${name} (${counted(reclaimRemaining, 'event')} left)`],
   );
   return busy.length === 0 ? [] : [['reclaims', busy.join(', ')]];
 }
@@ -80,7 +81,9 @@ function healthText({ members, changing }: ClusterState): string {
   const learners = members.filter(({ role }) => role === 'learner').length;
   const known = members.some(({ active }) => active !== null);
   const parts = [
-    known ? `${healthy} of ${voters.length} voters are healthy` : `unknown without a leader; ${voters.length} voters`,
+    known
+      ? `${healthy} of ${voters.length} voters are healthy`
+      : `unknown without a leader; ${counted(voters.length, 'voter')}`,
     ...(learners === 0 ? [] : [`${learners} without a vote`]),
     ...(changing ? ['a membership change is in progress'] : []),
   ];

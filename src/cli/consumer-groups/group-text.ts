@@ -4,6 +4,7 @@
 import type { ConsumerGroup } from '../../client/index.ts';
 import { grouped, oneLine, renderTable } from '../table.ts';
 import { settingsText } from './settings-flags.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 
 /** One row for each consumer group. */
 export function groupsTable(groups: readonly ConsumerGroup[]): string {
@@ -22,7 +23,7 @@ export function groupsTable(groups: readonly ConsumerGroup[]): string {
     group.settings.strategy,
     grouped(group.consumers.length),
     lagText(group),
-    seconds(group.lagMillis),
+    age(group.lagMillis),
     grouped(group.parked),
   ]);
   const stalls = groups.flatMap(({ name, stall }) =>
@@ -41,7 +42,7 @@ export function groupText(group: ConsumerGroup): string {
     ['events', describeSource(group)],
     ['strategy', settings.strategy === 'by-tag' ? `by-tag, ${settings.tagPrefix}…` : settings.strategy],
     ['settled', settledUntil === null ? 'nothing yet' : `until ${place} ${grouped(settledUntil)}`],
-    ['lag', `${lagText(group)} events, ${seconds(group.lagMillis)}`],
+    ['lag', `${lagText(group)} ${group.lagEvents === 1 ? 'event' : 'events'}, ${age(group.lagMillis)}`],
     ['in flight', grouped(group.inFlight)],
     ['delayed', grouped(group.delayed)],
     ['redelivered', grouped(group.redeliveries)],
@@ -71,6 +72,9 @@ function lagText({ lagEvents, lagIsUpperBound }: ConsumerGroup): string {
   return `${lagIsUpperBound ? 'at most ' : ''}${grouped(lagEvents)}`;
 }
 
-function seconds(millis: number): string {
-  return `${grouped(Math.round(millis / 100) / 10)} s`;
+/** Rounded to a unit that suits it. */
+function age(millis: number): string {
+  if (millis < 120_000) return `${Math.round(millis / 100) / 10} s`;
+  const unit = [86_400_000, 3_600_000].find((one) => millis >= 2 * one) ?? 60_000;
+  return describeDuration(Math.round(millis / unit) * unit);
 }

@@ -6,6 +6,7 @@ import type { ConsumerGroup, NewGroup } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { delay } from '../../lib/clock.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { eventTimeOf } from '../events/event-time.ts';
 import { addFilterFlags, filterOf } from '../events/filter-flags.ts';
 import type { FilterFlags } from '../events/filter-flags.ts';
@@ -141,7 +142,7 @@ async function show(name: string, flags: ShowFlags, terminal: Terminal): Promise
 async function remove(name: string, flags: ServerFlags & { yes?: boolean }, terminal: Terminal): Promise<void> {
   await withClient(flags, terminal, async (client) => {
     const { parked } = await client.groups.get(name, { signal: terminal.interrupted });
-    await confirm(`Delete consumer group "${name}" with ${parked} parked events?`, flags, terminal);
+    await confirm(`Delete consumer group "${name}" with ${counted(parked, 'parked event')}?`, flags, terminal);
     await client.groups.delete(name, { signal: terminal.interrupted });
     await write(terminal.stdout, `deleted: ${name}\n`);
   });

@@ -8,9 +8,10 @@ import { eventTimeOf } from '../events/event-time.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { confirm } from '../stream/confirm.ts';
-import { grouped, oneLine, renderTable } from '../table.ts';
+import { oneLine, renderTable } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
+import { counted } from '../../lib/text/quantities.ts';
 
 interface SelectionFlags extends ServerFlags {
   readonly id?: readonly number[];
@@ -30,7 +31,7 @@ export function addParkedCommands(groups: Command, terminal: Terminal): void {
   addSelectionFlags(replay).action((name: string, flags: SelectionFlags) =>
     withClient(flags, terminal, async (client) => {
       const count = await client.groups.replay(name, selectionOf(flags), { signal: terminal.interrupted });
-      await write(terminal.stdout, `replayed: ${grouped(count)} events\n`);
+      await write(terminal.stdout, `replayed: ${counted(count, 'event')}\n`);
     }),
   );
   const discard = groups.command('discard').description('discard parked events for good').argument('<name>');
@@ -42,7 +43,7 @@ export function addParkedCommands(groups: Command, terminal: Terminal): void {
         const which = flags.id === undefined && flags.before === undefined ? 'all' : 'the selected';
         await confirm(`Discard ${which} parked events of consumer group "${name}"?`, flags, terminal);
         const count = await client.groups.discard(name, selection, { signal: terminal.interrupted });
-        await write(terminal.stdout, `discarded: ${grouped(count)} events\n`);
+        await write(terminal.stdout, `discarded: ${counted(count, 'event')}\n`);
       }),
     );
 }

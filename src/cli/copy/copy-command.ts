@@ -8,6 +8,7 @@ import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { PARAMETER_NAMES, storePlace } from './store-place.ts';
+import { counted } from '../../lib/text/quantities.ts';
 
 const HELP = `
 A store is a data directory, or cql://host:port,…/keyspace?datacenter=name. The parameters are the --cql-… settings of a
@@ -80,6 +81,6 @@ async function copy(flags: CopyFlags, { environment, clock, stdout, stderr, inte
   else
     await write(
       stdout,
-      `copied ${grouped(report.copied)} events; the target has ${grouped(report.events)}, all verified; ${next}\n`,
+      `copied ${counted(report.copied, 'event')}; the target has ${grouped(report.events)}, all verified; ${next}\n`,
     );
 }

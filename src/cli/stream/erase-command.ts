@@ -11,11 +11,11 @@ import { progressBar } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { StatusLine } from '../status-line.ts';
-import { grouped } from '../table.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { confirm } from './confirm.ts';
 import { keptEvents } from './kept-events.ts';
+import { counted } from '../../lib/text/quantities.ts';
 
 interface EraseFlags extends ServerFlags {
   readonly revisions?: readonly Revisions[];
@@ -60,9 +60,10 @@ function revisionsArgument(text: string): readonly Revisions[] {
 async function erase(name: string, flags: EraseFlags, terminal: Terminal): Promise<void> {
   const { revisions = 'all', reason } = flags;
   await withClient(flags, terminal, async (client) => {
-    const what = revisions === 'all' ? await describeAll(client, name, terminal) : describe(revisions);
-    const stream = flags.delete === true ? `stream "${name}", and delete it` : `stream "${name}"`;
-    await confirm(`Erase for good the content of ${what} of ${stream}?`, flags, terminal);
+    const what =
+      revisions === 'all' ? await describeAll(client, name, terminal) : `${describe(revisions)} of stream "${name}"`;
+    const deletion = flags.delete === true ? ', and delete the stream' : '';
+    await confirm(`Erase for good the content of ${what}${deletion}?`, flags, terminal);
     const options = { reason, requestedBy: userName(), signal: terminal.interrupted };
     const position =
       flags.delete === true
@@ -108,23 +109,23 @@ function describeProgress({ members }: ErasureProgress): string {
   const done = members.filter((member) => member.done).length;
   const absent = members.filter((member) => !member.done && !member.active).map(({ name }) => name);
   const waiting = absent.length === 0 ? '' : `; ${absent.join(', ')} ${absent.length === 1 ? 'does' : 'do'} not answer`;
-  return `erased on ${done} of ${members.length} members${waiting}`;
+  return `erased on ${done} of ${counted(members.length, 'member')}${waiting}`;
 }
 
 async function describeAll(client: GraveyarClient, name: string, terminal: Terminal): Promise<string> {
   try {
     const events = await keptEvents(client, name, terminal);
-    if (events !== null) return `all events up to revision ${events.lastRevision}`;
+    if (events !== null) return `all events of stream "${name}" up to revision ${events.lastRevision}`;
   } catch (error) {
     if (!(error instanceof StreamTombstonedError)) throw error;
   }
-  return 'all events, which can no longer be read,';
+  return `all events of stream "${name}" (already deleted)`;
 }
 
 function describe(revisions: readonly Revisions[]): string {
   const count = revisions.reduce<number>((sum, one) => sum + (typeof one === 'number' ? 1 : one[1] - one[0] + 1), 0);
   const list = revisions.map((one) => (typeof one === 'number' ? String(one) : `${one[0]} to ${one[1]}`)).join(', ');
-  return `${grouped(count)} ${count === 1 ? 'event' : 'events'} (revision ${list})`;
+  return `${counted(count, 'event')} (${count === 1 ? 'revision' : 'revisions'} ${list})`;
 }
 
 /** Who runs this command; empty when the system does not know. */

@@ -6,11 +6,11 @@ import type { Command } from 'commander';
 import type { Expected, StreamMetadata, StreamMetadataState } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
 import { expectArgument } from '../events/append-command.ts';
-import { describeDuration } from '../../config/duration.ts';
 import { parseWord } from '../../config/word.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { parseExactJson, parseWithDigits, stringifyWithDigits } from '../../lib/text/exact-json.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
+import { counted, describeDuration } from '../../lib/text/quantities.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { addServerFlags, countArgument, durationArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -195,7 +195,7 @@ async function truncate(
     const expectedVersion = revision ?? 'no-stream';
     const changed = { ...metadata, truncateBefore: before };
     await client.setStreamMetadata(name, changed, { expectedVersion, signal: terminal.interrupted });
-    await write(terminal.stdout, `truncated: ${name}, ${grouped(removed)} events removed\n`);
+    await write(terminal.stdout, `truncated: ${name}, ${counted(removed, 'event')} removed\n`);
   });
 }
 
@@ -208,7 +208,7 @@ async function remove(name: string, flags: DeleteFlags, terminal: Terminal): Pro
       throw error;
     });
     const count = events === null ? 0 : events.lastRevision - events.firstRevision + 1;
-    const what = `stream "${name}" with ${grouped(count)} events`;
+    const what = `stream "${name}" with ${counted(count, 'event')}`;
     await confirm(
       tombstone ? `Delete ${what} for good, so that its id can never be used again?` : `Delete ${what}?`,
       flags,

@@ -2,6 +2,7 @@
  * The deadline of an operation that makes several calls.
  */
 import type { Clock } from '../../lib/clock.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkOptions } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { DeadlineExceededError } from '../errors.ts';
@@ -19,6 +20,6 @@ export function timeLeft(clock: Clock, options: CallOptions, what: string): () =
   return () => {
     const left = end - clock.monotonicMillis();
     if (left > 0) return { deadlineMillis: left };
-    throw new DeadlineExceededError(`${what} did not end within its deadline of ${deadlineMillis} ms`);
+    throw new DeadlineExceededError(`${what} did not end within its deadline of ${describeDuration(deadlineMillis)}`);
   };
 }

@@ -9,6 +9,7 @@ import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
@@ -142,7 +143,7 @@ export class Worker {
   #callHandler(delivery: Delivery): unknown {
     const { handlerMillisMax: limit } = this.#options;
     if (limit === undefined) return this.#handler(delivery.event, delivery);
-    const late = (): Error => new Error(`the handler did not return within ${limit} ms`);
+    const late = (): Error => new Error(`the handler did not return within ${describeDuration(limit)}`);
     const never = new AbortController().signal;
     return withDeadline(this.#clock, limit, never, late, async () => {
       await this.#handler(delivery.event, delivery);

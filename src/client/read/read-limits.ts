@@ -8,6 +8,7 @@
  * Invariant: while the read waits for an answer, `signal` is aborted no later than the first limit.
  */
 import type { CancelTimer } from '../../lib/clock.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import { DeadlineExceededError } from '../errors.ts';
 
@@ -89,8 +90,8 @@ export class ReadTimer {
     if (until === Infinity) return;
     const what =
       this.#deadline <= quietUntil
-        ? `the read did not end within its deadline of ${deadlineMillis} ms`
-        : `the read got no answer for ${silenceMillis} ms`;
+        ? `the read did not end within its deadline of ${describeDuration(deadlineMillis)}`
+        : `the read got no answer for ${describeDuration(silenceMillis)}`;
     const left = until - this.#now();
     if (left <= 0) this.#expire(what);
     else this.#cancel = this.#settings.clock.setTimer(left, () => this.#expire(what));

@@ -13,6 +13,7 @@ import { beyondEnd } from '../../domain/beyond-end.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import { counted, describeDuration } from '../../lib/text/quantities.ts';
 import { ConfChangeType } from '../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../attestation/peer-records.ts';
 import type { Bootstrap } from './joining/bootstrap.ts';
@@ -214,7 +215,8 @@ export class RaftAdmin implements ClusterAdmin {
     if (target === driver.id) return;
     if (target === null) throw membershipRefused('no other voter answers');
     const millis = 2 * driver.electionMillis;
-    const expired = (): StoreError => membershipRefused(`member ${target} did not take over within ${millis} ms`);
+    const expired = (): StoreError =>
+      membershipRefused(`member ${target} did not take over within ${describeDuration(millis)}`);
     this.#leadership.transferring = true;
     try {
       driver.transferLeadership(target);
@@ -263,6 +265,8 @@ export class RaftAdmin implements ClusterAdmin {
       throw membershipRefused(`member ${memberId} is quarantined (${member.quarantine}): repair it first`);
     if (member.caughtUp === true) return;
     const behind = lastIndex - (member.matchIndex ?? 0);
-    throw membershipRefused(`member ${memberId} has not caught up: it is ${behind} entries behind`);
+    throw membershipRefused(
+      `member ${memberId} has not caught up: it is ${counted(behind, 'entry', 'entries')} behind`,
+    );
   }
 }

@@ -8,6 +8,7 @@ import { isStoreError, StoreError } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { dialTcp } from '../../net/dial.ts';
 import { parseHostPort } from '../../net/host-port.ts';
 import type { HostPort } from '../../net/host-port.ts';
@@ -87,7 +88,7 @@ export class Connector {
   async #greet(self: TransportSelf, peer: Peer, purpose: Purpose, signal: AbortSignal): Promise<FrameConnection> {
     const connection = await this.#open(peer.address, signal);
     try {
-      const expired = (): Error => new Error(`no answer to the greeting within ${HANDSHAKE_MILLIS} ms`);
+      const expired = (): Error => new Error(`no answer to the greeting within ${describeDuration(HANDSHAKE_MILLIS)}`);
       const { keyIsProvisional } = await withDeadline(
         this.#options.clock,
         HANDSHAKE_MILLIS,
@@ -128,7 +129,7 @@ export class Connector {
     const { clock } = this.#options;
     const socket = await dialTcp(place, { clock, signal });
     socket.on('error', () => undefined);
-    const expired = (): Error => new Error(`no TLS handshake within ${HANDSHAKE_MILLIS} ms`);
+    const expired = (): Error => new Error(`no TLS handshake within ${describeDuration(HANDSHAKE_MILLIS)}`);
     const secured = await withDeadline(clock, HANDSHAKE_MILLIS, signal, expired, (either) =>
       secureOutgoing(socket, place.host, tls.current, either),
     );

@@ -7,6 +7,7 @@ import { StoreError } from '../../domain/errors.ts';
 import { invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import {
   GuestRequest,
   GuestResponse,
@@ -82,7 +83,7 @@ export async function answerToGuest(
 ): Promise<GuestResponse['response']> {
   connection.send(FrameKind.GuestRequest, GuestRequest.encode({ ...OWN_WINDOW, request }).finish());
   // A machine that loses power does not close its connections, and guests send no pings.
-  const expired = (): Error => new Error(`no answer within ${GUEST_MILLIS} ms`);
+  const expired = (): Error => new Error(`no answer within ${describeDuration(GUEST_MILLIS)}`);
   const frame = await withDeadline(clock, GUEST_MILLIS, signal, expired, (either) => connection.next(either));
   return decodeRequest(GuestResponse, expect(frame, FrameKind.GuestResponse).payload).response;
 }

@@ -11,6 +11,7 @@ import type { SnapshotChunk, SnapshotSource } from '../transport.ts';
 import { StoreError } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Message } from '../../raft/messages.ts';
 import { RaftMessage } from '../../wire/gen/graveyar/raft/v1/message.ts';
 import { SnapshotProgress, SnapshotStep } from '../../wire/gen/graveyar/raft/v1/peer.ts';
@@ -153,7 +154,7 @@ export class SnapshotSender {
     // Nothing is expected from the receiver: other transfers make progress meanwhile, or fail.
     if (this.#isWaitingForMemory && this.#onTheWay.length === 0) return;
     this.#cancelTimer = this.#clock.setTimer(SNAPSHOT_STALL_MILLIS, () => {
-      const reason = `the transfer made no progress for ${SNAPSHOT_STALL_MILLIS} ms`;
+      const reason = `the transfer made no progress for ${describeDuration(SNAPSHOT_STALL_MILLIS)}`;
       this.#fail(new StoreError('NOT_SERVING', reason, { reason }));
     });
   }

@@ -11,6 +11,7 @@ import type { Metadata } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { forEachArriving } from '../../lib/flow/for-each-arriving.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { deadlineFromGrpc } from '../../wire/call-deadline.ts';
 import { IdentifiedCall } from './identified-call.ts';
 import type { KeepingCall } from './limits/kept-requests.ts';
@@ -109,7 +110,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   expire(): void {
-    const reason = `it took longer than the ${this.context.unaryMillisMax} ms that the server allows`;
+    const reason = `it took longer than the ${describeDuration(this.context.unaryMillisMax)} that the server allows`;
     const error = new StoreError('DEADLINE_EXCEEDED', `the call was aborted: ${reason}`, { reason });
     if (this.#expired || this.#controller === null) {
       this.fail(error);

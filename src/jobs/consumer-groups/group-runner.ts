@@ -10,6 +10,7 @@ import { StoreError } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
@@ -185,7 +186,7 @@ export class GroupRunner implements ConsumerHost {
     if (this.#ending) return null;
     const { consumersMax: limit, acknowledgeMillis } = this.definition.settings;
     if (this.#consumers.size >= limit) {
-      const message = `consumer group "${this.definition.name}" has ${limit} consumers, the most allowed`;
+      const message = `consumer group "${this.definition.name}" has ${counted(limit, 'consumer')}, the most allowed`;
       throw new StoreError('OVERLOADED', message, { queue: CONSUMERS_QUEUE, limit });
     }
     const consumer = new GroupConsumer(++this.#joined, name, acknowledgeMillis, this);

@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { TlsContentError, TlsRotation } from './tls-rotation.ts';
 import type { AuthorityPart, CertificateCheck, KeyPair, Moment, TlsContents, TlsPart } from './tls-rotation.ts';
 import type { TlsSource } from './tls-source.ts';
@@ -139,7 +140,10 @@ export class TlsFiles {
     const left = this.expiresAt * 1000 - micros / 1000;
     if (left >= EXPIRES_SOON_MILLIS || millis - this.#warnedAt < DAY_MILLIS) return;
     this.#warnedAt = millis;
-    const what = left > 0 ? `expires in ${Math.floor(left / DAY_MILLIS)} days` : 'has expired';
+    const what =
+      left > 0
+        ? `expires in ${left < DAY_MILLIS ? 'less than a day' : counted(Math.floor(left / DAY_MILLIS), 'day')}`
+        : 'has expired';
     this.#log.warn(`the TLS certificate ${what}; replace the file, a restart is not needed`, this.#facts());
   }
 

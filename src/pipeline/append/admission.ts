@@ -7,6 +7,7 @@
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { AppendLanes } from './append-lanes.ts';
 import type { PendingAppend } from './pending-append.ts';
 
@@ -120,7 +121,7 @@ export class Admission {
         this.#arm(left);
         return;
       }
-      const reason = `the append waited ${waitMillisMax} ms without being decided`;
+      const reason = `the append waited ${describeDuration(waitMillisMax)} without being decided`;
       oldest.fail(new StoreError('DEADLINE_EXCEEDED', `${reason}; nothing was done`, { reason }));
     }
   }

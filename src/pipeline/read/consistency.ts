@@ -12,6 +12,7 @@ import { StoreError } from '../../domain/errors.ts';
 import { unreachable } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Contact } from '../contact.ts';
 import { outOfTouch } from '../contact.ts';
@@ -148,7 +149,7 @@ async function bounded(
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const expired = (): StoreError => {
-    const reason = `waited ${waitMillis} ms for ${wanted}`;
+    const reason = `waited ${describeDuration(waitMillis)} for ${wanted}`;
     return new StoreError('DEADLINE_EXCEEDED', `the request ${reason}: another member may have it`, { reason });
   };
   const left = new AbortController();

@@ -16,6 +16,7 @@ import { METADATA_EVENT_TYPE, metadataStreamOf, readMetadataRules } from '../../
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { LogFields, Logger } from '../../telemetry/logger.ts';
 
@@ -106,7 +107,7 @@ export class AuditTrail {
   /** Writes the remaining entries at once. Call it before {@link stop}. Waits a second at most. */
   async flush(): Promise<void> {
     this.#hurry.abort(new Error('the server is stopping'));
-    const late = (): Error => new Error(`not stored within ${FLUSH_MILLIS} ms`);
+    const late = (): Error => new Error(`not stored within ${describeDuration(FLUSH_MILLIS)}`);
     const { clock, logger } = this.#parts;
     await withDeadline(clock, FLUSH_MILLIS, this.#stopped.signal, late, async () => this.#running).catch(
       (error: unknown) => {
@@ -207,7 +208,7 @@ export class AuditTrail {
   }
 
   #inTime<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const late = (): Error => new Error(`no answer within ${STORE_MILLIS} ms`);
+    const late = (): Error => new Error(`no answer within ${describeDuration(STORE_MILLIS)}`);
     return withDeadline(this.#parts.clock, STORE_MILLIS, this.#stopped.signal, late, work);
   }
 }

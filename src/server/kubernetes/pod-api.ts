@@ -9,6 +9,7 @@ import type { RequestOptions } from 'node:https';
 import { z } from 'zod';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import type { ApiServerAddress } from './service-account.ts';
 import { readCredentials } from './service-account.ts';
 
@@ -86,7 +87,7 @@ export class PodApi {
 
   #call(method: string, path: string, body: string | null, signal: AbortSignal): Promise<unknown> {
     const { server, clock, credentialsDirectory } = this.#options;
-    const late = (): Error => new Error(`the API server did not respond within ${CALL_MILLIS} ms`);
+    const late = (): Error => new Error(`the API server did not respond within ${describeDuration(CALL_MILLIS)}`);
     return withDeadline(clock, CALL_MILLIS, signal, late, async (own) => {
       const { namespace, token, authority } = await readCredentials(credentialsDirectory);
       const headers = {

@@ -7,6 +7,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { delay } from '../../lib/clock.ts';
 import { notServing } from '../../domain/errors.ts';
 import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { CqlFailure } from './log/log-table.ts';
 
 const PAUSES = { first: 20, longest: 1000 };
@@ -112,7 +113,7 @@ export function askWithin(retries: Retries, signal: AbortSignal, millis: number)
         retries.clock,
         millis,
         signal,
-        () => new Unanswered(true, new Error(`there was no answer for ${millis} ms${last}`)),
+        () => new Unanswered(true, new Error(`there was no answer for ${describeDuration(millis)}${last}`)),
         (own) => untilAnswered(retries, own, () => ask().catch(noted)),
       );
     } catch (error) {

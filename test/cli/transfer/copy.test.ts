@@ -28,7 +28,9 @@ it('moves a store in two runs to a directory that other members can join', async
     await client.append('kept', [{ type: 'late' }]);
     return seenBy(client);
   });
-  expect((await copy('old', 'new')).stdout).toMatch(/^copied \d events; the target has 9,0\d\d, all verified; servers/);
+  expect((await copy('old', 'new')).stdout).toMatch(
+    /^copied \d events?; the target has 9,0\d\d, all verified; servers/,
+  );
   expect(await runGraveyar(['check', at('new')])).toMatchObject({ code: 0 });
 
   const [a = '', aPeer = '', b = '', bPeer = ''] = (await freePorts(4)).map(String);

@@ -51,11 +51,11 @@ const HELD: Readonly<Record<string, () => Promise<void>>> = {
     let guesses = 0;
     for (; guesses < 5; guesses++) expect(await guess(`${guesses}`)).toContain('the password is wrong');
     for (const seconds of [1, 2, 4, 8, 16, 32, 60, 60]) {
-      expect(await guess(`${++guesses}`)).toContain(`try again in ${seconds} s`);
+      expect(await guess(`${++guesses}`)).toContain(`try again in ${seconds} second`);
       clock.advance(seconds * 1_000);
       expect(await guess(`${guesses}`)).toContain('the password is wrong');
     }
-    expect(await guess(ADMIN.password)).toContain('try again in 60 s');
+    expect(await guess(ADMIN.password)).toContain('try again in 1 minute');
   },
 
   'forges a JWT': async () => {

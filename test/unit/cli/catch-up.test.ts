@@ -117,7 +117,7 @@ describe('a learner before its promotion', () => {
       (seconds) => ({ matchIndex: seconds < end ? 0 : END });
     expect(await run(at(9.5), { waitMillis: 10_000 })).toMatchObject({ error: null });
     expect(await run(at(10.5), { waitMillis: 10_000 })).toMatchObject({
-      error: { message: 'gave up after 10 s: node-4 (4) is 10,000 entries behind', exitCode: 9, cause: refusal },
+      error: { message: 'gave up after 10 seconds: node-4 (4) is 10,000 entries behind', exitCode: 9, cause: refusal },
     });
   });
 
@@ -128,7 +128,7 @@ describe('a learner before its promotion', () => {
         seconds < end ? { active: false, matchIndex: 0 } : { matchIndex: END };
     expect(await run(until(29))).toMatchObject({ error: null, seconds: 29 });
     const { error, seconds } = await run(until(1_000));
-    expect(error).toMatchObject({ message: 'gave up after 30 s: node-4 (4) does not respond to the leader' });
+    expect(error).toMatchObject({ message: 'gave up after 30 seconds: node-4 (4) does not respond to the leader' });
     expect(seconds).toBe(30);
   });
 

@@ -1,7 +1,8 @@
 // Sizes and durations as text: they are exact, and round-trip.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { describeDuration, formatDuration, parseDuration } from '../../../src/config/duration.ts';
+import { formatDuration, parseDuration } from '../../../src/config/duration.ts';
+import { describeDuration } from '../../../src/lib/text/quantities.ts';
 import { formatSize, parseSize } from '../../../src/config/size.ts';
 
 describe('sizes', () => {
@@ -64,7 +65,7 @@ describe('durations', () => {
     fc.assert(fc.property(fc.nat({ max: 2 ** 40 }), (millis) => parseDuration(formatDuration(millis)) === millis));
     expect(formatDuration(90_000)).toBe('90s');
     const described = [2_592_000_000, 3_600_000, 1500].map(describeDuration);
-    expect(described).toEqual(['30 days', '1 hour', '1500 milliseconds']);
+    expect(described).toEqual(['30 days', '1 hour', '1500 ms']);
     expect(described.map(parseDuration)).toEqual([2_592_000_000, 3_600_000, 1500]);
   });
 });

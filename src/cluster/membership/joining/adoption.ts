@@ -10,6 +10,7 @@
 import { StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Beginning } from '../../../ports/replicated-node.ts';
 import { addressesOf } from '../../../ports/replicated-node.ts';
@@ -83,7 +84,7 @@ export class Adoption implements AdoptionService {
     const addresses = addressesOf(beginning);
     if (addresses.length === 0) return true;
     if (transport === null) return false;
-    const expired = (): Error => new Error(`no answer within ${ANSWER_MILLIS} ms`);
+    const expired = (): Error => new Error(`no answer within ${describeDuration(ANSWER_MILLIS)}`);
     const proofs = addresses.map(async (address) => {
       const { proven } = await withDeadline(clock, ANSWER_MILLIS, signal, expired, (either) =>
         transport.introduce(address, offer, either),

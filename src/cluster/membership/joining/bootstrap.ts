@@ -11,6 +11,7 @@
 import { membershipRefused, StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { Snapshot } from '../../../raft/messages.ts';
 import type { EventState } from '../../../storage/state/event-state.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
@@ -66,7 +67,7 @@ export class Bootstrap {
    */
   async createOnDemand(clusterId: string, memberId: number, signal: AbortSignal): Promise<void> {
     const expired = (): StoreError => {
-      const reason = `the cluster was not created within ${CREATION_MILLIS} ms, and may be created later`;
+      const reason = `the cluster was not created within ${describeDuration(CREATION_MILLIS)}, and may be created later`;
       return new StoreError('OUTCOME_UNKNOWN', reason, { reason });
     };
     const create = (): Promise<void> => this.#createOnce(clusterId, memberId);

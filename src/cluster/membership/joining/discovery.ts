@@ -11,6 +11,7 @@ import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Beginning } from '../../../ports/replicated-node.ts';
 import type { DiscoveryService, Introduced, Peer, Transport, TransportSelf } from '../../transport.ts';
@@ -86,7 +87,7 @@ export class Discovery implements DiscoveryService {
     const { transport, adoption, clock } = this.#parts;
     if (transport === null) throw membershipRefused(NO_TRANSPORT);
     try {
-      const expired = (): Error => new Error(`no answer within ${ANSWER_MILLIS} ms`);
+      const expired = (): Error => new Error(`no answer within ${describeDuration(ANSWER_MILLIS)}`);
       return await withDeadline(clock, ANSWER_MILLIS, signal, expired, (either) =>
         transport.introduce(address, adoption.credentials, either),
       );

@@ -9,6 +9,7 @@
  */
 import type { Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import { encodeFrame, FrameKind, FrameReader, sealFrame } from './frame.ts';
 import type { Frame } from './frame.ts';
 
@@ -221,7 +222,7 @@ export class FrameConnection {
     const paused = now - expected > PING_MILLIS || this.#socket.isPaused();
     if (paused) this.#heardAt = now;
     if (now - this.#heardAt > SILENCE_MILLIS) {
-      this.close(new Error(`nothing arrived for ${SILENCE_MILLIS} ms`));
+      this.close(new Error(`nothing arrived for ${describeDuration(SILENCE_MILLIS)}`));
       return;
     }
     if (now - this.#sentAt >= PING_MILLIS) this.#write(PING);

@@ -18,6 +18,7 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { StoreError } from '../../../domain/errors.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { MessageDecoder } from '../call.ts';
 import { CHUNK_MESSAGES_MAX, MessageAssembler } from './message-assembler.ts';
 
@@ -291,7 +292,7 @@ export class RequestIntake {
     if (call === undefined) return;
     if (arrival.waiting !== null) {
       if (now - arrival.waiting.since >= WAIT_MILLIS) {
-        this.#refuse(stream, call, `this request has waited ${WAIT_MILLIS} ms for it`);
+        this.#refuse(stream, call, `this request has waited ${describeDuration(WAIT_MILLIS)} for it`);
       }
       return;
     }

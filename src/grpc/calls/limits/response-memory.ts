@@ -7,6 +7,7 @@
 import { limits } from '../../../domain/limits.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 
 /** A call with a response in flight. */
 export interface ReadingCall {
@@ -85,7 +86,7 @@ export class ResponseMemory {
       room -= bytes + call.readAheadBytes;
       if (room >= 0) continue;
       call.cutOff(
-        `the client read no response for ${Math.round(now - since)} ms, and stalled clients hold too much memory`,
+        `the client read no response for ${describeDuration(now - since)}, and stalled clients hold too much memory`,
       );
     }
   }
@@ -95,7 +96,7 @@ export class ResponseMemory {
     for (const [call, { bytes, since }] of [...this.#pending]) {
       if (now - since < TAKE_MILLIS + bytes / SLOWEST_RATE) continue;
       call.cutOff(
-        `the client did not receive ${bytes} bytes within ${Math.round(now - since)} ms, and other calls need their memory`,
+        `the client did not receive ${bytes} bytes within ${describeDuration(now - since)}, and other calls need their memory`,
       );
     }
   }

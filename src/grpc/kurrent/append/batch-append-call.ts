@@ -22,6 +22,7 @@ import { ServerCall } from '../../calls/server-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { afterMicrotasks } from '../../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { DECODED_EVENT_BYTES } from '../collecting-call.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
@@ -153,7 +154,7 @@ class BatchAppendCall extends ServerCall {
   }
 
   readonly #timeOut = (): void => {
-    const reason = `an append had no final message after ${this.context.unaryMillisMax} ms`;
+    const reason = `an append had no final message after ${describeDuration(this.context.unaryMillisMax)}`;
     this.#close(new StoreError('DEADLINE_EXCEEDED', reason, { reason }));
   };
 

@@ -14,7 +14,7 @@ import { invalidArgument } from '../../../domain/validate/validate-text.ts';
  */
 export function refuseSystemName(streamId: string, field: string): void {
   if (!streamId.startsWith(SYSTEM_PREFIX)) return;
-  throw invalidArgument(field, 'begins with "$", which is reserved for system streams', 'another first character');
+  throw invalidArgument(field, 'stream names that begin with $ are reserved; to set default rights, use roles');
 }
 
 /** Throws INVALID_ARGUMENT. */

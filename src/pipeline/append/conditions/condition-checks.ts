@@ -15,6 +15,7 @@ import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { WorkSlices } from '../../../lib/flow/work-slices.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { Store } from '../../../ports/store.ts';
 import type { StoredAppend } from '../../../storage/record/stored-append.ts';
 import type { ConditionProgress } from './condition-progress.ts';
@@ -151,7 +152,7 @@ function firstMatch(query: CompiledQuery, append: StoredAppend, from: number, to
 }
 
 function expired(waitMillisMax: number): StoreError<'DEADLINE_EXCEEDED'> {
-  const reason = `the append's condition could not be evaluated within ${waitMillisMax} ms`;
+  const reason = `the append's condition could not be evaluated within ${describeDuration(waitMillisMax)}`;
   const advice = 'use a rarer tag or type, or a later position';
   return new StoreError('DEADLINE_EXCEEDED', `${reason}; nothing was done: ${advice}`, { reason });
 }

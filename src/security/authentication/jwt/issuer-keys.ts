@@ -12,6 +12,7 @@ import { delay } from '../../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { KeySource } from './key-source.ts';
 
@@ -99,7 +100,7 @@ export class IssuerKeys {
     signal.throwIfAborted();
     const pause = this.#readAt + PAUSE_MILLIS - this.#clock.monotonicMillis();
     if (pause > 0) await delay(this.#clock, pause, signal);
-    const late = (): Error => new Error(`no answer within ${READ_MILLIS} ms`);
+    const late = (): Error => new Error(`no answer within ${describeDuration(READ_MILLIS)}`);
     try {
       this.#replace(await withDeadline(this.#clock, READ_MILLIS, signal, late, this.#source));
       this.#problem = null;

@@ -12,6 +12,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { systemClock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
+import { describeDuration } from '../../../lib/text/quantities.ts';
 import { CqlFailure } from '../log/log-table.ts';
 import { asFailure } from './driver-failure.ts';
 import { refreshSerially } from './serial-refresh.ts';
@@ -99,7 +100,7 @@ export class CqlConnection {
     refreshSerially(client.controlConnection);
     try {
       const millis = CONNECT_TIMEOUTS * options.timeoutMillis;
-      const expired = (): Error => new Error(`there was no answer for ${millis} ms`);
+      const expired = (): Error => new Error(`there was no answer for ${describeDuration(millis)}`);
       const { signal } = balancing.failure;
       await withDeadline(systemClock, millis, signal, expired, () => client.connect());
       return new CqlConnection(client, options);

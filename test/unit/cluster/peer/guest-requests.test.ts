@@ -17,7 +17,7 @@ describe('a guest', () => {
     if (guest === undefined || host === undefined) throw new Error('a pair has two sides');
     const adopt = { to: 2, clusterId: 'c', clusterKey: Buffer.alloc(32) };
     const answer = answerToGuest(guest, { $case: 'adopt', adopt }, clock, new AbortController().signal);
-    const failure = expect(answer).rejects.toThrow(`no answer within ${GUEST_MILLIS} ms`);
+    const failure = expect(answer).rejects.toThrow(`no answer within ${GUEST_MILLIS / 1000} seconds`);
     expect((await host.next()).kind).toBe(FrameKind.GuestRequest);
     clock.advance(GUEST_MILLIS);
     await failure;

@@ -73,7 +73,7 @@ describe('a password', () => {
   it('cannot be guessed fast, and guesses lock nobody out elsewhere', async () => {
     const { login, clock, hasher } = await scene();
     for (let guess = 1; guess <= 5; guess++) expect(await login('ann', `${guess}`)).toBe(WRONG);
-    expect(await login('ann', 'right')).toMatch('too many logins from this address have failed; try again in 1 s');
+    expect(await login('ann', 'right')).toMatch('too many logins from this address have failed; try again in 1 second');
     expect(hasher.verified).toBe(5);
     expect(await login('ann', 'right', '10.0.0.2')).toBe('ann');
     clock.advance(1_000);

@@ -1,0 +1,24 @@
+/**
+ * Counts and durations in sentences, as people say and type them. Pure.
+ */
+
+const UNITS = [
+  ['day', 86_400_000],
+  ['hour', 3_600_000],
+  ['minute', 60_000],
+  ['second', 1_000],
+] as const;
+
+/** A count with its noun: `1 event`, `2,500 events`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`;
+}
+
+/** Milliseconds in the largest unit that fits exactly: `30 days`. Every flag reads it back. */
+export function describeDuration(millis: number): string {
+  const whole = Math.round(millis);
+  const unit = UNITS.find(([, factor]) => whole >= factor && whole % factor === 0);
+  if (unit === undefined) return `${whole} ms`;
+  const [name, factor] = unit;
+  return `${whole / factor} ${name}${whole === factor ? '' : 's'}`;
+}

@@ -11,6 +11,7 @@ import { isStoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { AccessControl } from '../access-control.ts';
 import { decodeChange } from '../access-events.ts';
@@ -62,7 +63,7 @@ async function take(file: string, { access, leader, clock, logger }: ResetParts)
   const user = userIn(await readOwn(file));
   // First, so that a file that cannot be removed does not set the password again and again.
   await rm(file);
-  const late = (): Error => new Error(`no result within ${APPEND_MILLIS / 1000} s; run the command again`);
+  const late = (): Error => new Error(`no result within ${describeDuration(APPEND_MILLIS)}; run the command again`);
   const call = { caller: null, address: '', forwarded: false, client: null };
   let outcome = 'ok';
   try {

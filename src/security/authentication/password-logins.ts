@@ -11,7 +11,7 @@ import { StoreError, unauthenticated } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { dropOldest } from '../../lib/collections/drop-oldest.ts';
-import { describeDuration } from '../../lib/text/quantities.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { networkOf } from '../../net/client-network.ts';
 import type { Credentials } from '../caller.ts';
 import type { Directory } from '../directory.ts';
@@ -164,7 +164,5 @@ function wrongPassword(): StoreError {
 
 function tooManyFailures(pauseMillis: number): StoreError {
   const seconds = Math.ceil(pauseMillis / 1000);
-  return unauthenticated(
-    `too many logins from this address have failed; try again in ${describeDuration(seconds * 1000)}`,
-  );
+  return unauthenticated(`too many logins from this address have failed; try again in ${counted(seconds, 'second')}`);
 }

@@ -55,7 +55,7 @@ const HELD: Readonly<Record<string, () => Promise<void>>> = {
       clock.advance(seconds * 1_000);
       expect(await guess(`${guesses}`)).toContain('the password is wrong');
     }
-    expect(await guess(ADMIN.password)).toContain('try again in 1 minute');
+    expect(await guess(ADMIN.password)).toContain('try again in 60 seconds');
   },
 
   'forges a JWT': async () => {

@@ -35,6 +35,7 @@ export interface CqlConnectionOptions {
 
 export interface Statement {
   readonly query: string;
+  /** The driver takes blobs only as Buffers. */
   readonly params: readonly unknown[];
 }
 

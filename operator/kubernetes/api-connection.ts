@@ -15,6 +15,7 @@
 import { createConfiguration, KubeConfig, RequestContext } from '@kubernetes/client-node';
 import type { DispatcherOptions, ResponseContext } from '@kubernetes/client-node';
 import type { Clock } from '../../src/lib/clock.ts';
+import { onAbort } from '../../src/lib/flow/abort.ts';
 import { withDeadline } from '../../src/lib/flow/deadline.ts';
 import { describeDuration } from '../../src/lib/text/quantities.ts';
 import { ApiError, errorFromAnswer } from './api-error.ts';
@@ -119,11 +120,8 @@ export class ApiConnection {
   ): AsyncGenerator<unknown, void, undefined> {
     const what = describe(request);
     const ended = new AbortController();
-    const abort = (): void => {
-      ended.abort(signal.reason);
-    };
     signal.throwIfAborted();
-    signal.addEventListener('abort', abort, { once: true });
+    const forget = onAbort(signal, () => ended.abort(signal.reason));
     const silent = (): void => {
       ended.abort(new ApiError('DEADLINE', `${what}: no data for ${describeDuration(inactivityMillis)}`));
     };
@@ -145,7 +143,7 @@ export class ApiConnection {
       }
     } finally {
       cancel();
-      signal.removeEventListener('abort', abort);
+      forget();
       ended.abort(new Error('the stream was closed'));
     }
   }

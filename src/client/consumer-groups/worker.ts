@@ -8,6 +8,7 @@ import { inspect } from 'node:util';
 import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
@@ -102,11 +103,7 @@ export class Worker {
     const deliveries = new Deliveries(caller, group, { ...this.#options, window: 2 * concurrency });
     this.#deliveries = deliveries;
     const release = keepProcessAlive();
-    const stop = (): void => {
-      deliveries.stop();
-    };
-    signal?.addEventListener('abort', stop, { once: true });
-    if (signal?.aborted === true) stop();
+    const forget = onAbort(signal, () => deliveries.stop());
     try {
       for (;;) {
         const next = deliveries.take() ?? (await deliveries.next());
@@ -117,7 +114,7 @@ export class Worker {
     } finally {
       await this.#until(0);
       await deliveries.close();
-      signal?.removeEventListener('abort', stop);
+      forget();
       release();
     }
     if (this.#failure !== null) throw this.#failure;

@@ -11,6 +11,7 @@ import type { SnapshotChunk, SnapshotSource } from '../transport.ts';
 import { StoreError } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Message } from '../../raft/messages.ts';
 import { RaftMessage } from '../../wire/gen/graveyar/raft/v1/message.ts';
@@ -60,11 +61,8 @@ export class SnapshotSender {
    * signal's reason.
    */
   async send(message: Message, source: SnapshotSource, signal: AbortSignal): Promise<void> {
-    const abort = (): void => {
-      this.#fail(signal.reason as Error);
-    };
     signal.throwIfAborted();
-    signal.addEventListener('abort', abort, { once: true });
+    const forget = onAbort(signal, () => this.#fail(signal.reason as Error));
     this.#connection.keepAlive();
     this.#connection.receive((frame) => {
       this.#answered(frame);
@@ -85,7 +83,7 @@ export class SnapshotSender {
       this.#write({ $case: 'end', end: {} });
       await this.#until(() => this.#done);
     } finally {
-      signal.removeEventListener('abort', abort);
+      forget();
       this.#cancelTimer();
       this.#memory.release(this.#held);
       this.#held = 0;

@@ -9,6 +9,7 @@
  */
 import type { Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
+import { onAbort } from '../../../lib/flow/abort.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
 import { encodeFrame, FrameKind, FrameReader, sealFrame } from './frame.ts';
 import type { Frame } from './frame.ts';
@@ -108,19 +109,15 @@ export class FrameConnection {
    */
   next(signal?: AbortSignal): Promise<Frame> {
     const { promise, resolve, reject } = Promise.withResolvers<Frame>();
-    const abort = (): void => {
-      reject(signal?.reason as Error);
-    };
     const forget = this.onClosed(reject);
-    if (signal?.aborted === true) abort();
-    else signal?.addEventListener('abort', abort, { once: true });
+    const forgetAbort = onAbort(signal, () => reject(signal?.reason as Error));
     this.receive((frame) => {
       this.receive(null);
       resolve(frame);
     });
     return promise.finally(() => {
       forget();
-      signal?.removeEventListener('abort', abort);
+      forgetAbort();
     });
   }
 

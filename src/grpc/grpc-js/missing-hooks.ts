@@ -39,16 +39,17 @@ async function tryHttp2(signal: AbortSignal): Promise<{ readonly pushes: boolean
   const [near, far] = duplexPair();
   const server = performServerHandshake(far).on('error', () => undefined);
   const client = connect('http://localhost', { createConnection: () => near }).on('error', () => undefined);
-  let pushes = false;
-  server.on('stream', (stream: ServerHttp2Stream) => {
+  try {
+    const request = client.request({ ':method': 'POST' }).on('error', () => undefined);
+    const [stream] = (await once(server, 'stream', { signal })) as [ServerHttp2Stream];
+    let pushes = false;
+    stream.on('error', () => undefined);
     stream.push = (chunk: Buffer | null) => {
       pushes ||= chunk !== null;
       return Duplex.prototype.push.call(stream, chunk);
     };
-    stream.resume().on('end', () => stream.respond({}, { endStream: true }));
-  });
-  try {
-    await once(client.request({ ':method': 'POST' }).end('probe').resume(), 'close', { signal });
+    request.end('probe');
+    await once(stream.resume(), 'end', { signal });
     return { pushes, hasStreams: knowsStreamsOf(server) };
   } finally {
     client.destroy();

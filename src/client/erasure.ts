@@ -7,8 +7,8 @@ import { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/
 import { checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterClient, ErasureProgress } from './cluster-client.ts';
-import { expectedMessage } from './append/new-event.ts';
-import type { Expected } from './append/new-event.ts';
+import { expectedMessage } from './new-event.ts';
+import type { Expected } from './new-event.ts';
 import { pause } from './connection/pause.ts';
 import { timeLeft } from './connection/time-left.ts';
 

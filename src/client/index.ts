@@ -17,7 +17,7 @@ export type {
   TokenOptions,
   User,
 } from './access-client.ts';
-export type { Bytes, Expected, JsonInput, JsonValue, NewEvent } from './append/new-event.ts';
+export type { Bytes, Expected, JsonInput, JsonValue, NewEvent } from './new-event.ts';
 export type { StreamAcl, StreamDeletion, StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
 export type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 export type { RecordedEvent } from './read/recorded-event.ts';

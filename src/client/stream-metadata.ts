@@ -13,8 +13,8 @@ import {
 import type { Roles, StreamMetadata as MetadataMessage } from '../wire/gen/graveyar/v1/event_store.ts';
 import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText } from './arguments.ts';
 import { InvalidArgumentError } from './errors.ts';
-import { expectedMessage } from './append/new-event.ts';
-import type { Expected } from './append/new-event.ts';
+import { expectedMessage } from './new-event.ts';
+import type { Expected } from './new-event.ts';
 
 /**
  * Users and roles that may access a stream. A missing list leaves the decision to the users' roles.

@@ -6,7 +6,7 @@ import { clusterForEachTest } from '../support/processes/cluster-for-each-test.t
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
 import { RawClient } from '../support/grpc/grpc-service.ts';
 import type { RawFailure } from '../support/grpc/grpc-service.ts';
-import { appendMessage } from '../../src/client/append/new-event.ts';
+import { appendMessage } from '../../src/client/new-event.ts';
 import {
   AppendEventRequest,
   AppendTransactionRequest,

@@ -48,7 +48,9 @@ export class FirstAdministrator {
     const { signal } = this.#stopped;
     try {
       await users.settled();
-      if (!users.isEmpty) {
+      // A function, because the answer changes while this waits.
+      const hadUsers = (): boolean => !users.isEmpty;
+      if (hadUsers()) {
         const hasAdministrator = directory.users.some(({ roles }) => roles.includes(ADMINISTRATOR));
         if (password !== null && !hasAdministrator) logger.warn(NO_ADMINISTRATOR);
         return;
@@ -58,14 +60,14 @@ export class FirstAdministrator {
         return;
       }
       const user: User = { name: NAME, roles: [ADMINISTRATOR], password: await hasher.hash(password) };
-      if (pipeline.identity === null && users.isEmpty) {
+      if (pipeline.identity === null && !hadUsers()) {
         this.#isProvisional = true;
         directory.fold({ kind: 'user', value: user });
       }
       for (;;) {
         // Inherited events arrive without a notice, on a member that catches up.
         await users.settled();
-        if (!users.isEmpty) return;
+        if (hadUsers()) return;
         if (pipeline.identity !== null && (await this.#append(user, users.nextRevision))) {
           logger.info('created the first administrator', { user: NAME });
           return;

@@ -6,7 +6,7 @@ import { Metadata, status } from '@grpc/grpc-js';
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { errorFromFailure } from '../../../src/client/error-from-status.ts';
-import { appendMessage } from '../../../src/client/append/new-event.ts';
+import { appendMessage } from '../../../src/client/new-event.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import {
   AppendEventRequest,

@@ -1,5 +1,5 @@
 // The trailers of an error agree with each other, fit into 8 KiB, and keep the reason.
-import { Client, credentials, Metadata } from '@grpc/grpc-js';
+import { Client, credentials, Metadata, status as Code } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { AppendRecordsRequest, AppendRequest } from '../../../src/wire/gen/bigint/kurrent/v2/streams.ts';
@@ -70,7 +70,7 @@ it('are made to agree when a leader of an earlier release sent others', () => {
   const details = [{ typeUrl: 'type', value: Buffer.of(1) }];
   const metadata = new Metadata();
   metadata.set(STATUS_DETAILS, Buffer.from(Status.encode({ code: 1, message: 'other', details }).finish()));
-  const sent = sendable({ code: 14, details: 'lone \ud800', metadata });
+  const sent = sendable({ code: Code.UNAVAILABLE, details: 'lone \ud800', metadata });
   expect(sent.details).toBe('lone \ufffd');
   expect(Status.decode(statusOf(sent.metadata ?? metadata) ?? Buffer.of())).toEqual({
     code: 14,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ROOT } from '../../tooling/source-tree.ts';
 
-const SERVER = join(ROOT, 'src', 'server');
+const SERVER = join(ROOT, 'src', 'server', 'resources');
 const CLOCK = join(ROOT, 'src', 'lib', 'clock.ts');
 const MiB = 1024 * 1024;
 

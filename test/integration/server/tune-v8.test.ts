@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../../tooling/source-tree.ts';
 
-const MODULE = join(ROOT, 'src', 'server', 'tune-v8.ts');
+const MODULE = join(ROOT, 'src', 'server', 'resources', 'tune-v8.ts');
 
 /**
  * Allocates 1 GiB of buffers, of which 1 MiB is in use at a time, next to 60 MB of live objects.

@@ -8,7 +8,7 @@ import { AppendSession } from '../../../src/client/append/append-session.ts';
 import { Caller } from '../../../src/client/connection/caller.ts';
 import { encodeAppend } from '../../../src/client/append/encode-append.ts';
 import type { Endpoints } from '../../../src/client/connection/endpoints.ts';
-import { appendMessage } from '../../../src/client/append/new-event.ts';
+import { appendMessage } from '../../../src/client/new-event.ts';
 import type { AppendResult } from '../../../src/domain/append.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { decodeAnswers, encodeAppends } from '../../../src/wire/append-lists.ts';

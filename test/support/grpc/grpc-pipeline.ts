@@ -20,7 +20,7 @@ import {
   StreamTombstonedError,
   WrongExpectedVersionError,
 } from '../../../src/client/index.ts';
-import type { Expected } from '../../../src/client/append/new-event.ts';
+import type { Expected } from '../../../src/client/new-event.ts';
 import type { Append, AppendResult, ExpectedVersion, StreamAppend } from '../../../src/domain/append.ts';
 import type { ErasureRequest } from '../../../src/domain/removal/erasure.ts';
 import { StoreError, streamTombstoned } from '../../../src/domain/errors.ts';

@@ -1,6 +1,6 @@
 // Which data an event accepts. The compiler checks most of this file.
 import { expect, expectTypeOf, it } from 'vitest';
-import { appendMessage } from '../../../src/client/append/new-event.ts';
+import { appendMessage } from '../../../src/client/new-event.ts';
 import type { NewEvent } from '../../../src/client/index.ts';
 
 interface Money {
@@ -19,5 +19,6 @@ it('accepts data and metadata that are declared with interface, at any depth', (
 
 it('does not accept objects that JSON would change', () => {
   type NoJson = Map<string, number> | Set<number> | Promise<Money> | Date | (() => Money) | bigint;
-  expectTypeOf<Extract<NoJson, NewEvent['data'] | NewEvent['metadata']>>().toBeNever();
+  expectTypeOf<Extract<NoJson, NewEvent['data']>>().toBeNever();
+  expectTypeOf<Extract<NoJson, NewEvent['metadata']>>().toBeNever();
 });

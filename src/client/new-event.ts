@@ -5,7 +5,7 @@
  * append.
  */
 import { randomUUID } from 'node:crypto';
-import type { Event, ExpectedVersion as ExpectedVersionMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import type { Event, ExpectedVersion as ExpectedVersionMessage } from '../wire/gen/graveyar/v1/event_store.ts';
 import {
   asArray,
   asNumber,
@@ -18,8 +18,8 @@ import {
   encodeJson,
   invalid,
   isBuffer,
-} from '../arguments.ts';
-import type { StreamAppendMessage } from './encode-append.ts';
+} from './arguments.ts';
+import type { StreamAppendMessage } from './append/encode-append.ts';
 
 /** A value that JSON can represent. */
 export type JsonValue =

@@ -19,10 +19,13 @@ const SYSTEM = [
   'test/integration/{server/offered-tls,net/company-certificates}',
   'test/raft/conformance',
 ];
-/** With the unit tests, these cover every layer in a few minutes. */
+/** With the unit tests, these cover every layer in a few minutes. All others are `long`. */
 const QUICK = [
-  'test/{contract,docs,integration,raft}/**',
-  'test/cli/{commands,stream}',
+  'test/{contract,docs,raft}/**',
+  'test/integration/{grpc,net,peer,pipeline,security,server,telemetry,wire}/**',
+  'test/integration/cluster/{members,membership,single-member}',
+  'test/integration/storage/{data-directory,erased-bytes,older-format,*-crash}',
+  'test/cli/commands',
   'test/cluster/failover',
   'test/simulation/{reach,regressions}',
 ];

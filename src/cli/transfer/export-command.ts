@@ -12,6 +12,7 @@ import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { formatEventLine } from '../events/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
@@ -21,13 +22,13 @@ import type { FilterFlags } from '../events/filter-flags.ts';
 import { Progress } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
-import { grouped } from '../table.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { checkBackupRight, mayRead } from './backup-right.ts';
 import { ExportNotes } from './export-notes.ts';
 import { lastCompleteLine } from './last-line.ts';
 import type { LastLine } from './last-line.ts';
+import { isLateLine, lastPosition, lateMetadata } from './late-metadata.ts';
 import { changesSince, correctFile } from './later-changes.ts';
 import { formatMetadataLine } from './metadata-line.ts';
 
@@ -101,7 +102,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
       return writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
-    terminal.stderr.write(`exported ${grouped(count)} events in ${seconds} s\n${notes.text()}`);
+    terminal.stderr.write(`exported ${counted(count, 'event')} in ${seconds} s\n${notes.text()}`);
   } finally {
     progress.finish();
   }
@@ -165,8 +166,13 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     const at = events.at(-1)?.position ?? 0;
     progress.update(count, last === null ? null : (at - (from ?? 0) + 1) / Math.max(1, last - (from ?? 0) + 1));
   }
-  if (filter === null)
-    for (const stream of (await changesSince(client, end, limits)).keys()) notes.add('changed', stream);
+  if (filter !== null) return count;
+  for await (const event of lateMetadata(client, end, limits)) {
+    const line = formatMetadataLine(event, { late: true });
+    if (line !== null) await write(output, `${line}\n`);
+    notes.take(event);
+  }
+  for (const stream of (await changesSince(client, end, limits)).keys()) notes.add('changed', stream);
   return count;
 }
 
@@ -174,13 +180,6 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
 function lineOf(event: RecordedEvent): string {
   const line = isSystemEvent(event) ? formatMetadataLine(event) : formatEventLine(event);
   return line === null ? '' : `${line}\n`;
-}
-
-/** The position of the newest event; null in an empty store. */
-async function lastPosition(client: GraveyarClient, limits: ReadLimits): Promise<number | null> {
-  const newest = { direction: 'backwards', limit: 1, includeSystem: true } as const;
-  for await (const event of client.readAll({ ...newest, ...limits })) return event.position;
-  return null;
 }
 
 /** Where an interrupted export ended. */
@@ -229,7 +228,7 @@ async function openOutput(
   const unwritable = (error: unknown): never => {
     throw new CommandFailure(`cannot write the file: ${(error as Error).message}`, EXIT.usage, { cause: error });
   };
-  const end = flags.resume === true ? await lastCompleteLine(file).catch(unwritable) : null;
+  const end = flags.resume === true ? await lastCompleteLine(file, isLateLine).catch(unwritable) : null;
   if (end === null) {
     const handle = await open(file, flags.resume === true ? 'w' : 'wx').catch(unwritable);
     return { output: handle.createWriteStream(), from };

@@ -10,6 +10,7 @@ import { StreamNotFoundError, StreamTombstonedError } from '../../client/index.t
 import type { AppendResult, GraveyarClient } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { Progress } from '../progress.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import { grouped } from '../table.ts';
@@ -35,6 +36,8 @@ interface ImportFlags extends StoreImportFlags {
 
 const CHUNK_BYTES = 1024 * 1024;
 const UNMARKED = 'erased events have no content here, but lack the mark "erased": this user may not read or erase them';
+const LEFT_OUT =
+  'with a name that begins with $, which KurrentDB reserves; --json lists them; from graveyar_db, export and import copy them';
 
 const HELP = `
 The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
@@ -91,15 +94,18 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   const { runStoreImport } = await import('./from-store/run-store-import.ts');
   const result = await runStoreImport(from, flags, terminal);
   if (flags.json === true) return writeJson(terminal.stdout, result);
-  const { events, duplicates, seconds, retimed, renumbered } = result;
+  const { events, duplicates, seconds, retimed, renumbered, leftOut } = result;
   const lines = [summary(events, duplicates, seconds), 'verified: the events match the source\n'];
   if (retimed > 0)
-    lines.push(`${grouped(retimed)} events were older than the preceding event, and were given its timestamp\n`);
+    lines.push(
+      `${counted(retimed, 'event was', 'events were')} older than the preceding event, and got its timestamp\n`,
+    );
   if (renumbered.length > 0) {
     lines.push(
-      `${grouped(renumbered.length)} streams lack their first events, and have lower revisions here; --json lists them\n`,
+      `${counted(renumbered.length, 'stream has', 'streams have')} lower revisions here, because the source lacks the first events; --json lists them\n`,
     );
   }
+  if (leftOut.length > 0) lines.push(`left out ${counted(leftOut.length, 'stream')} ${LEFT_OUT}\n`);
   await write(terminal.stdout, lines.join(''));
 }
 
@@ -182,7 +188,7 @@ async function assertTimeKept(client: GraveyarClient, createdAt: number): Promis
 function summary(events: number, duplicates: number, seconds: number): string {
   const there = duplicates > 0 ? `, ${grouped(duplicates)} of them already existed` : '';
   const rate = grouped(Math.round(events / Math.max(seconds, 0.001)));
-  return `imported ${grouped(events)} events in ${seconds.toFixed(1)} s (${rate}/s)${there}\n`;
+  return `imported ${counted(events, 'event')} in ${seconds.toFixed(1)} s (${rate}/s)${there}\n`;
 }
 
 /** Opens the input. `bytes` is its size, or null when that is unknown. */

@@ -14,6 +14,7 @@
  */
 import type { ProposedEvent } from '../../domain/event.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../../exit/failure.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { formerId, FormerIds } from './former-ids.ts';
 import type { HasIds } from './former-ids.ts';
 import { ImportWindow } from './import-window.ts';
@@ -223,7 +224,11 @@ class Import {
     const { events } = this.#done;
     const message = `${refused === null ? '' : `${this.#parser.place(refused.number)}: `}${lines.join('\n')}`;
     const advice = refused === null ? AGAIN : `${AGAIN}\n${MOVING}`;
-    return new CommandFailure(`${message}\n${events} events are in the store; ${advice}`, exitCode, { cause: error });
+    return new CommandFailure(
+      `${message}\n${counted(events, 'event is', 'events are')} in the store; ${advice}`,
+      exitCode,
+      { cause: error },
+    );
   }
 }
 

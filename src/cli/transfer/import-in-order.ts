@@ -13,6 +13,7 @@
  */
 import type { AppendResult } from '../../domain/append.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../../exit/failure.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { EventLineError } from '../events/event-line.ts';
 import type { EventLine } from '../events/event-line.ts';
 import { parseEventTime } from '../events/event-time.ts';
@@ -77,7 +78,7 @@ class OrderedImport {
     } catch (error) {
       const { lines, exitCode } = describeFailure(error);
       const advice = this.#isMixed ? 'import the file into a new, empty store' : 'import the file again to continue';
-      const text = `${lines.join('\n')}\n${this.#done.events} events are in the store; ${advice}`;
+      const text = `${lines.join('\n')}\n${counted(this.#done.events, 'event is', 'events are')} in the store; ${advice}`;
       throw new CommandFailure(text, exitCode, { cause: error });
     }
     return this.#done;

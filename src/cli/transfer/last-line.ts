@@ -18,9 +18,9 @@ export interface LastLine {
 
 /**
  * Returns the end of the file, or null when it is empty or missing. Reads at most twice the maximum
- * length of a line.
+ * length of a line. Passes over the last lines for which `isSkipped` holds.
  */
-export async function lastCompleteLine(path: string): Promise<LastLine | null> {
+export async function lastCompleteLine(path: string, isSkipped: (line: string) => boolean): Promise<LastLine | null> {
   const file = await open(path, 'r').catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
@@ -32,11 +32,15 @@ export async function lastCompleteLine(path: string): Promise<LastLine | null> {
     const start = Math.max(0, size - 2 * LINE_BYTES_MAX);
     const tail = Buffer.alloc(size - start);
     await file.read(tail, 0, tail.length, start);
-    const end = tail.lastIndexOf(NEWLINE);
+    let end = tail.lastIndexOf(NEWLINE);
     const torn = tail.toString('utf8', end + 1);
-    if (end < 0) return { line: null, torn, offset: 0 };
-    const begin = tail.subarray(0, end).lastIndexOf(NEWLINE) + 1;
-    return { line: tail.toString('utf8', begin, end), torn, offset: start + end + 1 };
+    while (end >= 0) {
+      const before = tail.subarray(0, end).lastIndexOf(NEWLINE);
+      const line = tail.toString('utf8', before + 1, end);
+      if (!isSkipped(line)) return { line, torn, offset: start + end + 1 };
+      end = before;
+    }
+    return { line: null, torn, offset: 0 };
   } finally {
     await file.close();
   }

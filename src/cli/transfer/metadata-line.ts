@@ -42,9 +42,10 @@ const METADATA_KEYS = new Set(['maxCount', 'maxAgeSeconds', 'acl', 'custom']);
 
 /**
  * The line for an event of a metadata stream, without a newline. Null when there is nothing to
- * import: the stream is a system stream, or its only metadata so far has just removed events.
+ * import: the stream is a system stream, or its only metadata so far has just removed events. A
+ * `late` line has no position, and no tombstone, because the file may have events of the stream.
  */
-export function formatMetadataLine(event: RecordedEvent): string | null {
+export function formatMetadataLine(event: RecordedEvent, { late = false } = {}): string | null {
   const stream = subjectOf(event.streamId);
   if (stream === null || isSystemStream(stream) || event.type !== METADATA_EVENT_TYPE) return null;
   const tombstone = decodeRetention(event.metadata).state === 'tombstoned';
@@ -58,11 +59,11 @@ export function formatMetadataLine(event: RecordedEvent): string | null {
   return JSON.stringify({
     stream,
     revision,
-    position,
+    ...(late ? {} : { position }),
     createdAt,
     id,
     streamMetadata,
-    ...(tombstone ? { tombstone } : {}),
+    ...(tombstone && !late ? { tombstone } : {}),
   });
 }
 

@@ -11,6 +11,7 @@ import { systemClock } from '../../../src/lib/clock.ts';
 import { eventId } from '../../support/events.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
+import { runInProcess } from '../../support/processes/in-process.ts';
 import { runGraveyar } from '../../support/processes/server-process.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 
@@ -109,6 +110,7 @@ describe('an import from a store', () => {
         duplicates,
         retimed: 1,
         renumbered: ['s'],
+        leftOut: ['$stats'],
       });
       expect(await Array.fromAsync(client.readAll(), ({ id }) => id)).toEqual([eventId(1), eventId(5)]);
     }
@@ -121,6 +123,18 @@ describe('an import from a store', () => {
     const source = listed({}, { streamId: '$$s', data: Buffer.from('{"$tb":100}') }, { revision: 1 });
     await importStore({ ...source, firstRevision: () => Promise.resolve(1) }, client, OPTIONS);
     expect(await Array.fromAsync(client.readAll(), ({ id }) => id)).toEqual([eventId(2)]);
+  });
+
+  it('names the streams of applications that it leaves out', async () => {
+    const [source, target] = [await startSecured({ more: kurrentMethods }), await serviceOfTest()];
+    for (const stream of ['a', '$prices', '$prices', '$unwanted']) await source.as().append(stream, [{ type: 't' }]);
+    await source.as().setStreamMetadata('a', { maxCount: 5 });
+    const from = `kurrentdb://admin@${source.address}?tls=false`;
+    const args = ['import', '--from', from, '--address', target.address, '--exclude', '$unwanted'];
+    const run = (...flags: string[]) =>
+      runInProcess([...args, ...flags], [], { GRAVEYAR_SOURCE_PASSWORD: ADMIN.password });
+    expect((await run()).stdout).toContain('left out 1 stream with a name that begins with $');
+    expect(JSON.parse((await run('--json')).stdout)).toMatchObject({ events: 1, leftOut: ['$prices'] });
   });
 
   it('refuses a user from whom the source hides streams', async () => {

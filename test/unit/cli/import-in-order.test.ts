@@ -115,6 +115,6 @@ describe('an import with times', () => {
 
   it('names the line that the server refused', async () => {
     const { result } = importLines([line('a', 1), line('b', 1)], ({ stream }) => stream === 'b');
-    await expect(result).rejects.toThrow(/^line 2: .*stopping[^]*1 events are in the store/);
+    await expect(result).rejects.toThrow(/^line 2: .*stopping[^]*1 event is in the store/);
   });
 });

@@ -25,6 +25,8 @@ export interface StoreImportResult {
   readonly retimed: number;
   /** Streams whose revisions are lower here, because the source has dropped their first events. */
   readonly renumbered: readonly string[];
+  /** Streams that were not copied, because their names begin with `$`. */
+  readonly leftOut: readonly string[];
 }
 
 /** The part of the progress bar for copying. The rest is for verifying. */
@@ -68,5 +70,5 @@ export async function importStore(
     await Promise.all(changed.splice(-size).map((entry) => applyEntry(client, source, entry)));
   }
   const renumbered = entries.filter(isRenumbered).map(({ streamId }) => streamId);
-  return { events, duplicates: copy.existing, retimed, renumbered };
+  return { events, duplicates: copy.existing, retimed, renumbered, leftOut: [...ledger.leftOut] };
 }

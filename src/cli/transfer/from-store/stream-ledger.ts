@@ -6,7 +6,12 @@
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
-import { readMetadataRules, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import {
+  isSystemStream,
+  readMetadataRules,
+  subjectOf,
+  SYSTEM_PREFIX,
+} from '../../../domain/removal/stream-metadata.ts';
 import type { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { portableMetadata } from '../metadata-line.ts';
 
@@ -23,7 +28,12 @@ export interface LedgerEntry {
   document: Pick<RecordedEvent, 'id' | 'data'> | null;
 }
 
+/** The type of the links that projections write, to a stream for each category and event type. */
+const LINK_TYPE = '$>';
+
 export class StreamLedger {
+  /** Streams that begin with `$`, and may be an application's if the source is a graveyar_db. */
+  readonly leftOut = new Set<string>();
   readonly #streams = new Map<string, LedgerEntry>();
   readonly #excluded: ReadonlySet<string>;
 
@@ -39,8 +49,13 @@ export class StreamLedger {
   /** Takes the next event. Returns its revision here, or null if it is not to be appended. */
   add({ streamId: stored, id, type, data, revision }: RecordedEvent): number | null {
     const streamId = subjectOf(stored) ?? stored;
-    // In that store, every such stream belongs to the system.
-    if (streamId.startsWith(SYSTEM_PREFIX) || this.#excluded.has(streamId)) return null;
+    if (this.#excluded.has(streamId)) return null;
+    // In KurrentDB, every such stream belongs to the system.
+    if (streamId.startsWith(SYSTEM_PREFIX)) {
+      const isOfStore = type === LINK_TYPE || (isSystemStream(stored) && type.startsWith(SYSTEM_PREFIX));
+      if (!isOfStore) this.leftOut.add(stored);
+      return null;
+    }
     const entry = this.#streams.get(streamId) ?? {
       streamId,
       count: 0,

@@ -12,6 +12,7 @@ const ZONE = /(?<zone>Z|UTC|GMT|(?<hours>[+-]\d\d)(?::?(?<minutes>\d\d))?)/.sour
 const TIME = new RegExp(`^${DAY}(?:(?:T| +)${CLOCK} *${ZONE}?)?$`, 'i');
 /** Other forms that leave no doubt about day and month: `2026/01/31`, and the output of `date`. */
 const OTHER_TIME = /^\d{4}[/-]\d\d?[/-]\d|^(?=.*\b\d{4}\b).*\b(jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i;
+const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
 
 /** `micros` since the epoch, for example `2026-01-31T12:00:00.123456Z`. */
 export function formatEventTime(micros: number): string {
@@ -35,11 +36,21 @@ export function parseEventTime(text: string): number | null {
  */
 export function eventTimeOf(flag: string, text: string): number {
   const parts = TIME.exec(text.trim())?.groups;
-  const other = OTHER_TIME.test(text) ? Date.parse(text) * 1000 : NaN;
+  const other = OTHER_TIME.test(text) && !isBeyondMonth(text) ? Date.parse(text) * 1000 : NaN;
   const time = parts === undefined ? other : microsOf(parts);
   if (time !== null && time >= 0) return time;
   const forms = '2026-01-31 (from midnight UTC), "2026-01-31 13:45" (local time) or 2026-01-31T13:45:00Z';
   throw new CommandFailure(`${flag}: "${text}" is not a time like ${forms}`, EXIT.usage);
+}
+
+/** Whether one of the other forms names a day that its month lacks. `Date` would carry it over. */
+function isBeyondMonth(text: string): boolean {
+  const day = /(?<![\d:+])(?:29|30|31)(?![\d:])/.exec(text)?.[0];
+  // Not any four digits, which may be a zone.
+  const year = /\b(?:19|[2-9]\d)\d\d\b/.exec(text)?.[0];
+  const named = MONTHS.findIndex((name) => new RegExp(`\\b${name}`, 'i').test(text)) + 1;
+  const month = /^\d{4}[/-](\d+)/.exec(text)?.[1] ?? named;
+  return Number(day) > new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate();
 }
 
 /** Null: the time does not exist, or is before 1970. */

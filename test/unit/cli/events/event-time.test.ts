@@ -56,3 +56,15 @@ it.each(['2026-12-01 10:00', '2026-12-01T10:00:00', '2026/12/01 10:00'])(
     expect(eventTimeOf('--from-time', text)).toBe(new Date(2026, 11, 1, 10).getTime() * 1000);
   },
 );
+
+it.each([
+  ['2026/02/28', '2026/02/30'],
+  ['2028/2/29 10:30', '2026/2/29 10:30'],
+  ['2026-4-30', '2026-4-31'],
+  ['31 Mar 2026', '31 Apr 2026'],
+  ['28-Feb-2026 10:31:30 +05:30', '30-Feb-2026'],
+  ['Tue Feb 29 23:30:00 -0500 2028', 'Feb 29 23:30:00 UTC 2026'],
+])('reads the flag "%s", but not "%s", a day that does not exist', (real, unreal) => {
+  expect(eventTimeOf('--before', real)).toBe(Date.parse(real) * 1000);
+  expect(() => eventTimeOf('--before', unreal)).toThrow('is not a time');
+});

@@ -46,8 +46,8 @@ async function scene(stream = 's') {
 it('the start moves until the subscription has begun', async () => {
   const { own, append, create, update, info, consume } = await scene();
   await append('s', 5);
-  await create({ startFrom: 'start' });
-  for (const [startFrom, lagEvents] of [['end', 0] as const, ['start', 5] as const, [3n, 2] as const]) {
+  await create({ startFrom: 'end' });
+  for (const [startFrom, lagEvents] of [[5n, 0] as const, ['start', 5] as const, [3n, 2] as const]) {
     await update({ startFrom });
     expect((await info()).settings).toMatchObject({ startFrom });
     expect(await own.groups.get('s::g')).toMatchObject({ lagEvents });
@@ -60,6 +60,16 @@ it('the start moves until the subscription has begun', async () => {
   // The default of the SDK, which must not skip events.
   await update({ maxRetryCount: 3 });
   expect((await info()).settings).toMatchObject({ startFrom: 3n, maxRetryCount: 3 });
+});
+
+it('the start that SDKs send by default skips no backlog before the first delivery', async () => {
+  const { own, append, create, update, info } = await scene();
+  await append('s', 5);
+  await create({ startFrom: 'start' });
+  await expect(update()).rejects.toThrow('cannot move the start from 0 to the end');
+  await update({ maxRetryCount: 3 });
+  expect((await info()).settings).toMatchObject({ startFrom: 'start', maxRetryCount: 3 });
+  expect(await own.groups.get('s::g')).toMatchObject({ lagEvents: 5 });
 });
 
 it('the same start "end" again skips no event', async () => {

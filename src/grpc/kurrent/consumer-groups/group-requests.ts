@@ -64,7 +64,8 @@ export function readUpdate(message: Uint8Array): Asked {
 
 /**
  * Decides an update. Another start takes effect until the consumer group has begun. After that it
- * is refused, except for the end, which clients also send when their user names no start.
+ * is refused. The end never moves the start, because clients also send it when their user names
+ * none. It is refused where a move is likely meant: with no other change, before it has begun.
  */
 export function redefinition({ target, first, given }: Asked, userAgent: string | null): Redefinition {
   // The SDK for Go sends the beginning instead of the end, so it may mean either.
@@ -73,7 +74,7 @@ export function redefinition({ target, first, given }: Asked, userAgent: string 
     const [before, asked] = [startInEffect(definition), printFirst(target.stream, first)];
     const beginning = [printFirst(target.stream, 'start'), printFirst(target.stream, 0)];
     const isKept = asked === before || (beginning.includes(asked) && beginning.includes(before));
-    const moves = !isKept && !isAmbiguous && !(hasBegun && first === 'end');
+    const moves = !isKept && !isAmbiguous && first !== 'end';
     if (moves && hasBegun) {
       const problem = `cannot move the start from ${before} to ${asked}, because the subscription has begun`;
       throw invalidArgument('options.stream_option', problem, 'the same start; or delete it, and create it again');
@@ -85,6 +86,11 @@ export function redefinition({ target, first, given }: Asked, userAgent: string 
     const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };
     if (moves) return { ...update, start: startAt(first, definition.source) };
     const isSame = isDeepStrictEqual(settingsInEffect({ ...definition, ...update }), settingsInEffect(definition));
+    if (isSame && first === 'end' && !isKept && !hasBegun) {
+      const problem = `cannot move the start from ${before} to the end, because SDKs also send the end when no start is named`;
+      const allowed = 'the same start, a revision or a position; or delete the subscription, and create it again';
+      throw invalidArgument('options.stream_option', problem, allowed);
+    }
     return isSame ? { settings } : update;
   };
 }

@@ -34,7 +34,7 @@ export async function parkedPage(
   signal: AbortSignal,
 ): Promise<ParkedPage> {
   const source = new EventSource(pipeline, definition);
-  const left = (await parkedList.read(definition, signal)).filter(({ id }) => id > (after ?? -1));
+  const left = await parkedList.read(definition, signal, after ?? -1, limit + 1);
   const events: ListedEvent[] = [];
   let bytes = 0;
   for (const parked of left.slice(0, limit)) {

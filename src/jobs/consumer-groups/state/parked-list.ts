@@ -1,9 +1,12 @@
 /**
  * Lists the parked events of consumer groups. Keeps the last list, because people and programs read
  * it page by page: then only what was added since is read.
+ *
+ * Invariant: one list is built at a time, because it counts in the budget only when it is complete.
  */
 import { groupStreams } from '../../../domain/consumer-group.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
+import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
 import { applyParked } from './parked-events.ts';
 import type { ParkedEvent } from './parked-events.ts';
@@ -24,6 +27,7 @@ const EVENT_BYTES = 150;
 export class ParkedList {
   readonly #pipeline: EventPipeline;
   readonly #memory: ByteBudget;
+  readonly #builds = new ConcurrencyLimit(1);
   #kept: KeptList | null = null;
   #bytes = 0;
 
@@ -32,13 +36,23 @@ export class ParkedList {
     this.#memory = memory;
   }
 
-  /** All parked events, in the order in which they were parked. */
-  async read({ name, id }: GroupDefinition, signal: AbortSignal): Promise<readonly ParkedEvent[]> {
+  /** Up to `limit` parked events after an id, in the order in which they were parked. */
+  read(
+    definition: GroupDefinition,
+    signal: AbortSignal,
+    after = -1,
+    limit = Infinity,
+  ): Promise<readonly ParkedEvent[]> {
+    return this.#builds.run(async () => {
+      signal.throwIfAborted();
+      return (await this.#build(definition, signal)).filter(({ id }) => id > after).slice(0, limit);
+    });
+  }
+
+  async #build({ name, id }: GroupDefinition, signal: AbortSignal): Promise<readonly ParkedEvent[]> {
     const list = this.#kept?.id === id ? this.#kept : { id, events: new Map<number, ParkedEvent>(), next: 0 };
     const { parked: streamId } = groupStreams(name);
     for await (const event of streamEvents(this.#pipeline, streamId, signal, list.next)) {
-      // Another call may have read it meanwhile.
-      if (event.revision < list.next) continue;
       applyParked(list.events, event);
       list.next = event.revision + 1;
     }

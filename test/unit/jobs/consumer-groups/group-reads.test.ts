@@ -79,6 +79,24 @@ it('read parked events once for all pages', async () => {
   expect(starts).toEqual([6, 6, 6]);
 });
 
+it('build one list of parked events at a time', async () => {
+  const subject = await openGroups();
+  const names = ['a', 'b', 'c'];
+  for (const name of names) await subject.create(name);
+  const readStream = subject.pipeline.readStream.bind(subject.pipeline);
+  let [running, most] = [0, 0];
+  subject.pipeline.readStream = async function* (read, aborted) {
+    most = Math.max(most, ++running);
+    try {
+      yield* readStream(read, aborted);
+    } finally {
+      running -= 1;
+    }
+  };
+  await Promise.all(names.map((name) => subject.groups.parked(name, null, 1, signal)));
+  expect(most).toBe(1);
+});
+
 it('list many idle consumer groups without a vote on each', async () => {
   const subject = await openGroups();
   for (let n = 0; n < 40; n++) await subject.create(`g${n}`);

@@ -114,7 +114,7 @@ export class AccessControl {
       pipeline.follow(name, (event) => {
         this.#first.stepDown();
         const change = decodeChange(event);
-        if (change !== null) directory.fold(change);
+        if (change !== null) directory.fold(change, event.createdAt);
       });
     this.#first = new FirstAdministrator({ pipeline, directory, hasher, clock, logger, password: adminPassword });
     this.#streams = Object.fromEntries(ACCESS_STREAMS.map((name) => [name, follow(name)])) as Record<

@@ -12,6 +12,7 @@ export type RoleHolder = Pick<User, 'name' | 'roles'>;
 
 export class Directory {
   readonly #users = new Map<string, User>();
+  readonly #passwordTimes = new Map<string, number>();
   readonly #roles = new Map<string, Role>(BUILT_IN_ROLES.map((role) => [role.name, role]));
   readonly #tokens = new Map<string, Token>();
   readonly #tokensByHash = new Map<string, Token>();
@@ -40,6 +41,11 @@ export class Directory {
     return this.#users.get(name) ?? null;
   }
 
+  /** When the user's password was set, in microseconds since the epoch; 0: never. */
+  passwordSetAt(name: string): number {
+    return this.#passwordTimes.get(name) ?? 0;
+  }
+
   token(id: string): Token | null {
     return this.#tokens.get(id) ?? null;
   }
@@ -65,16 +71,19 @@ export class Directory {
     return rights;
   }
 
-  /** Takes the next change. */
-  fold({ kind, value }: AccessChange): void {
+  /** Takes the next change, and the time of its event. */
+  fold({ kind, value }: AccessChange, createdAt = 0): void {
     this.#version += 1;
     this.#rights = new WeakMap();
     switch (kind) {
       case 'user':
+        if (value.password?.hash !== this.user(value.name)?.password?.hash)
+          this.#passwordTimes.set(value.name, createdAt);
         this.#users.set(value.name, value);
         break;
       case 'user-removed':
         this.#users.delete(value.name);
+        this.#passwordTimes.delete(value.name);
         break;
       case 'role':
         if (!isBuiltIn(value.name)) this.#roles.set(value.name, value);

@@ -31,6 +31,8 @@ const WALL_CLOCK_READERS = new Set([
   'src/cluster/membership/healing.ts',
   'src/cluster/replicated-store.ts',
   'src/security/accounts/accounts.ts',
+  'src/security/accounts/admin-reset.ts',
+  'src/cli/access/reset-admin.ts',
   'src/security/authentication/authenticator.ts',
   'src/security/open-operations.ts',
   'src/security/authentication/jwt/jwt-verifier.ts',

@@ -63,7 +63,8 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
   } catch (cause) {
     throw new CommandFailure((cause as Error).message, EXIT.usage, { cause });
   }
-  const request = JSON.stringify({ name, roles: [], password: await new PasswordHasher().hash(password) });
+  const hash = await new PasswordHasher().hash(password);
+  const request = JSON.stringify({ name, roles: [], password: hash, requestedAt: terminal.clock.nowMicros() });
   const [file, next] = [`${directory}/${RESET_FILE}`, `${directory}/${RESET_FILE}.new`];
   try {
     await rm(next, { force: true });

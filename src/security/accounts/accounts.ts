@@ -93,9 +93,17 @@ export class Accounts {
     });
   }
 
-  /** Gives a user, who may be new, this hashed password and the role `admin`. */
-  resetAdmin({ name, password }: Pick<User, 'name' | 'password'>, signal: AbortSignal): Promise<void> {
+  /**
+   * Gives a user, who may be new, this hashed password and the role `admin`. `check` gets the time
+   * at which the present password was set, and throws to refuse the change.
+   */
+  resetAdmin(
+    { name, password }: Pick<User, 'name' | 'password'>,
+    check: (passwordSetAt: number) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
     return this.#change(null, signal, (directory) => {
+      check(directory.passwordSetAt(name));
       const roles = [...new Set([ADMINISTRATOR, ...(directory.user(name)?.roles ?? [])])];
       return userChanges(directory, { name, roles, password });
     });

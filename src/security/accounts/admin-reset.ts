@@ -3,25 +3,32 @@
  * leaves a request there, and the leader appends it like any change of a user, because a member
  * must not change its copy of the log on its own.
  *
- * Invariant: a request does not wait for its member to lead. A follower discards it, so it cannot
- * undo a later change of the password.
+ * Invariant: a request does not undo a later change of the password. A follower discards it, and a
+ * leader compares their times, because its member may have been stopped for long.
  */
 import { constants, lstat, open, rm } from 'node:fs/promises';
 import { isStoreError } from '../../domain/errors.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { AccessControl } from '../access-control.ts';
 import { decodeChange } from '../access-events.ts';
 import type { User } from '../access-events.ts';
 
-/** The request in a data directory: the JSON of a user, with the hash of the new password. */
+/**
+ * The request in a data directory: the JSON of a user, with the hash of the new password, and
+ * `requestedAt` in microseconds since the epoch.
+ */
 export const RESET_FILE = 'reset-admin.json';
 /** How often a server looks for it. */
 export const LOOK_MILLIS = 1_000;
 const APPEND_MILLIS = 10_000;
+/** Up to this age, a request counts as newer than a password whose time is in the future. */
+const RECENT_MICROS = 60_000_000;
 
 /** What the reset needs. */
 export interface ResetParts {
@@ -60,7 +67,7 @@ async function take(file: string, { access, leader, clock, logger }: ResetParts)
     logger.warn('discarded the reset of the administrator, because this member does not lead; run it on the leader');
     return;
   }
-  const user = userIn(await readOwn(file));
+  const { user, requestedAt } = requestIn(await readOwn(file));
   // First, so that a file that cannot be removed does not set the password again and again.
   await rm(file);
   const late = (): Error => new Error(`no result within ${describeDuration(APPEND_MILLIS)}; run the command again`);
@@ -68,7 +75,13 @@ async function take(file: string, { access, leader, clock, logger }: ResetParts)
   let outcome = 'ok';
   try {
     await withDeadline(clock, APPEND_MILLIS, access.stopped, late, (signal) =>
-      access.accounts.resetAdmin(user, signal),
+      access.accounts.resetAdmin(
+        user,
+        (setAt) => {
+          refuseOutdated(requestedAt, setAt, clock.nowMicros());
+        },
+        signal,
+      ),
     );
   } catch (error) {
     outcome = isStoreError(error) ? error.code : 'OUTCOME_UNKNOWN';
@@ -77,6 +90,12 @@ async function take(file: string, { access, leader, clock, logger }: ResetParts)
     access.audit.called({ ...call, method: 'users reset-admin', target: user.name, outcome });
   }
   logger.warn('reset the password of an administrator, as a file in the data directory asked', { user: user.name });
+}
+
+function refuseOutdated(requestedAt: number, passwordSetAt: number, now: number): void {
+  // Event times never go back. A clock that was once ahead must not prevent every reset.
+  if (passwordSetAt <= requestedAt || (passwordSetAt > now && now - requestedAt <= RECENT_MICROS)) return;
+  throw invalidArgument(RESET_FILE, 'is older than the password of the user, and was discarded', 'a new request');
 }
 
 /**
@@ -94,8 +113,10 @@ async function readOwn(file: string): Promise<Uint8Array> {
   }
 }
 
-function userIn(data: Uint8Array): User {
+function requestIn(data: Uint8Array): { readonly user: User; readonly requestedAt: number } {
+  const requestedAt = parseObject(new TextDecoder().decode(data))?.['requestedAt'];
   const change = decodeChange({ type: '$user', data });
-  if (change?.kind === 'user' && change.value.password !== null) return change.value;
+  if (change?.kind === 'user' && change.value.password !== null && typeof requestedAt === 'number')
+    return { user: change.value, requestedAt };
   throw new Error('the file is damaged; run graveyar users reset-admin again');
 }

@@ -15,6 +15,11 @@ import { ROOT } from '../../tooling/source-tree.ts';
 
 const ANN = { username: 'ann', password: 'password 1' };
 
+async function request(path: string, requestedAt: number): Promise<void> {
+  const password = await fastHasher().hash(ANN.password);
+  writeFileSync(join(path, RESET_FILE), JSON.stringify({ name: 'ann', roles: [], password, requestedAt }));
+}
+
 it.each([
   ['self', 'reset the password', ['admin', 'reader']],
   ['other', 'discarded the reset', ['reader']],
@@ -24,7 +29,7 @@ it.each([
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
   const file = join(path, RESET_FILE);
-  writeFileSync(file, JSON.stringify({ name: 'ann', roles: [], password: await fastHasher().hash(ANN.password) }));
+  await request(path, 0);
 
   const clock = new ManualClock();
   const lines: string[] = [];
@@ -50,16 +55,43 @@ async function requested(): Promise<string> {
 }
 
 /** The first warning of a leader that looks for requests in `path`. */
-function outcomeIn(path: string, access: ResetParts['access']): Promise<string> {
+function outcomeIn(path: string, access: ResetParts['access'], clock = new ManualClock()): Promise<string> {
   return new Promise((warn) => {
     void followResets(path, {
       access,
       leader: () => 'self',
-      clock: new ManualClock(),
+      clock,
       logger: { ...silentLogger, warn },
     });
   });
 }
+
+const HOUR = 3_600_000_000;
+
+// The times are relative to that of the password's event.
+it.each([
+  ['keeps a password that was set after the request', -1, HOUR, false],
+  ['keeps it also if the request is recent', -1, 1, false],
+  ['keeps it also if the clock of this member is behind', -2 * HOUR, -HOUR, false],
+  ['replaces an older password, although the roles have changed since', 0, HOUR, true],
+  ['is possible in a store whose clock was once ahead', -HOUR, -HOUR + 1, true],
+])('%s', async (_, requestedAt, now, isReset) => {
+  const { access, as } = await startSecured();
+  await as().access.setUser('ann', { password: 'password 2' });
+  const setAt = (await as().readStream('$users').toArray()).at(-1)?.createdAt ?? NaN;
+  await eventually('a later time', () => Date.now() * 1000 > setAt + 1000);
+  await as().access.setUser('ann', { roles: ['reader'] });
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  await request(path, setAt + requestedAt);
+  const clock = new ManualClock();
+  clock.micros = setAt + now;
+  expect(await outcomeIn(path, access, clock)).toContain(isReset ? 'reset the password' : 'cannot reset');
+  expect(existsSync(join(path, RESET_FILE))).toBe(false);
+  await as({ ...ANN, password: isReset ? ANN.password : 'password 2' })
+    .readAll()
+    .toArray();
+});
 
 it('can be requested in a directory of another user, like /tmp in a pod', async () => {
   const user = vi.spyOn(process, 'geteuid').mockReturnValue(54_321);

@@ -50,6 +50,13 @@ describe('files', () => {
     expect(texts.filter(({ text }) => registry.test(text)).map(({ path }) => path)).toEqual([]);
   });
 
+  it('include every program of `npm run bench`, `chaos` and `simulate`', () => {
+    const table = readFileSync(`${ROOT}/test/tooling/scripts/run-program.ts`, 'utf8');
+    const programs = Array.from(table.matchAll(/: \[\s*'([^']+)'/g), ([, path = '']) => `test/${path}`);
+    expect(programs).toContain('test/chaos/run-chaos.ts');
+    expect(programs.filter((path) => !files.includes(path))).toEqual([]);
+  });
+
   it('include the license, and a README in every folder of src except lib', () => {
     expect(readFileSync(`${ROOT}/LICENSE`, 'utf8')).toContain('Apache License');
     const folders = readdirSync(`${ROOT}/src`, { withFileTypes: true }).filter((entry) => entry.isDirectory());

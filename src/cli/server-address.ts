@@ -95,7 +95,7 @@ export function countArgument(text: string): number {
 export function durationArgument(text: string): number {
   const millis = parseDuration(text);
   if (millis !== null && millis > 0) return millis;
-  throw new InvalidArgumentError('It must be a duration like 250ms, 5s or 1m.');
+  throw new InvalidArgumentError('It must be a duration like 250ms, 5s, 10min, 12h or 30d; there are no months.');
 }
 
 /** Collects the values of a repeatable flag. */

@@ -41,6 +41,12 @@ describe('graveyar stream', () => {
     expect((await graveyar('stream', 'show', 'sensor')).stdout).toContain('max count  none\n');
   });
 
+  it.each(['6M', '6 months'])('refuses a maximum age of %s without suggesting "m", which is minutes', async (age) => {
+    const { code, stderr } = await graveyar('stream', 'set', 'sensor', '--max-age', age, '--yes');
+    expect(code).toBe(2);
+    expect(stderr).toContain('It must be a duration like 250ms, 5s, 10min, 12h or 30d; there are no months.');
+  });
+
   it('deletes a stream until its next append, or for good', async () => {
     await fill('order', 2);
     expect(await graveyar('stream', 'delete', 'order', '--yes')).toMatchObject({ code: 0, stdout: 'deleted: order\n' });

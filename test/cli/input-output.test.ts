@@ -190,6 +190,14 @@ describe('an unwritable output', () => {
   });
 });
 
+it.each([
+  ['named.ndjson.gz', true],
+  ['named.gz.ndjson', false],
+])('an export to %s says that it is not compressed: %s', async (name, says) => {
+  const { code, stderr } = await graveyar(['export', join(scratch, name)]);
+  expect([code, stderr.includes('note: the file is not compressed')]).toEqual([0, says]);
+});
+
 describe('export --resume', () => {
   it.each([
     ['no newline at all', 'my notes'],

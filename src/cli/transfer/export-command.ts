@@ -81,6 +81,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   const notes = new ExportNotes();
   notes.say('an export has no users, roles, tokens, consumer groups and audit records; `graveyar copy` keeps them');
   if (flags.resume === true) notes.say('with --resume, notes name only the streams of the part that was exported now');
+  if (/\.gz$/i.test(file)) notes.say('the file is not compressed; for that, use `graveyar export - | gzip`');
   if (filter !== null) notes.say('with a filter, the file has no metadata, ACLs and tombstones of streams');
   if ((flags.from ?? 0) > 0) notes.say('with --from, the file lacks earlier metadata, and removals of earlier events');
   try {

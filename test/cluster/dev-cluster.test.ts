@@ -69,11 +69,11 @@ interface DevCluster {
   readonly pidOf: (name: string) => number;
 }
 
-async function startDevCluster(port: number): Promise<DevCluster> {
+async function startDevCluster(port: number, variables: Record<string, string> = {}): Promise<DevCluster> {
   const directory = await temporaryDirectory();
   cleanups.push(() => directory.remove());
   const args = graveyarArguments('dev-cluster', '--directory', directory.path, '--port', String(port));
-  const child = spawn(process.execPath, args, { env: cleanEnvironment(), stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, args, { env: cleanEnvironment(variables), stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => (output += text));
@@ -175,6 +175,16 @@ describe('graveyar dev-cluster', { timeout: 240_000 }, () => {
     expect(await cluster.exited, cluster.output()).toBe(7);
     expect(cluster.output()).toContain('graveyar: all members have exited; the first failure: exit code 7\n');
     expect(cluster.output()).not.toContain('GRAVEYAR_ADDRESS');
+  });
+
+  it('names the variables that its members ignore, without their values', async () => {
+    const variables = { GRAVEYAR_AUTHENTICATION: 'true', GRAVEYAR_ADMIN_PASSWORD: 'top-secret', GRAVEYAR_AUDIT: '' };
+    const { output, child, exited } = await startDevCluster(await portsInARow(23), variables);
+    await eventually('the start of the members', () => output().includes('node-3 | started'), 60_000);
+    child.kill('SIGTERM');
+    await exited;
+    expect(output()).toMatch(/^note: the members ignore .*GRAVEYAR_AUTHENTICATION, GRAVEYAR_ADMIN_PASSWORD;/m);
+    expect(output()).not.toMatch(/top-secret|GRAVEYAR_AUDIT/);
   });
 
   it('prints only the addresses of members that serve', async () => {

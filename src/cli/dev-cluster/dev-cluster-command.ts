@@ -11,7 +11,7 @@ import { whenAborted } from '../../lib/flow/abort.ts';
 import { unguarded } from '../guarded-output.ts';
 import { countArgument } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
-import { startMemberProcess } from './member-process.ts';
+import { startMemberProcess, withheldVariables } from './member-process.ts';
 import type { MemberExit, MemberPlan, MemberProcess } from './member-process.ts';
 
 interface DevClusterFlags {
@@ -56,6 +56,8 @@ type State = 'starting' | 'serving' | 'ended';
 
 async function devCluster(flags: DevClusterFlags, terminal: Terminal): Promise<void> {
   const plans = planMembers(flags);
+  const ignored = withheldVariables(terminal.environment).join(', ');
+  if (ignored !== '') terminal.stderr.write(`note: the members ignore ${ignored}; for settings, use graveyar serve\n`);
   const running = new Map<string, MemberProcess>();
   const states = new Map<string, State>();
   const failed: { first: MemberExit | null } = { first: null };

@@ -95,5 +95,14 @@ export function startMemberProcess(
 function withoutSettings(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('GRAVEYAR_')));
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !isOurs(name)));
+}
+
+/** The names of the variables that are set, and that members do not get. */
+export function withheldVariables(environment: Readonly<Record<string, string | undefined>>): string[] {
+  return Object.keys(environment).filter((name) => isOurs(name) && (environment[name] ?? '') !== '');
+}
+
+function isOurs(name: string): boolean {
+  return name.startsWith('GRAVEYAR_');
 }

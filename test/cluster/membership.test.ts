@@ -127,7 +127,7 @@ describe('the members of a cluster', { timeout: 240_000 }, () => {
     expect(twice.stderr).toMatch(new RegExp(`^graveyar: ${leader.name} \\(\\d+\\) cannot replace itself\n$`));
     const clients = await clusterCommand('add-learner', other.address);
     expect(clients.code).toBe(9);
-    expect(clients.stderr).toContain('is it the port for clients?');
+    expect(clients.stderr).toContain('this is its port for clients');
     expect(await clusterCommand('add-learner', '127.0.0.1:99999')).toMatchObject({
       code: 2,
       stderr: 'graveyar: peer_address: is not an address; allowed: host:port, the port from 1 to 65535\n',
@@ -164,7 +164,7 @@ describe('the status of a cluster', { timeout: 120_000 }, () => {
     expect(text).toContain(`leader   ${leader.name} at ${leader.address}`);
     expect(text).toMatch(new RegExp(`member   ${asked.name} \\(\\d+\\), follower in term`));
     const row = (name: string): RegExp =>
-      new RegExp(`${name} +(\\d+)  (leader|voter) +(yes|no) +[\\d,]+ +[\\d,]+ MiB$`, 'm');
+      new RegExp(`${name} +(\\d+)  (leader|voter) +(yes|no) +[\\d,]+ +[\\d,]+ MiB +\\d+\\.\\d+\\.\\d+.*$`, 'm');
     const shown = cluster.nodes.map(({ name }) => row(name).exec(text)?.slice(2, 4));
     const expected = cluster.nodes.map((node) => [node === leader ? 'leader' : 'voter', node === dead ? 'no' : 'yes']);
     expect(shown).toEqual(expected);

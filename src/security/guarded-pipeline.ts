@@ -7,7 +7,7 @@
  */
 import type { Append, AppendResult, StreamAppend } from '../domain/append.ts';
 import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
-import type { StoreError } from '../domain/errors.ts';
+import { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { wholeStreams } from '../domain/whole-streams.ts';
@@ -205,8 +205,14 @@ export class GuardedPipeline implements CallerPipeline {
     return open.length === 0 ? null : Promise.all(open.map(([need, streamId]) => this.#check(need, streamId)));
   }
 
-  #refusal({ action }: StreamNeed, streamId: string): StoreError {
-    return this.#caller.refuse(action, `stream ${JSON.stringify(streamId)}`);
+  #refusal(need: StreamNeed, streamId: string): StoreError {
+    const target = `stream ${JSON.stringify(streamId)}`;
+    const denied = this.#caller.refuse(need.action, target);
+    const rights = this.#caller.rights();
+    if (!mayTouch(rights, need, streamId, null)) return denied;
+    // The roles allow it, so another grant would not help.
+    const message = `the ACL of ${target} does not give user "${rights.user}" the action "${need.action}"`;
+    return new StoreError(denied.code, `${message}; nothing was done`, denied.details);
   }
 }
 

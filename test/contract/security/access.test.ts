@@ -27,6 +27,15 @@ describe('a server with authentication', () => {
     await as().append('s', [EVENT]);
   });
 
+  it("names a stream's ACL when that refuses what the user's roles grant", async () => {
+    const { as } = await startSecured();
+    await as().access.setUser('ann', { password: 'password 1', roles: ['writer'] });
+    await as().setStreamMetadata('s', { acl: { write: ['bob'] } });
+    await expect(as({ username: 'ann', password: 'password 1' }).append('s', [EVENT])).rejects.toThrow(
+      'the ACL of stream "s" does not give user "ann" the action "append"; nothing was done',
+    );
+  });
+
   it('lets users do what their roles grant, from the moment on that they do', async () => {
     const { as } = await startSecured();
     const admin = as();

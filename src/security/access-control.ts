@@ -48,6 +48,11 @@ export interface AccessControlOptions {
   readonly required: boolean;
   /** The password of the first administrator, if there has never been a user. Null: none. */
   readonly adminPassword?: string | null;
+  /**
+   * Whether this member waits to be bootstrapped: until then, its refusals are final. Any other
+   * member without a cluster is about to get the users of one. Default: false.
+   */
+  readonly mayBootstrap?: boolean;
   /** Null: there is none. */
   readonly operatorToken?: OperatorToken | null;
   /** Default: administration. */
@@ -92,6 +97,7 @@ export class AccessControl {
   readonly #operatorToken: OperatorToken | null;
   readonly #operations: OpenOperations;
   readonly #first: FirstAdministrator;
+  readonly #mayBootstrap: boolean;
   readonly #limits: UserLimits;
   readonly #clock: Clock;
   readonly #stopped = new AbortController();
@@ -106,6 +112,7 @@ export class AccessControl {
     const directory = this.#directory;
     this.required = required;
     this.#limits = options.limits ?? new UserLimits(NO_USER_LIMITS, clock);
+    this.#mayBootstrap = options.mayBootstrap ?? false;
     this.#pipeline = pipeline;
     this.#clock = clock;
     this.trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
@@ -169,7 +176,7 @@ export class AccessControl {
   async #again(credentials: Credentials, error: unknown, version: number): Promise<Caller> {
     const isRefusal = isStoreError(error) && error.is('UNAUTHENTICATED');
     const hasAny = credentials.authorization !== null || credentials.certificateNames().length > 0;
-    if (!isRefusal || !hasAny || this.#pipeline.identity === null) throw error;
+    if (!isRefusal || !hasAny || (this.#mayBootstrap && this.#pipeline.identity === null)) throw error;
     const late = (): Error => notServing('this member cannot reach its cluster to verify the credentials');
     await withDeadline(this.#clock, CATCH_UP_MILLIS, this.#stopped.signal, late, (signal) =>
       this.accounts.current(signal),

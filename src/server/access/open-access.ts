@@ -41,6 +41,7 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
     logger,
     auditLogger,
     adminPassword,
+    mayBootstrap: settings.waitForCluster,
     operatorToken,
     required,
     auditScope,

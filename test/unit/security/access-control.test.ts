@@ -1,5 +1,6 @@
 // Valid calls are not refused while a member still learns users, roles and tokens.
 import { expect, it, onTestFinished } from 'vitest';
+import { notServing } from '../../../src/domain/errors.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { StreamRead } from '../../../src/pipeline/event-pipeline.ts';
@@ -19,9 +20,9 @@ const READ: StreamRead = {
 };
 const ANN: Credentials = { authorization: null, address: 'a', certificateNames: () => ['ann'] };
 
-function open(store: Store, required: boolean): AccessControl {
+function open(store: Store, required: boolean, mayBootstrap = false): AccessControl {
   const pipeline = createPipeline(store);
-  const access = new AccessControl({ pipeline, clock: systemClock, logger: silentLogger, required });
+  const access = new AccessControl({ pipeline, clock: systemClock, logger: silentLogger, required, mayBootstrap });
   onTestFinished(async () => {
     access.stop();
     await pipeline.stop();
@@ -76,6 +77,17 @@ it('a member catches up before it refuses a certificate', async () => {
   expect(await access.authenticate(ANN)).toMatchObject({ user: 'ann', by: 'certificate' });
   const unknown = { ...ANN, certificateNames: () => ['bob'] };
   await expect(access.authenticate(unknown)).rejects.toThrow('no name in the client certificate is a user');
+});
+
+it.each([
+  ['joins a cluster, sends the caller to another', false, 'NOT_SERVING'],
+  ['may bootstrap a cluster, refuses the caller', true, 'UNAUTHENTICATED'],
+])('a member without users that %s', async (_, mayBootstrap, code) => {
+  const empty = withMethods(await MemoryStore.open(), {
+    identity: null,
+    awaitLinearizable: () => Promise.reject(notServing('this member has no cluster')),
+  });
+  await expect(open(empty, true, mayBootstrap).authenticate(ANN)).rejects.toMatchObject({ code });
 });
 
 it('a member that has started authorizes reads only when it has caught up with its cluster', async () => {

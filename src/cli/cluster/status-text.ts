@@ -83,7 +83,7 @@ function healthText({ members, changing }: ClusterState): string {
   const parts = [
     known
       ? `${healthy} of ${voters.length} voters are healthy`
-      : `unknown without a leader; ${counted(voters.length, 'voter')}`,
+      : `unknown without an answer from a leader; ${counted(voters.length, 'voter')}`,
     ...(learners === 0 ? [] : [`${learners} without a vote`]),
     ...(changing ? ['a membership change is in progress'] : []),
   ];

@@ -16,7 +16,7 @@ import { connectFailure, deadlinePassed } from './connect-failure.ts';
 import { errorFromCall } from '../error-from-status.ts';
 import { DeadlineExceededError, GraveyarError } from '../errors.ts';
 import { waitFor } from './pause.ts';
-import { Retries } from './retries.ts';
+import { isRedirect, Retries } from './retries.ts';
 import { deadlineForGrpc } from '../../wire/call-deadline.ts';
 import { NotConnected } from '../../wire/connection.ts';
 import type { Connection } from '../../wire/connection.ts';
@@ -96,9 +96,10 @@ export class Caller {
     const request = encode();
     const deadline = this.#now() + deadlineMillis;
     let retries: Retries | null = null;
+    let route = purpose;
     for (;;) {
       signal?.throwIfAborted();
-      const connection = this.#endpoints.next(purpose);
+      const connection = this.#endpoints.next(route);
       const given = this.#authorizationFor(connection, deadline, signal);
       const authorization = given instanceof Promise ? await given : given;
       try {
@@ -110,6 +111,8 @@ export class Caller {
       } catch (error) {
         signal?.throwIfAborted();
         const failure = this.#failed(connection, error);
+        // A follower cannot forward the calls of a user whom only a certificate identifies.
+        route = isRedirect(failure) ? 'append' : purpose;
         retries ??= new Retries(this.settings, deadline);
         if (purpose === 'append' && connectFailure(error) === null) retries.reached(failure);
         await retries.after(failure, this.mayTryAgain(failure), signal);

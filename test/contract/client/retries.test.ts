@@ -64,6 +64,15 @@ describe('a client with several members', () => {
     expect(await client.append('s', [{ type: 't' }])).toMatchObject({ firstPosition: 7 });
   });
 
+  it('follows the redirect of a call that it may send to any member', async () => {
+    const leader = await member({ listStreams: () => Promise.resolve({ streams: [], next: null }) });
+    const notLeader = new StoreError('NOT_LEADER', 'not here', { leaderId: 'b', endpoint: leader.address });
+    const follower = await member({ listStreams: () => Promise.reject(notLeader) });
+    const client = new GraveyarClient([follower.address], quick);
+    stop.push(() => client.close());
+    expect(await client.listStreamsPage({ deadlineMillis: 5_000 })).toMatchObject({ streams: [] });
+  });
+
   it.each([
     ['NOT_SERVING', notServing('gone'), 0, 4],
     ['OVERLOADED', overloaded({}), 20, 40],

@@ -60,7 +60,9 @@ async function serve(main: string, env: Environment): Promise<ServerProcess> {
     wrapper: ['sh', '-c', 'exec "$@"'],
     spawn: { env, cwd: scratch.path, detached: true },
   });
-  onTestFinished(async () => void (await server.stop()));
+  onTestFinished(async () => {
+    await server.stop();
+  });
   return server;
 }
 

@@ -161,13 +161,14 @@ class Import {
   async #send(window: ImportWindow): Promise<void> {
     const writer = new OrderedWriter();
     const failures: unknown[] = [];
-    while (window.hasEvents && failures.length === 0) {
+    const hasFailed = (): boolean => failures.length > 0;
+    while (window.hasEvents && !hasFailed()) {
       for (const [stream, lines] of window.takeRound()) {
         const events = lines.map(({ event }) => event);
         await writer.write(events, () =>
           this.#append(stream, lines).catch((error: unknown) => void failures.push(error)),
         );
-        if (failures.length > 0) break;
+        if (hasFailed()) break;
       }
       await writer.drain();
     }

@@ -83,7 +83,7 @@ it('time causes a checkpoint only after the minimum number of events', async () 
     consumer.request(1);
     for (const { delivery } of await consumer.next()) consumer.acknowledge([delivery]);
     await someTurns();
-    await clock.advance(DEFAULT_GROUP_SETTINGS.checkpointMillis);
+    clock.advance(DEFAULT_GROUP_SETTINGS.checkpointMillis);
     await someTurns();
     await eventually('the checkpoints', async () => (await checkpoints()) === expected);
   }

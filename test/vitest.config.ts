@@ -16,7 +16,7 @@ const SYSTEM = [
   'test/**/full-disk',
   'test/cli/{security/certs,serve,wrong-input}',
   'test/cluster/cassandra',
-  'test/integration/{server/offered-tls,net/company-certificates}',
+  'test/integration/{server/offered-tls,net/company-certificates,net/tls-files}',
   'test/raft/conformance',
 ];
 /** With the unit tests, these cover every layer in a few minutes. All others are `long`. */
@@ -25,9 +25,8 @@ const QUICK = [
   'test/integration/{grpc,net,peer,pipeline,security,server,telemetry,wire}/**',
   'test/integration/cluster/{members,membership,single-member}',
   'test/integration/storage/{data-directory,erased-bytes,older-format,*-crash}',
-  'test/cli/commands',
   'test/cluster/failover',
-  'test/simulation/{reach,regressions}',
+  'test/simulation/regressions',
 ];
 /** These run a second time, against servers with a worker thread. */
 const WITH_WORKER_THREADS = [

@@ -25,7 +25,6 @@ async function runQuick(scratch: string, filter: readonly string[]): Promise<Cou
     await check('format', 'prettier', ['--check', '--log-level', 'warn', '.']),
     await check('types', 'tsc', []),
     await check('generated code', 'node', ['test/tooling/generate-code.ts', '--check']),
-    await check('build', 'tsc', ['-p', 'test/tsconfig.build.json', '--outDir', join(scratch, 'dist')]),
     await lint,
     await test(scratch, ['unit', 'quick'], []),
   ];
@@ -37,6 +36,7 @@ async function runSystem(scratch: string, filter: readonly string[]): Promise<Co
   if (filter.length > 0) return [await test(scratch, ['*'], filter)];
   process.env['THOROUGH'] = '1';
   return [
+    await check('build', 'tsc', ['-p', 'test/tsconfig.build.json', '--outDir', join(scratch, 'dist')]),
     await check('programs of Kubernetes', 'node', ['test/tooling/kubernetes/prepare.ts']),
     await test(scratch, ['long', 'workers', 'system'], []),
     await test(scratch, ['e2e'], []),

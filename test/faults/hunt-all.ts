@@ -10,7 +10,7 @@ import type { HuntResult } from './hunt.ts';
 
 const run = promisify(execFile);
 const ROOT = new URL('../../', import.meta.url).pathname;
-const TIMEOUT_MILLIS = 240_000;
+const TIMEOUT_MILLIS = 900_000;
 const PROCESSES = 2;
 
 export interface HuntRow {

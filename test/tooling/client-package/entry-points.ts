@@ -1,0 +1,17 @@
+/**
+ * What applications can import: the subpaths of the client package, which `graveyar_db` offers too.
+ */
+
+/** The name of the client package. */
+export const CLIENT_PACKAGE = 'graveyar-client';
+
+/** The source of each subpath. `index` is the package itself. */
+export const ENTRY_POINTS: Readonly<Record<string, string>> = {
+  index: 'src/client/index.ts',
+};
+
+/**
+ * Packages that the application brings if it uses the subpath that imports them, with the versions
+ * that work. All other packages are bundled.
+ */
+export const OPTIONAL_PEERS: Readonly<Record<string, string>> = {};

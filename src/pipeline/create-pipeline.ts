@@ -67,6 +67,8 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
     },
     readStream: (read, signal) => reads.readStream(read, signal),
     readAll: (read, signal) => reads.readAll(read, signal),
+    loadStream: (read, signal) => reads.loadStream(read, signal),
+    loadAll: (read, signal) => reads.loadAll(read, signal),
     listStreams: (query, signal) => reads.listStreams(query, signal),
     metadata: (streamId, consistency, signal) => reads.metadata(streamId, consistency, signal),
     subscribe: (target, signal) => subscriptions.subscribe(target, signal),

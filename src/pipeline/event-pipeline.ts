@@ -76,6 +76,17 @@ export interface EventBatch {
   readonly lastPosition: number;
 }
 
+/** The whole answer to a short read. */
+export interface Loaded {
+  /** Null: the read has no events. */
+  readonly batch: EventBatch | null;
+}
+
+export interface LoadedStream extends Loaded {
+  /** The revision of the stream's last event, which the batch need not contain. */
+  readonly lastRevision: number;
+}
+
 export type SubscriptionTarget = (
   | {
       readonly kind: 'stream';
@@ -163,6 +174,15 @@ export interface EventPipeline {
 
   /** Rejects with BEYOND_END when a forwards read begins after the store's next position. */
   readAll(read: AllRead, signal: AbortSignal): AsyncIterable<EventBatch>;
+
+  /**
+   * Answers {@link readStream} in one piece, with the same errors. Loads that wait at the same time
+   * share their work. Null: the read does not fit into one piece, so stream it.
+   */
+  loadStream(read: StreamRead, signal: AbortSignal): Promise<LoadedStream | null>;
+
+  /** Like {@link loadStream} for {@link readAll}. Only a read with a query can fit. */
+  loadAll(read: AllRead, signal: AbortSignal): Promise<Loaded | null>;
 
   /**
    * Rejects with BEYOND_END when the store has not reached the start. After that it ends only when

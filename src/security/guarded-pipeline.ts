@@ -16,6 +16,8 @@ import type {
   AllRead,
   CallerPipeline,
   EventBatch,
+  Loaded,
+  LoadedStream,
   ReadConsistency,
   StreamDocument,
   StreamPage,
@@ -102,6 +104,25 @@ export class GuardedPipeline implements CallerPipeline {
     const { visibility } = this;
     const guard = { check: this.#checkSome, expiresAt: this.#caller.expiresAt };
     return operations.run(guard, signal, (own) => pipeline.readAll({ ...read, visibility }, own));
+  }
+
+  /** Checks before and after the load, which may wait for a change of rights to be applied. */
+  async loadStream(read: StreamRead, signal: AbortSignal): Promise<LoadedStream | null> {
+    await this.#parts.caughtUp(signal);
+    await this.#check(NEEDS.read, read.streamId);
+    try {
+      return await this.#parts.pipeline.loadStream(read, signal);
+    } finally {
+      await this.#check(NEEDS.read, read.streamId);
+    }
+  }
+
+  async loadAll(read: AllRead, signal: AbortSignal): Promise<Loaded | null> {
+    await this.#parts.caughtUp(signal);
+    this.#checkSome();
+    const loaded = await this.#parts.pipeline.loadAll({ ...read, visibility: this.visibility }, signal);
+    this.#checkSome();
+    return loaded;
   }
 
   subscribe(target: SubscriptionTarget, signal: AbortSignal): AsyncIterable<SubscriptionMessage> {

@@ -12,7 +12,15 @@ import type { Store } from '../../ports/store.ts';
 import { checkStoreIdentity } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';
-import type { AllRead, EventBatch, EventPipeline, ReadConsistency, StreamPage, StreamRead } from '../event-pipeline.ts';
+import type {
+  AllRead,
+  EventBatch,
+  EventPipeline,
+  Loaded,
+  ReadConsistency,
+  StreamPage,
+  StreamRead,
+} from '../event-pipeline.ts';
 import { awaitCatchUp, awaitConsistency } from './consistency.ts';
 import { Operations } from './operation.ts';
 import { planAllRead, planStreamRead } from './read-plan.ts';
@@ -32,7 +40,10 @@ export interface ReadSettings {
 const defaultReadSettings: ReadSettings = { readsMax: 1024, consistencyWaitMillis: 10_000 };
 
 /** The read methods of {@link EventPipeline}, with the same contracts. */
-export interface Reads extends Pick<EventPipeline, 'readStream' | 'readAll' | 'listStreams' | 'metadata'> {
+export interface Reads extends Pick<
+  EventPipeline,
+  'readStream' | 'readAll' | 'loadStream' | 'loadAll' | 'listStreams' | 'metadata'
+> {
   /**
    * Resolves when this member has caught up with its cluster since it started, as every read waits
    * for it. Null: it has. Rejects like a read.
@@ -86,6 +97,11 @@ export function createReads(
     catchUp: (signal) => (store.caughtUp ? null : awaitCatchUp(parts, signal)),
     readStream: (read, signal) => batches(read, (own) => planStreamRead(parts, read, own), signal),
     readAll: (read, signal) => batches(read, (own) => planAllRead(parts, read, own), signal),
+    async loadStream(read, signal) {
+      const loaded = await onePiece(batches(read, (own) => planStreamRead(parts, read, own), signal));
+      return loaded && { ...loaded, lastRevision: (await store.stream(read.streamId))?.lastRevision ?? -1 };
+    },
+    loadAll: (read, signal) => onePiece(batches(read, (own) => planAllRead(parts, read, own), signal)),
     async listStreams({ prefix, after, limit, consistency }, signal) {
       checkPageSize(limit);
       const operation = operations.begin(signal);
@@ -109,6 +125,15 @@ export function createReads(
       operations.stop();
     },
   };
+}
+
+async function onePiece(batches: AsyncIterable<EventBatch>): Promise<Loaded | null> {
+  let batch: EventBatch | null = null;
+  for await (const next of batches) {
+    if (batch !== null) return null;
+    batch = next;
+  }
+  return { batch };
 }
 
 /** The batches of a scan. Throws the signal's reason when it is aborted. */

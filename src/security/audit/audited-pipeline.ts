@@ -10,6 +10,8 @@ import type {
   AllRead,
   CallerPipeline,
   EventBatch,
+  Loaded,
+  LoadedStream,
   ReadConsistency,
   StreamDocument,
   StreamPage,
@@ -58,6 +60,14 @@ export class AuditedPipeline implements CallerPipeline {
     return this.#iterate(ALL_STREAMS, this.#pipeline.readAll(read, signal));
   }
 
+  loadStream(read: StreamRead, signal: AbortSignal): Promise<LoadedStream | null> {
+    return this.#load(read.streamId, this.#pipeline.loadStream(read, signal));
+  }
+
+  loadAll(read: AllRead, signal: AbortSignal): Promise<Loaded | null> {
+    return this.#load(ALL_STREAMS, this.#pipeline.loadAll(read, signal));
+  }
+
   subscribe(target: SubscriptionTarget, signal: AbortSignal): AsyncIterable<SubscriptionMessage> {
     const streams = target.kind === 'stream' ? target.streamId : ALL_STREAMS;
     return this.#iterate(streams, this.#pipeline.subscribe(target, signal));
@@ -78,6 +88,20 @@ export class AuditedPipeline implements CallerPipeline {
       },
       (error: unknown) => {
         this.#failed(use, target, error);
+      },
+    );
+    return result;
+  }
+
+  /** A read that does not fit into a load is recorded when it is streamed. */
+  #load<T>(target: string, result: Promise<T | null>): Promise<T | null> {
+    if (!this.#coversUse) return result;
+    result.then(
+      (loaded) => {
+        if (loaded !== null) this.#record('read', target, 'ok');
+      },
+      (error: unknown) => {
+        this.#failed('read', target, error);
       },
     );
     return result;

@@ -44,6 +44,8 @@ export function pipelineOver(client: GraveyarClient, stopServer: () => Promise<v
     readStream: (read, signal) =>
       batches(client.readStream(read.streamId, { ...readOptions(read), ...from(read.fromRevision), signal }).batches()),
     readAll: (read, signal) => batches(client.readAll({ ...allOptions(read), signal }).batches()),
+    loadStream: () => Promise.resolve(null),
+    loadAll: () => Promise.resolve(null),
     subscribe: (target, signal) => messages(client.subscribe(clientTarget(target), { signal }).messages()),
     listStreams: async (query, signal) => {
       // Page tokens are opaque to clients, so find the first page after `after` by listing.

@@ -11,13 +11,15 @@ function notExpected(): never {
   throw new Error('not expected by the test');
 }
 
-/** A pipeline with the given methods. All others throw. */
+/** A pipeline with the given methods. Loads do not fit, and all others throw. */
 export function scriptedPipeline(given: Partial<EventPipeline>): EventPipeline {
   return {
     identity: null,
     append: notExpected,
     readStream: notExpected,
     readAll: notExpected,
+    loadStream: () => Promise.resolve(null),
+    loadAll: () => Promise.resolve(null),
     subscribe: notExpected,
     listStreams: notExpected,
     metadata: notExpected,

@@ -22,12 +22,13 @@ RUN apt-get update \
 FROM ${BUILD_IMAGE} AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
-# The build only needs the compiler, so no install scripts have to run.
+# The build only needs the compiler and the bundler, so no install scripts have to run.
 RUN npm ci --ignore-scripts
 # What .dockerignore lets through: the sources, and the files of .git that name the commit.
 COPY . .
 # CI checks the types.
-RUN node node_modules/typescript/bin/tsc -p test/tsconfig.build.json --noCheck --declaration false
+RUN node node_modules/typescript/bin/tsc -p test/tsconfig.build.json --noCheck --declaration false \
+  && node src/web/build-page.ts
 # For `graveyar --version`. Needed only if the sources are no clone: --build-arg COMMIT=<hash>.
 ARG COMMIT=""
 RUN node test/tooling/stamp-commit.ts "${COMMIT}"

@@ -6,6 +6,8 @@ import { isProjectFile, operatorSources, productSources, ROOT, sources } from '.
 
 const manifest = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as Record<string, Record<string, string>>;
 const allPackages = { ...manifest['dependencies'], ...manifest['devDependencies'] };
+/** Files that run only in a checkout, or are bundled. */
+const NEVER_INSTALLED = /^(test\/|src\/web\/(page\/|build-page\.ts))/;
 
 /** Paths of the files that import a package or a part of it. */
 function importersOf(name: string): string[] {
@@ -22,7 +24,7 @@ describe('packages', () => {
       imports
         .filter((to) => !isProjectFile(to) && !to.startsWith('node:'))
         .map((to) => to.split('/', to.startsWith('@') ? 2 : 1).join('/'))
-        .filter((name) => !(path.startsWith('test/') ? known : runtime).has(name))
+        .filter((name) => !(NEVER_INSTALLED.test(path) ? known : runtime).has(name))
         .map((name) => `${path} -> ${name}`),
     );
     expect(unknown).toEqual([]);
@@ -36,7 +38,7 @@ describe('packages', () => {
 describe('imports of', () => {
   it('node:* do not occur in the pure folders', () => {
     const impure = productSources
-      .filter(({ path }) => /^(src\/(domain|raft)|operator\/(api|plan))\//.test(path))
+      .filter(({ path }) => /^(src\/(domain|raft|web\/page)|operator\/(api|plan))\//.test(path))
       .flatMap(({ path, imports }) => imports.filter((to) => to.startsWith('node:')).map((to) => `${path} -> ${to}`));
     expect(impure).toEqual([]);
   });

@@ -15,7 +15,7 @@ export const isGenerated = (path: string): boolean => path.includes('/gen/');
 
 /** All TypeScript files that are written by hand. */
 export const sources = files
-  .filter((path) => /^(src|test|operator)\/.*\.ts$/.test(path) && !isGenerated(path))
+  .filter((path) => /^(src|test|operator)\/.*\.tsx?$/.test(path) && !isGenerated(path))
   .map(parseSource);
 export const serverSources = sources.filter(({ path }) => path.startsWith('src/'));
 export const operatorSources = sources.filter(({ path }) => path.startsWith('operator/'));

@@ -5,7 +5,7 @@ import { findAll, productSources } from './sources.ts';
 
 const TIMERS = new Set(['setTimeout', 'setInterval', 'setImmediate']);
 const GLOBALS = new Set(['Date.now', 'performance.now', 'Math.random', 'process.hrtime', 'crypto.randomUUID']);
-const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts']);
+const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts', 'src/web/page/time.ts']);
 
 /**
  * Files that need the time of day, for people or for other programs. Durations are measured with
@@ -43,7 +43,7 @@ const WALL_CLOCK_READERS = new Set([
 ]);
 
 describe('time and random numbers', () => {
-  it('come only from src/lib/clock.ts and src/lib/random.ts', () => {
+  it('come only from src/lib/clock.ts and src/lib/random.ts, and in the page from its time.ts', () => {
     const others = productSources.filter(({ path }) => !PORTS.has(path));
     const used = findAll(others, (node) => {
       if (ts.isCallExpression(node) && ts.isIdentifier(node.expression) && TIMERS.has(node.expression.text)) {

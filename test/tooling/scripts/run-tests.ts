@@ -24,6 +24,7 @@ async function runQuick(scratch: string, filter: readonly string[]): Promise<Cou
   return [
     await check('format', 'prettier', ['--check', '--log-level', 'warn', '.']),
     await check('types', 'tsc', []),
+    await check('types of the page', 'tsc', ['-p', 'src/web/page']),
     await check('generated code', 'node', ['test/tooling/generate-code.ts', '--check']),
     await lint,
     await test(scratch, ['unit', 'quick'], []),

@@ -97,7 +97,7 @@ async function build(directory: string, tag: string, archive: string, reference:
 function hashOfSources(): string {
   const files = globSync(
     [
-      '{src,operator}/**/*.ts',
+      '{src,operator}/**/*.{ts,tsx,css,html,svg,json}',
       'package*.json',
       'tsconfig.json',
       'test/tsconfig.build.json',

@@ -3,54 +3,25 @@
  * log. If a step fails, everything opened before it is closed. A single node is a cluster of one.
  */
 import { randomUUID } from 'node:crypto';
-import { FEATURE_LEVEL } from '../domain/feature-level.ts';
-import { systemClock, yieldToEventLoop } from '../lib/clock.ts';
-import { randomFraction } from '../lib/random.ts';
+import { systemClock } from '../lib/clock.ts';
 import type { DataDirectoryPaths } from '../storage/files/directory/create-directory.ts';
 import { DataDirectory } from '../storage/files/directory/data-directory.ts';
 import { textFile } from '../storage/files/directory/text-file.ts';
 import { nodeFileSystem } from '../storage/files/node-file-system.ts';
 import { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import { openState } from '../storage/rocks/open-state.ts';
-import { SILENT_CLUSTER } from '../telemetry/cluster-observer.ts';
 import { silentLogger } from '../telemetry/logger.ts';
-import type { MemberStart } from './attestation/attestation.ts';
-import { ENDLESS_DISK } from './disk/member-disk.ts';
-import type { MemberDisk } from './disk/member-disk.ts';
 import { openDisk, waitForSpace } from './disk/open-disk.ts';
 import type { OpenDisk } from './disk/open-disk.ts';
 import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
 import { newClusterKey } from './membership/cluster-secrets.ts';
-import { decodeConfiguration, NO_CONFIGURATION } from './membership/configuration.ts';
-import type { MemberInfo } from './membership/member.ts';
 import { OldData } from './old-data.ts';
-import { openMemberData } from './open-member-data.ts';
-import type { DataPlaces } from './open-member-data.ts';
+import { openMemberAt, selfOf } from './open-member-at.ts';
+import type { MemberPlaces } from './open-member-at.ts';
 import { openReadOnly } from './read-only/open-read-only.ts';
-import { ReplicatedMember } from './replicated-member.ts';
 import type { OpenReplicatedStoreOptions, ReplicatedNode } from '../ports/replicated-node.ts';
 import { decodeRejoining, encodeRejoining, REJOIN_FILE } from './self-repair.ts';
 import type { Rejoining } from './self-repair.ts';
-
-/** Where a member's data is stored, and the member's identity. */
-export interface MemberPlaces extends Omit<DataPlaces, 'segmentBytes'> {
-  readonly start: MemberStart;
-  readonly noteDamage: (finding: string) => Promise<void>;
-  /** Default: a disk that never fills. */
-  readonly disk?: MemberDisk;
-  readonly release: () => Promise<void>;
-  /**
-   * Makes `release` discard all data; see DataDirectory.discard. The next member that is created
-   * there joins as `rejoining` says, or waits to be added. `mayKeep`: see `OldData`.
-   */
-  readonly discard: (rejoining: Rejoining | null, mayKeep: boolean) => void;
-  /** Whether the directory still has the data of the member before. Default: never. */
-  readonly hasOldData?: () => boolean;
-  /** Returns a new, unique id. */
-  readonly newClusterId: () => string;
-  /** Returns a new key, as {@link newClusterKey} does. */
-  readonly newClusterKey: () => string;
-}
 
 /**
  * Opens the member in the data directory at `path`, or creates it. Resolves when the member has
@@ -155,84 +126,6 @@ async function openStarted(
   };
   const rejoining = clusterId === null ? decodeRejoining(await rejoin.read()) : null;
   return openMemberAt(places, rejoining === null ? options : { ...options, beginning: { kind: 'join', ...rejoining } });
-}
-
-/**
- * Opens the member at `places` and takes ownership of them. Rejects as {@link openReplicatedStore}
- * does.
- */
-export async function openMemberAt(
-  places: MemberPlaces,
-  options: OpenReplicatedStoreOptions = {},
-): Promise<ReplicatedNode> {
-  const { clock = systemClock, logger = silentLogger, transport = null } = options;
-  const settings = { ...DEFAULT_DRIVER_SETTINGS, ...options.settings };
-  const { disk = ENDLESS_DISK } = places;
-  const opened: (() => Promise<void>)[] = [places.release, () => disk.stop()];
-  try {
-    const self = selfOf(places, options);
-    const data = await openMemberData(
-      { ...places, segmentBytes: options.segmentBytes },
-      {
-        ...{ self, clock, logger, idFilterBytes: options.idFilterBytes },
-        ...{ hasTransport: transport !== null, fatalDamage: options.fatalDamage ?? null },
-      },
-    );
-    const { state, log, quarantine, ...files } = data;
-    opened.push(
-      () => state.close(),
-      () => log.close(),
-    );
-    const configuration = state.confState === null ? NO_CONFIGURATION : decodeConfiguration(state.confState);
-    const born = places.clusterId !== null && configuration === NO_CONFIGURATION;
-    const member = new ReplicatedMember({
-      id: places.memberId,
-      start: places.start,
-      quarantineFrom: quarantine,
-      ...files,
-      noteDamage: places.noteDamage,
-      disk,
-      healsItself: options.healsItself ?? false,
-      discard: places.discard,
-      hasOldData: places.hasOldData ?? (() => false),
-      log,
-      state,
-      configuration,
-      settings,
-      clock,
-      random: options.random ?? randomFraction,
-      nextTurn: options.nextTurn ?? yieldToEventLoop,
-      observer: options.observer ?? SILENT_CLUSTER,
-      self,
-      beginning: options.beginning ?? { kind: 'alone' },
-      featureLevel: options.featureLevel ?? FEATURE_LEVEL,
-      ownClusterId: born ? places.clusterId : null,
-      transport,
-      logger,
-      joinCluster: places.joinCluster,
-      newClusterId: places.newClusterId,
-      newClusterKey: places.newClusterKey,
-      release: places.release,
-    });
-    opened.splice(0, opened.length, () => member.close());
-    if (quarantine?.kind !== 'unreadable') {
-      logger.info('store recovered', {
-        events: state.appliedEnd,
-        appliedIndex: state.appliedIndex,
-        lastIndex: log.lastIndex(),
-      });
-    }
-    await member.start();
-    return member;
-  } catch (error) {
-    for (const close of opened.reverse()) await close().catch(() => undefined);
-    throw error;
-  }
-}
-
-function selfOf({ memberId }: Pick<MemberPlaces, 'memberId'>, options: OpenReplicatedStoreOptions): MemberInfo {
-  const { name = 'node-1', peerAddress = '', clientAddress = '' } = options;
-  return { id: memberId, name, peerAddress, clientAddress };
 }
 
 async function createLog(

@@ -72,6 +72,19 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'lib',
     'telemetry',
   ],
+  testing: [
+    'client',
+    'grpc',
+    'grpc/kurrent',
+    'jobs/consumer-groups',
+    'security',
+    'pipeline',
+    'ports',
+    'cluster',
+    'storage',
+    'lib',
+    'telemetry',
+  ],
   cli: 'all',
 };
 

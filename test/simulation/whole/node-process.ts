@@ -6,7 +6,7 @@
  * settle what it awaits, so nothing continues after it has ended. Must not know why it is crashed
  * or paused.
  */
-import { openMemberAt } from '../../../src/cluster/open-replicated-store.ts';
+import { openMemberAt } from '../../../src/cluster/open-member-at.ts';
 import { decodeReason } from '../../../src/cluster/quarantine.ts';
 import type { Beginning, ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';

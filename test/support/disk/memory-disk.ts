@@ -2,7 +2,7 @@
  * An in-memory disk for a whole store: the log's file system, and a state that can lose unflushed
  * writes. Tests can simulate a power loss and reopen the store.
  */
-import { openMemberAt } from '../../../src/cluster/open-replicated-store.ts';
+import { openMemberAt } from '../../../src/cluster/open-member-at.ts';
 import { newClusterKey } from '../../../src/cluster/membership/cluster-secrets.ts';
 import type { OpenReplicatedStoreOptions, ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import type { Rejoining } from '../../../src/cluster/self-repair.ts';

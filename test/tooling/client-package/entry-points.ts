@@ -8,6 +8,7 @@ export const CLIENT_PACKAGE = 'graveyar-client';
 /** The source of each subpath. `index` is the package itself. */
 export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   index: 'src/client/index.ts',
+  testing: 'src/testing/index.ts',
 };
 
 /**

@@ -1,0 +1,79 @@
+/**
+ * Composes a server in memory: a cluster of one with the real log, state, pipeline, consumer groups
+ * and both APIs. It shares its process with an application, so unlike `startServer` it reads no
+ * settings, has no metrics and changes nothing in the process. Must not import native code.
+ */
+import { randomUUID } from 'node:crypto';
+import { newClusterKey } from '../cluster/membership/cluster-secrets.ts';
+import { openMemberAt } from '../cluster/open-member-at.ts';
+import { createGrpcServer } from '../grpc/grpc-server.ts';
+import { kurrentMethods } from '../grpc/kurrent/methods.ts';
+import { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
+import { systemClock as clock } from '../lib/clock.ts';
+import { KiB, MiB } from '../lib/sizes.ts';
+import { createPipeline } from '../pipeline/create-pipeline.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import { AccessControl } from '../security/access-control.ts';
+import { MemoryFileSystem } from '../storage/files/memory-file-system.ts';
+import { MemoryKeyValue } from '../storage/key-value/memory-key-value.ts';
+import { silentLogger } from '../telemetry/logger.ts';
+import type { Logger } from '../telemetry/logger.ts';
+
+const HOST = '127.0.0.1';
+
+/** The server logs an error only for a fault of its own, which a test should not hide. */
+const logger: Logger = {
+  ...silentLogger,
+  error: (message, fields) => {
+    process.emitWarning(`test store: ${message}`, { type: 'GraveyarWarning', detail: JSON.stringify(fields) });
+  },
+};
+
+/** Starts a server on a free port. Call `stop` once. */
+export async function startMemoryServer(): Promise<{ readonly address: string; readonly stop: () => Promise<void> }> {
+  const node = await openMemoryMember();
+  const { store, admin } = node;
+  const pipeline = createPipeline(store, { append: { logger } });
+  const groups = new ConsumerGroups({ pipeline, store, leadership: admin, clock, logger });
+  const access = new AccessControl({ pipeline, clock, logger, required: false });
+  const grpc = createGrpcServer({
+    ...{ pipeline, groups, access, logger, clock, onFatal },
+    ...{ host: HOST, port: 0, cluster: { admin, forwardTls: null }, more: kurrentMethods },
+  });
+  const stop = async (): Promise<void> => {
+    await groups.stop();
+    await grpc.stop(0);
+    access.audit.stop();
+    access.stop();
+    await pipeline.stop();
+    await node.close();
+  };
+  try {
+    return { address: `${HOST}:${(await grpc.start()).port}`, stop };
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+}
+
+function openMemoryMember(): Promise<ReplicatedNode> {
+  const nothing = (): Promise<void> => Promise.resolve();
+  return openMemberAt(
+    {
+      ...{ fileSystem: new MemoryFileSystem(), openState: () => Promise.resolve(new MemoryKeyValue()) },
+      ...{ path: '/memory', logPath: '/memory/log', statePath: '/memory/state', logId: 1, createLog: true },
+      ...{ memberId: 1, clusterId: randomUUID(), start: { generation: 1, startId: randomUUID() } },
+      ...{ damage: null, noteDamage: nothing, joinCluster: nothing, release: nothing, discard: () => undefined },
+      ...{ newClusterId: randomUUID, newClusterKey },
+    },
+    // Segments are allocated whole, and the state has every event already.
+    { logger, segmentBytes: 256 * KiB, settings: { trimBytes: MiB } },
+  );
+}
+
+/** Test runners report an uncaught error, and fail the run. */
+function onFatal(error: unknown): void {
+  process.nextTick(() => {
+    throw error;
+  });
+}

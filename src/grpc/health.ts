@@ -9,6 +9,7 @@ import {
   HealthCheckRequest,
   HealthCheckResponse,
   HealthCheckResponse_ServingStatus as ServingStatus,
+  HealthListResponse,
 } from '../wire/gen/grpc/health/v1/health.ts';
 import { decodeRequest } from '../wire/request-reader.ts';
 import { ProtocolError } from '../wire/status.ts';
@@ -37,6 +38,12 @@ export class Health {
   check(service: string): ServingStatus {
     if (this.#services.has(service)) return this.#status;
     throw new ProtocolError(Code.NOT_FOUND, `there is no service "${service}"`);
+  }
+
+  /** The HealthListResponse message, with the status of every service. */
+  list(): Uint8Array {
+    const statuses = Object.fromEntries([...this.#services].map((name) => [name, { status: this.#status }]));
+    return HealthListResponse.encode({ statuses }).finish();
   }
 
   /**

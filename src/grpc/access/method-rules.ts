@@ -97,7 +97,7 @@ const groups: Rules<typeof ConsumerGroupsService> = {
 };
 
 /** Probes have no credentials. */
-const health: Rules<typeof HealthService> = { check: open, watch: open };
+const health: Rules<typeof HealthService> = { check: open, list: open, watch: open };
 
 /** It reveals nothing but the public definitions of the API. */
 const reflection: Rules<typeof ServerReflectionService> = { serverReflectionInfo: open };

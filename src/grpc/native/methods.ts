@@ -188,6 +188,7 @@ function healthChecks(health: Health): Record<keyof typeof HealthService, CallFa
       run: (service) => Promise.resolve(health.check(service)),
       encode: encodeHealth,
     }),
+    list: unary({ read: () => null, run: () => Promise.resolve(health.list()), encode: (message) => message }),
     watch: streaming({
       read: readHealthRequest,
       run: (service, signal) => health.watch(service, signal),

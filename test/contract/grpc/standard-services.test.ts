@@ -6,6 +6,16 @@ import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 
 describe('health', () => {
+  it('lists the status of the server and of each service', async () => {
+    const { address, server } = await serviceOfTest();
+    const client = new HealthClient(address, credentials.createInsecure());
+    const list = (): Promise<unknown> => new Promise((resolve) => client.list({}, (_, answer) => resolve(answer)));
+    expect(await list()).toMatchObject({ statuses: { '': { status: 1 }, 'graveyar.v1.EventStore': { status: 1 } } });
+    server.setServing(false);
+    expect(await list()).toMatchObject({ statuses: { '': { status: 2 }, 'graveyar.v1.EventStore': { status: 2 } } });
+    client.close();
+  });
+
   it('is SERVING while the server serves, can be watched, and its watches end with the server', async () => {
     const { address, server } = await serviceOfTest();
     const client = new HealthClient(address, credentials.createInsecure());

@@ -34,6 +34,11 @@ export class HistogramSeries implements Series {
     this.#counts = new Float64Array(bounds.length + 1);
   }
 
+  /** A copy of the number of values in each bucket. The last bucket has no upper bound. */
+  get counts(): readonly number[] {
+    return [...this.#counts];
+  }
+
   observe(value: number): void {
     let bucket = 0;
     while (bucket < this.#bounds.length && value > (this.#bounds[bucket] ?? 0)) bucket += 1;
@@ -72,6 +77,10 @@ export class FastMetric<S extends Series> {
     const series = this.#create();
     this.#series.push([labels, series]);
     return series;
+  }
+
+  get series(): readonly (readonly [Labels, S])[] {
+    return this.#series;
   }
 
   /** The metric in the text format of Prometheus. */

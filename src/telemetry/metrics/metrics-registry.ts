@@ -2,8 +2,9 @@
  * The Prometheus registry: the only file that configures prom-client. It includes process metrics
  * (memory, CPU, event loop lag, GC). The store's own gauges are read at each scrape.
  */
-import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 import { FastMetric, HistogramSeries, NumberSeries } from './fast-metrics.ts';
+import type { Labels } from './fast-metrics.ts';
 
 /** The prefix of the store's own metrics. */
 export const METRIC_PREFIX = 'graveyar_';
@@ -11,14 +12,20 @@ export const METRIC_PREFIX = 'graveyar_';
 /** Buckets for durations, in seconds: from the sync of a fast disk to the timeouts of callers. */
 export const SECONDS_BUCKETS = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10];
 
-/** Reads the current gauges by name. Names are words separated by `.`, `-` or `_`. */
+/** prom-client names three gauges like counters. Without a type, Prometheus accepts the names. */
+const MISNAMED_GAUGES = /^(# TYPE nodejs_active_\w+_total) gauge$/gm;
+
+/**
+ * Reads the current values by name. Names are words separated by `.`, `-` or `_`. Those that end
+ * in `_total` are counters, the others gauges.
+ */
 export type GaugeSource = () => Promise<ReadonlyMap<string, number>>;
 
 /** A registry with process metrics, and how to print it. */
 export class MetricsRegistry {
   readonly registry = new Registry();
-  readonly #fast: { readonly print: () => string }[] = [];
-  readonly #gauges = new Map<string, Gauge>();
+  readonly #fast = new Map<string, FastMetric<NumberSeries> | FastMetric<HistogramSeries>>();
+  readonly #read = new Map<string, Gauge | Counter>();
   readonly #sources: { readonly prefix: string; readonly read: GaugeSource }[] = [];
 
   constructor() {
@@ -35,14 +42,14 @@ export class MetricsRegistry {
    */
   fastNumber(type: 'counter' | 'gauge', name: string, help: string): FastMetric<NumberSeries> {
     const metric = new FastMetric(type, METRIC_PREFIX + name, help, () => new NumberSeries());
-    this.#fast.push(metric);
+    this.#fast.set(name, metric);
     return metric;
   }
 
   /** The same for a histogram. By default its buckets are for seconds. */
   fastHistogram(name: string, help: string, buckets: readonly number[] = SECONDS_BUCKETS): FastMetric<HistogramSeries> {
     const metric = new FastMetric('histogram', METRIC_PREFIX + name, help, () => new HistogramSeries(buckets));
-    this.#fast.push(metric);
+    this.#fast.set(name, metric);
     return metric;
   }
 
@@ -53,26 +60,35 @@ export class MetricsRegistry {
     this.#sources.push({ prefix, read });
   }
 
+  /** The series of a metric of {@link fastNumber} or {@link fastHistogram}. */
+  seriesOf(name: string): readonly (readonly [Labels, NumberSeries | HistogramSeries])[] {
+    return this.#fast.get(name)?.series ?? [];
+  }
+
   /** All metrics in the text format of Prometheus. Rejects when a source rejects. */
   async print(): Promise<string> {
     for (const { prefix, read } of this.#sources) {
-      for (const [name, value] of await read()) this.#gauge(prefix + name).set(value);
+      for (const [name, value] of await read()) this.#set(prefix + name, value);
     }
-    return [await this.registry.metrics(), ...this.#fast.map((metric) => metric.print())].join('\n');
+    const usual = (await this.registry.metrics()).replace(MISNAMED_GAUGES, '$1 untyped');
+    return [usual, ...[...this.#fast.values()].map((metric) => metric.print())].join('\n');
   }
 
-  #gauge(rawName: string): Gauge {
+  #set(rawName: string, value: number): void {
     const name =
       METRIC_PREFIX +
       rawName
         .replace(/([a-z])([A-Z])/g, '$1_$2')
         .replace(/[^A-Za-z0-9]+/g, '_')
         .toLowerCase();
-    let gauge = this.#gauges.get(name);
-    if (gauge === undefined) {
-      gauge = new Gauge({ name, help: `Gauge ${rawName} of the store.`, registers: [this.registry] });
-      this.#gauges.set(name, gauge);
+    let metric = this.#read.get(name);
+    if (metric === undefined) {
+      const Type = name.endsWith('_total') ? Counter : Gauge;
+      metric = new Type({ name, help: `${Type.name} ${rawName} of the store.`, registers: [this.registry] });
+      this.#read.set(name, metric);
     }
-    return gauge;
+    // A counter cannot be set.
+    metric.reset();
+    metric.inc(value);
   }
 }

@@ -32,7 +32,7 @@ async function scrapeServer(): Promise<string> {
 /** A list of the metrics by name. Those whose help only repeats the name share a paragraph. */
 function list(printed: string): string {
   const metrics = [...printed.matchAll(/^# HELP graveyar_(\S+) (.*)\n# TYPE \S+ (\w+)$/gm)]
-    .map(([, name = '', help = '', type = '']) => ({ name, help, type, isBare: help.startsWith('Gauge ') }))
+    .map(([, name = '', help = '', type = '']) => ({ name, help, type, isBare: /^(Gauge|Counter) /.test(help) }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const lines = metrics
     .filter(({ isBare }) => !isBare)
@@ -40,7 +40,9 @@ function list(printed: string): string {
   const bare = metrics.filter(({ isBare }) => isBare).map(({ name }) => code(name));
   return [
     ...lines,
-    ...(bare.length === 0 ? [] : [`\nGauges of the storage engine and of TLS: ${bare.join(', ')}.`]),
+    ...(bare.length === 0
+      ? []
+      : [`\nOf the storage engine and of TLS (counters if they end in \`_total\`, else gauges): ${bare.join(', ')}.`]),
   ].join('\n');
 }
 

@@ -71,6 +71,15 @@ describe('metrics', () => {
     expect(text).toContain('\ngraveyar_store_applied_end 2\n');
   });
 
+  it('have the type counter for totals of the store, and no gauge with the name of a counter', async () => {
+    const registry = new MetricsRegistry();
+    registry.addSource('store_', () => Promise.resolve(new Map([['log_syncs_total', 7]])));
+    await registry.print();
+    const text = await registry.print();
+    expect(text).toContain('graveyar_store_log_syncs_total counter\ngraveyar_store_log_syncs_total 7\n');
+    expect(text).not.toMatch(/_total gauge$/m);
+  });
+
   it('include process metrics', async () => {
     const text = await new MetricsRegistry().print();
     expect(text).toContain('process_resident_memory_bytes');

@@ -112,8 +112,25 @@ export const settings = {
     { min: SECOND, max: 366 * 24 * 3600 * SECOND },
     '720h',
   ),
-  metricsHost: textSetting('address to listen on for /metrics, /livez and /readyz', '<address>', '127.0.0.1'),
-  metricsPort: integerSetting('port to listen on for /metrics, /livez and /readyz; 0 picks a free one', PORTS, 4001),
+  metricsHost: textSetting(
+    'address to listen on for the page, the HTTP API, /metrics, /livez and /readyz',
+    '<address>',
+    '127.0.0.1',
+  ),
+  metricsPort: integerSetting(
+    'port to listen on for the page, the HTTP API, /metrics, /livez and /readyz; 0 picks a free one',
+    PORTS,
+    4001,
+  ),
+  web: wordSetting(
+    'who gets the page and the HTTP API: on, other machines too, if there is --insecure or else TLS and authentication; loopback, only this machine and port forwarding; off, nobody; auto is loopback in a pod of the operator, else on',
+    ['auto', 'on', 'loopback', 'off'],
+    'auto',
+  ),
+  webHosts: optionalTextSetting(
+    'further host names under which browsers may open the page, behind a proxy or without authentication: name,name,…',
+    '<list>',
+  ),
   logLevel: wordSetting('lowest level to log; audit lines are always logged', LOG_LEVELS, 'info'),
   logFormat: wordSetting('json, pretty, or auto: pretty on a terminal', ['auto', 'json', 'pretty'], 'auto'),
   gracePeriod: durationSetting(

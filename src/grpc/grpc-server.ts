@@ -19,6 +19,7 @@ import { CallContext } from './calls/call-context.ts';
 import type { CallConnection } from './calls/call-stream.ts';
 import { FailureReporter } from './calls/failure-reporter.ts';
 import { Forwarder } from './calls/forwarder.ts';
+import type { CallHandlers } from './calls/start-call.ts';
 import { Health } from './health.ts';
 import { LeaderConnections } from './calls/leader-connections.ts';
 import { directMethods } from './native/methods.ts';
@@ -94,6 +95,8 @@ export interface GrpcServer {
   addPort(port: number): Promise<BoundAddress>;
   /** Changes the health status, for a pipeline that cannot serve at the moment. */
   setServing(serving: boolean): void;
+  /** The methods and what their calls share, for calls that arrive by another transport. */
+  readonly handlers: CallHandlers;
   /** The number of live calls, for metrics and tests. */
   readonly liveCalls: number;
   /**
@@ -158,6 +161,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
       health.setServing(options.serving ?? true);
       return bound;
     },
+    handlers: { methods, context },
     addPort: (port) => gate.listen(options.host, port),
     setServing: (serving) => {
       health.setServing(serving);

@@ -202,7 +202,7 @@ export class AccessControl {
 
   /** Whether the caller may do this to the cluster, or to users. */
   may(caller: Caller, action: ClusterAction | GroupAction): boolean {
-    return mayManage(this.#rights(caller), action);
+    return mayManage(this.rightsOf(caller), action);
   }
 
   /** Throws PERMISSION_DENIED unless the caller may do this to the cluster, or to users. */
@@ -271,7 +271,7 @@ export class AccessControl {
   #identify(caller: Caller, call: CallInfo): GuardedCaller {
     return {
       expiresAt: caller.expiresAt,
-      rights: () => this.#rights(caller),
+      rights: () => this.rightsOf(caller),
       spend: (append) => {
         this.#audited(caller, () => {
           this.#limits.append(caller.user, append);
@@ -309,7 +309,7 @@ export class AccessControl {
   }
 
   /** What the caller may do now. Throws when its credentials have expired or were revoked. */
-  #rights(caller: Caller): Rights {
+  rightsOf(caller: Caller): Rights {
     const { user, by, jwt } = caller;
     if (by === 'operator-token' && this.#operatorToken !== null) return this.#operatorToken.rights;
     if (this.#authenticator.isValid(caller)) {

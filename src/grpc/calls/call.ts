@@ -40,6 +40,8 @@ export interface Call {
   readonly peer: string;
   /** The client's certificate, if a trusted authority has signed it. */
   readonly certificate: PeerCertificate | undefined;
+  /** Whether the transport counts the memory of arriving requests. Default: the intake does. */
+  readonly countsRequests?: boolean;
   /** The listener gets the headers at once, and each message only after {@link startRead}. */
   start(listener: CallListener): void;
   startRead(): void;

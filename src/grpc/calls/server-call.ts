@@ -15,7 +15,7 @@ import { describeDuration } from '../../lib/text/quantities.ts';
 import { deadlineFromGrpc } from '../../wire/call-deadline.ts';
 import { IdentifiedCall } from './identified-call.ts';
 import type { KeepingCall } from './limits/kept-requests.ts';
-import type { CallContext, LiveCall } from './call-context.ts';
+import type { CallContext, CallIntake, LiveCall } from './call-context.ts';
 import { dropStream, isCallerGone, isKeptOpen } from './call-stream.ts';
 import { callerOf } from './call.ts';
 import type { Call, MessageDecoder } from './call.ts';
@@ -164,7 +164,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
       memory.requests.charge(bytes);
       this.#held += bytes;
     }
-    memory.intake.delivered(this.#base.stream);
+    this.#intake?.delivered(this.#base.stream);
   }
 
   /**
@@ -207,12 +207,16 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
   }
 
+  get #intake(): CallIntake | undefined {
+    return this.#base.countsRequests === true ? undefined : this.context.memory?.intake;
+  }
+
   get #keepsMuch(): boolean {
     return this.#held > UNCOUNTED_BYTES;
   }
 
   get isHeldBack(): boolean {
-    return this.context.memory?.intake.holdsBack(this.#base.stream) === true;
+    return this.#intake?.holdsBack(this.#base.stream) === true;
   }
 
   /** Releases the memory of a request of this length, which was counted with {@link hold}. */
@@ -386,7 +390,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
 
   /** Tells a client that is still sending requests to stop. */
   #stopIntake(): void {
-    this.context.memory?.intake.ended(this.#base.stream);
+    this.#intake?.ended(this.#base.stream);
   }
 
   #deadlinePassed(): boolean {

@@ -49,7 +49,7 @@ export function startCall(
     return;
   }
   const call = create(base);
-  memory?.intake.follow(stream, call);
+  if (base.countsRequests !== true) memory?.intake.follow(stream, call);
   base.start(new PacedListener(call, messageTurns, caller));
   // It waited for its turn while the server began to stop. An endless call would delay the stop.
   if (context.draining) call.drain();

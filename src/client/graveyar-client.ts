@@ -49,6 +49,9 @@ import type { SubscriptionTarget } from './read/subscription-requests.ts';
 import { timeLeft } from './connection/time-left.ts';
 import type { TransactionOptions, TransactionPart } from './append/transaction.ts';
 import { transactionMessage } from './append/transaction.ts';
+import { EventCodec } from './typed/event-codec.ts';
+import { TypedClient } from './typed/typed-client.ts';
+import type { DomainEvent, JsonEvent, TypedOptions } from './typed/typed-event.ts';
 
 /** Options of {@link GraveyarClient.append}. */
 export interface AppendOptions extends CallOptions {
@@ -104,6 +107,7 @@ export class GraveyarClient {
   readonly access: AccessClient;
   readonly #endpoints: Endpoints;
   readonly #caller: Caller;
+  readonly #warn: (message: string) => void;
 
   /** `addresses`: `host:port` of one or more members. */
   constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
@@ -124,9 +128,21 @@ export class GraveyarClient {
       backoff: { first: options.firstBackoffMillis ?? 50, longest: options.longestBackoffMillis ?? 500 },
       clock,
     });
+    this.#warn = warn;
     this.cluster = new ClusterClient(this.#caller);
     this.groups = new GroupsClient(this.#caller);
     this.access = new AccessClient(this.#caller);
+  }
+
+  /**
+   * A view of this client whose events are of the union `E`, and narrow on `type`. `Old` are the
+   * events that `upcast` converts. Throws InvalidArgumentError for invalid options.
+   */
+  typed<E extends JsonEvent<E>, Old extends DomainEvent = never>(
+    options: NoInfer<TypedOptions<E, Old>> = {},
+  ): TypedClient<E> {
+    const { clock, deadlineMillis } = this.#caller.settings;
+    return new TypedClient({ client: this, clock, deadlineMillis, warn: this.#warn }, new EventCodec<E>(options));
   }
 
   /**

@@ -43,12 +43,13 @@ export interface StreamMetadata {
    * Further members, stored as a JSON object. A number with more digits than `number` holds is read
    * rounded. It keeps its digits when you write this object back, or a spread of it.
    */
-  readonly custom?: Readonly<Record<string, unknown>>;
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- with `unknown`, no interface would fit
+  readonly custom?: Readonly<Record<string, any>> & { readonly [Symbol.toStringTag]?: never };
 }
 
 /** The current metadata of a stream. */
 export interface StreamMetadataState {
-  readonly metadata: StreamMetadata;
+  readonly metadata: Omit<StreamMetadata, 'custom'> & { readonly custom?: Readonly<Record<string, unknown>> };
   /** Pass it as `expectedVersion` to change the metadata. Null when it was never set. */
   readonly revision: number | null;
   /** Whether the stream is deleted: it does not exist until its next append. */

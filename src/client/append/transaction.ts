@@ -22,9 +22,9 @@ export interface TransactionPart {
 export interface TransactionOptions extends CallOptions {
   /**
    * Fails the transaction when an event after `afterPosition` matches `query`. Without
-   * `afterPosition`, any event counts.
+   * `afterPosition`, or with null, any event counts.
    */
-  readonly condition?: { readonly query: Query; readonly afterPosition?: number };
+  readonly condition?: { readonly query: Query; readonly afterPosition?: number | null | undefined };
   /** Streams to delete in the same transaction, other than those of the parts. */
   readonly deletions?: readonly StreamDeletion[];
 }
@@ -42,7 +42,7 @@ export function transactionMessage(
     }),
     condition: condition && {
       query: queryMessage(condition.query, 'condition.query'),
-      afterPosition: checkOptionalWhole(asNumber(condition.afterPosition), 'condition.afterPosition'),
+      afterPosition: checkOptionalWhole(asNumber(condition.afterPosition ?? undefined), 'condition.afterPosition'),
     },
     deletions: checkList(deletions, 'deletions', (deletion, field) => {
       checkOptions(deletion, field);

@@ -34,9 +34,9 @@ export type NewGroup = GroupSource & {
    * Begins after this position (of a stream: revision); `end`: with new events only; a time: with
    * the first event created then or later. Default: the first event.
    */
-  readonly after?: number | 'end' | ReadTime;
+  readonly after?: number | 'end' | ReadTime | null | undefined;
   /** The store that `after` belongs to. Default: any. */
-  readonly store?: StoreIdentity;
+  readonly store?: StoreIdentity | null | undefined;
   /** Settings that differ from the defaults. */
   readonly settings?: Partial<GroupSettings>;
 };
@@ -61,8 +61,8 @@ export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
   return CreateGroupRequest.encode({
     name: checkText(name, 'name'),
     source: sourceMessage(group),
-    start: startMessage(group.after),
-    store: group.store,
+    start: startMessage(group.after ?? undefined),
+    store: group.store ?? undefined,
     settings: settingsMessage(group.settings ?? {}),
     id: randomUUID(),
   }).finish();
@@ -113,7 +113,7 @@ function sourceMessage(group: GroupSource): CreateGroupRequest['source'] {
   return { kind: { $case: 'all', all: { filter: filterMessage(filter), includeSystem } } };
 }
 
-function startMessage(after: NewGroup['after']): CreateGroupRequest['start'] {
+function startMessage(after: Exclude<NewGroup['after'], null>): CreateGroupRequest['start'] {
   if (after === undefined) return undefined;
   if (after === 'end') return { $case: 'end', end: {} };
   if (typeof after === 'object') return { $case: 'fromTime', fromTime: timeMessage(after, 'after') };

@@ -26,10 +26,10 @@ import type { ReadLimits } from './read-limits.ts';
 
 /**
  * How fresh a read must be. `linearizable` (default): it sees everything that was acknowledged
- * before it. `atLeastPosition`: the member first applies the log up to that position. `local`:
- * whatever the member has applied.
+ * before it. `atLeastPosition`: the member first applies the log up to that position; with null,
+ * the default applies. `local`: whatever the member has applied.
  */
-export type Consistency = 'linearizable' | 'local' | { readonly atLeastPosition: number };
+export type Consistency = 'linearizable' | 'local' | { readonly atLeastPosition: number | null };
 
 /** Options of every read. The deadline covers the whole read, to its last event. */
 export interface ReadOptions extends ReadLimits {
@@ -42,7 +42,7 @@ export interface ReadOptions extends ReadLimits {
    * The store in which `from` was recorded. Another store answers with StoreChangedError. Default:
    * any.
    */
-  readonly store?: StoreIdentity;
+  readonly store?: StoreIdentity | null | undefined;
 }
 
 /** Options of reading one stream. */
@@ -52,7 +52,7 @@ export interface ReadStreamOptions extends ReadOptions {
    * (backwards). Beyond the end, a forwards read is empty; with `store`, it fails with
    * BeyondEndError.
    */
-  readonly from?: number;
+  readonly from?: number | null | undefined;
 }
 
 /** A point in time. `createdAt` has the precision of events: microseconds since the epoch. */
@@ -64,7 +64,7 @@ export interface ReadAllOptions extends ReadOptions {
    * The first position to read, or a point in time. Default: the store's first event (forwards) or
    * last one (backwards).
    */
-  readonly from?: number | ReadTime;
+  readonly from?: number | ReadTime | null | undefined;
   /** Default: every event. */
   readonly filter?: Filter;
   /** Also returns events of system streams, such as `$users`. Default: false. */
@@ -75,7 +75,7 @@ export interface ReadAllOptions extends ReadOptions {
 export function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
-    const first = asNumber(options.from);
+    const first = asNumber(options.from ?? undefined);
     checkFrom(first, options);
     const limit = remaining(options, progress);
     const fromRevision = continued(options, progress.last?.revision) ?? first;
@@ -86,7 +86,7 @@ export function readStreamRequests(streamId: string, options: ReadStreamOptions)
       fromRevision,
       limit,
       consistency: consistencyMessage(options.consistency),
-      store: options.store,
+      store: options.store ?? undefined,
     }).finish();
   };
 }
@@ -95,10 +95,11 @@ export function readStreamRequests(streamId: string, options: ReadStreamOptions)
 export function readAllRequests(options: ReadAllOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
-    if (typeof options.from === 'object') checkTime(options.from, 'from');
-    else checkFrom(options.from, options);
+    const first = options.from ?? undefined;
+    if (typeof first === 'object') checkTime(first, 'from');
+    else checkFrom(first, options);
     const limit = remaining(options, progress);
-    const from = continued(options, progress.last?.position) ?? options.from;
+    const from = continued(options, progress.last?.position) ?? first;
     if (limit === null || isDone(from)) return null;
     return ReadAllRequest.encode({
       direction: directionOf(options),
@@ -106,7 +107,7 @@ export function readAllRequests(options: ReadAllOptions): ReadRequest {
       limit,
       filter: filterMessage(options.filter),
       consistency: consistencyMessage(options.consistency),
-      store: options.store,
+      store: options.store ?? undefined,
       includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
     }).finish();
   };
@@ -140,9 +141,9 @@ export function timeMessage(time: ReadTime, field: string): { seconds: number; n
   return { seconds, nanos: (micros - seconds * 1_000_000) * 1000 };
 }
 
-/** Validates a store identity; undefined is allowed. Throws InvalidArgumentError. */
-export function checkStore(store: StoreIdentity | undefined): void {
-  if (store === undefined) return;
+/** Validates a store identity, if there is one. Throws InvalidArgumentError. */
+export function checkStore(store: StoreIdentity | null | undefined): void {
+  if (store === undefined || store === null) return;
   checkObject(store, 'store');
   checkText(store.clusterId, 'store.clusterId');
   checkText(store.lineage, 'store.lineage');
@@ -229,6 +230,7 @@ export function consistencyMessage(consistency: Consistency | undefined): Consis
     default: {
       if (typeof consistency !== 'object') checkWord(consistency, ['linearizable', 'local'], 'consistency');
       checkObject(consistency, 'consistency');
+      if (consistency.atLeastPosition === null) return undefined;
       const atLeastPosition = checkWhole(asNumber(consistency.atLeastPosition), 'consistency.atLeastPosition');
       return { kind: { $case: 'atLeastPosition', atLeastPosition } };
     }

@@ -2,6 +2,7 @@
  * Decodes stored events by hand. The generated code converts every number through a bigint and a
  * string and copies all data, which would cost more than the rest of a read. A test compares both.
  */
+import { isUtf8 } from 'node:buffer';
 import type { RecordedEvent as RecordedEventFields } from '../../domain/event.ts';
 import { RequestReader } from '../../wire/request-reader.ts';
 
@@ -54,6 +55,14 @@ export class RecordedEvent implements RecordedEventFields {
     return this.metadata.length === 0 ? undefined : this.#parse(this.metadata, 'metadata');
   }
 
+  /** For `JSON.stringify`: data and metadata as JSON, else as text, else as `{ base64 }`. */
+  toJSON(): Record<string, unknown> {
+    const { id, type, contentType, tags, streamId, revision, position, createdAt, created, erased } = this;
+    const data = readable(this.data, contentType !== 'text/plain');
+    const metadata = readable(this.metadata, true);
+    return { id, type, data, contentType, metadata, tags, streamId, revision, position, createdAt, created, erased };
+  }
+
   #parse(bytes: Uint8Array, what: string): unknown {
     try {
       return JSON.parse(textDecoder.decode(bytes));
@@ -62,6 +71,17 @@ export class RecordedEvent implements RecordedEventFields {
       const place = `event ${this.revision} of "${this.streamId}"`;
       throw new SyntaxError(`the ${what} of ${place} is not JSON${type}`, { cause: error });
     }
+  }
+}
+
+function readable(bytes: Uint8Array, mayBeJson: boolean): unknown {
+  if (bytes.length === 0) return undefined;
+  if (!isUtf8(bytes)) return { base64: Buffer.from(bytes).toString('base64') };
+  const text = textDecoder.decode(bytes);
+  try {
+    return mayBeJson ? JSON.parse(text) : text;
+  } catch {
+    return text;
   }
 }
 

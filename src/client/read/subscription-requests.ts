@@ -20,7 +20,7 @@ export type SubscriptionTarget =
       /**
        * Starts after this revision; `end`: with new events only. Default: the stream's first event.
        */
-      readonly after?: number | 'end';
+      readonly after?: number | 'end' | null | undefined;
     }
   | {
       readonly filter?: Filter;
@@ -29,7 +29,7 @@ export type SubscriptionTarget =
       /**
        * Starts after this position; `end`: with new events only. Default: the store's first event.
        */
-      readonly after?: number | 'end';
+      readonly after?: number | 'end' | null | undefined;
     };
 
 /**

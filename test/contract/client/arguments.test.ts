@@ -77,7 +77,6 @@ describe('an invalid argument', () => {
     ['options.expectedRevision', (client) => client.append('s', [event], { expectedRevision: 0 })],
     ['options.streamState', (client) => client.append('s', [event], { streamState: 'no_stream' })],
     ['includeSystem', (client) => first(client.readAll({ includeSystem: 'false' }))],
-    ['from', (client) => first(client.readAll({ from: null }))],
     ['consistency', (client) => first(client.readAll({ consistency: null }))],
     [
       'condition.query.items[0].tag',

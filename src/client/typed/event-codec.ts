@@ -1,0 +1,114 @@
+/**
+ * Converts between an application's events and stored ones: JSON, schemas and the upcast. Makes no
+ * calls.
+ *
+ * Invariant: a decoded event shares no memory with the message that contained it.
+ */
+import { errorMessage } from '../../lib/error-message.ts';
+import { checkFunction, checkKeys, checkObject, checkText, invalid } from '../arguments.ts';
+import type { NewEvent } from '../new-event.ts';
+import type { RecordedEvent } from '../read/recorded-event.ts';
+import { checkJson } from './exact-value.ts';
+import type { DomainEvent, NewTypedEvent, Schema, SchemaIssue, TypedEvent, TypedOptions } from './typed-event.ts';
+import { UnreadableEventError } from './unreadable-event.ts';
+
+const JSON_TYPE = 'application/json';
+
+/** The codec of one union of events. */
+export class EventCodec<E extends DomainEvent> {
+  readonly #schemas = new Map<string, Schema>();
+  readonly #upcast: ((event: DomainEvent) => DomainEvent) | undefined;
+
+  /** Throws InvalidArgumentError. */
+  constructor(options: TypedOptions<E>) {
+    checkKeys(options, ['schemas', 'upcast'], 'options');
+    const { schemas = {}, upcast } = options;
+    if (upcast !== undefined) checkFunction(upcast, 'options.upcast');
+    this.#upcast = upcast as ((event: DomainEvent) => DomainEvent) | undefined;
+    checkObject(schemas, 'options.schemas');
+    for (const [type, schema] of Object.entries<Partial<Schema> | undefined>(schemas)) {
+      if (typeof schema?.['~standard']?.validate !== 'function') {
+        throw invalid(`options.schemas.${type}`, 'is not a schema', 'a Standard Schema, such as one of zod or valibot');
+      }
+      this.#schemas.set(type, schema as Schema);
+    }
+  }
+
+  /** Validates and encodes an event. Throws an InvalidArgumentError whose path begins `field`. */
+  encode(event: NewTypedEvent<E>, field: string): NewEvent {
+    checkObject(event, field);
+    const { type, data, metadata, id = null, tags = [] } = event as NewTypedEvent<DomainEvent>;
+    if (checkText(type, `${field}.type`) === '$erased') {
+      throw invalid(`${field}.type`, 'is "$erased", which stands for erased events', 'any other type');
+    }
+    if (data !== undefined) checkJson(data, `${field}.data`);
+    if (metadata !== undefined) checkJson(metadata, `${field}.metadata`);
+    this.#validated(type, data, `${field}.data`);
+    return {
+      id,
+      type,
+      tags,
+      ...(data === undefined ? {} : { data: Buffer.from(JSON.stringify(data)), contentType: JSON_TYPE }),
+      ...(metadata === undefined ? {} : { metadata }),
+    };
+  }
+
+  /** Throws {@link UnreadableEventError}. */
+  decode(recorded: RecordedEvent): TypedEvent<E> {
+    const { id, type, streamId, revision, position, created, tags } = recorded;
+    const envelope = { id, streamId, revision, position, created, tags };
+    if (recorded.erased)
+      return { type: '$erased', erasedType: type, data: undefined, metadata: undefined, ...envelope };
+    try {
+      const stored = { type, data: dataOf(recorded), metadata: jsonOrBytes(recorded.metadata) };
+      return { ...this.#current(stored), ...envelope } as TypedEvent<E>;
+    } catch (error) {
+      throw new UnreadableEventError(recorded, `cannot be read: ${errorMessage(error)}`, { cause: error });
+    }
+  }
+
+  /** The content of an encoded event, as a read will return it. */
+  readBack({ type, data, metadata }: NewEvent): E {
+    const copy: unknown = metadata === undefined ? undefined : JSON.parse(JSON.stringify(metadata));
+    return this.#current({ type, data: data instanceof Uint8Array ? jsonOrBytes(data) : undefined, metadata: copy });
+  }
+
+  #current(stored: DomainEvent): E {
+    const { type, data, metadata = stored.metadata } = this.#upcast === undefined ? stored : this.#upcast(stored);
+    return { type, data: this.#validated(type, data, 'data'), metadata } as E;
+  }
+
+  #validated(type: string, data: unknown, field: string): unknown {
+    const result = this.#schemas.get(type)?.['~standard'].validate(data);
+    if (result === undefined) return data;
+    if ('then' in result) {
+      result.catch(() => undefined);
+      throw invalid(`options.schemas.${type}`, 'validates asynchronously', 'a synchronous schema');
+    }
+    if (result.issues === undefined) return result.value;
+    const [{ message, path = [] } = { message: 'is invalid' }] = result.issues;
+    throw invalid(field + path.map(stepText).join(''), message, `what the schema of "${type}" accepts`, result.issues);
+  }
+}
+
+function stepText(step: NonNullable<SchemaIssue['path']>[number]): string {
+  const key = typeof step === 'object' ? step.key : step;
+  return typeof key === 'number' ? `[${key}]` : `.${String(key)}`;
+}
+
+/** Data of other writers need not be JSON, and must not end a read of the whole store. */
+function dataOf(event: RecordedEvent): unknown {
+  if (event.contentType === JSON_TYPE) return event.json();
+  return event.contentType === 'text/plain' ? event.text() : jsonOrBytes(event.data);
+}
+
+const textDecoder = new TextDecoder('utf-8', { fatal: true });
+
+function jsonOrBytes(bytes: Uint8Array): unknown {
+  if (bytes.length === 0) return undefined;
+  try {
+    return JSON.parse(textDecoder.decode(bytes));
+  } catch {
+    return new Uint8Array(bytes);
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * A view of a client for one union of events. It encodes and decodes; the client makes the calls.
+ */
+import type { AppendResult } from '../../domain/append.ts';
+import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
+import { checkList, checkObject } from '../arguments.ts';
+import type { Delivery } from '../consumer-groups/delivery.ts';
+import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
+import type { NewEvent } from '../new-event.ts';
+import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
+import type { RecordedEvent } from '../read/recorded-event.ts';
+import type { SubscriptionTarget } from '../read/subscription-requests.ts';
+import type { SubscribeOptions } from '../read/subscription.ts';
+import type { EventCodec } from './event-codec.ts';
+import type { DomainEvent, NewTypedEvent, TypedEvent } from './typed-event.ts';
+import { TypedEventStream, TypedSubscription } from './typed-reads.ts';
+import type { ChangeOptions, ClientParts } from './untyped-client.ts';
+
+/** One stream's part of a typed transaction. */
+export interface TypedPart<E extends DomainEvent> extends Omit<TransactionPart, 'events'> {
+  readonly events: readonly NewTypedEvent<E>[];
+}
+
+/**
+ * Made by `GraveyarClient.typed`. The methods are those of the client, with events of the union
+ * `E`. Appends also reject with InvalidArgumentError for data that fails its schema or that JSON
+ * would change, and reads with UnreadableEventError.
+ */
+export class TypedClient<E extends DomainEvent> {
+  readonly #parts: ClientParts;
+  readonly #codec: EventCodec<E>;
+
+  constructor(parts: ClientParts, codec: EventCodec<E>) {
+    this.#parts = parts;
+    this.#codec = codec;
+  }
+
+  /** Appends events to one stream, atomically and durably. */
+  async append(
+    streamId: string,
+    events: readonly NewTypedEvent<E>[],
+    options: ChangeOptions = {},
+  ): Promise<AppendResult> {
+    return this.#parts.client.append(streamId, this.#encodeAll(events, 'events'), options);
+  }
+
+  /** Appends to several streams atomically. Returns one result for each part, in order. */
+  async transaction(
+    parts: readonly TypedPart<E>[],
+    options: TransactionOptions = {},
+  ): Promise<readonly AppendResult[]> {
+    const encoded = checkList(parts, 'parts', (given, field) => {
+      checkObject(given, field);
+      const part = given as TypedPart<E>;
+      return { ...part, events: this.#encodeAll(part.events, `${field}.events`) };
+    });
+    return this.#parts.client.transaction(encoded, options);
+  }
+
+  /** Reads one stream. The iteration rejects with StreamNotFoundError when it does not exist. */
+  readStream(streamId: string, options: ReadStreamOptions = {}): TypedEventStream<E> {
+    return new TypedEventStream(this.#parts.client.readStream(streamId, options), this.#codec);
+  }
+
+  /** Reads the whole store. Without a filter, that includes events whose types are not in `E`. */
+  readAll(options: ReadAllOptions = {}): TypedEventStream<E> {
+    return new TypedEventStream(this.#parts.client.readAll(options), this.#codec);
+  }
+
+  /** Yields existing events, then new ones as they are appended. */
+  subscribe(target: SubscriptionTarget, options: SubscribeOptions = {}): TypedSubscription<E> {
+    return new TypedSubscription(this.#parts.client.subscribe(target, options), this.#codec);
+  }
+
+  /** Handles the events of a consumer group. An unreadable event counts as a handler that threw. */
+  consume(
+    group: string,
+    handler: (event: TypedEvent<E>, delivery: Delivery) => unknown,
+    options: ConsumeOptions = {},
+  ): Worker {
+    const decoding: Handler = (event, delivery) => handler(this.#codec.decode(event), delivery);
+    // The worker reports a handler that is no function.
+    return this.#parts.client.consume(group, typeof handler === 'function' ? decoding : handler, options);
+  }
+
+  /** Validates and encodes an event for an untyped call, such as the append of a session. */
+  encode(event: NewTypedEvent<E>): NewEvent {
+    return this.#codec.encode(event, 'event');
+  }
+
+  /** Decodes an event of an untyped call, such as a delivery or a parked event. */
+  decode(event: RecordedEvent): TypedEvent<E> {
+    return this.#codec.decode(event);
+  }
+
+  #encodeAll(events: readonly NewTypedEvent<E>[], field: string): NewEvent[] {
+    return checkList(events, field, (event, path) => this.#codec.encode(event as NewTypedEvent<E>, path));
+  }
+}

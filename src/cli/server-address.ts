@@ -52,9 +52,19 @@ export async function withClient<T>(
   work: (client: GraveyarClient) => Promise<T>,
   options: ClientOptions = {},
 ): Promise<T> {
+  const client = openClient(flags, terminal, options);
+  try {
+    return await work(client);
+  } finally {
+    client.close();
+  }
+}
+
+/** Creates a client, which the caller must close. Flags override `options`. */
+export function openClient(flags: ServerFlags, terminal: Terminal, options: ClientOptions = {}): GraveyarClient {
   const addresses = addressesOf(flags, terminal);
   const tls = readClientTls(flags, terminal.environment);
-  const client = new GraveyarClient(addresses, {
+  return new GraveyarClient(addresses, {
     ...options,
     connectMillis: flags.timeout ?? CONNECT_MILLIS,
     ...(flags.timeout === undefined ? {} : { deadlineMillis: flags.timeout }),
@@ -64,15 +74,10 @@ export async function withClient<T>(
     },
     ...readCredentials(flags, terminal.environment),
   });
-  try {
-    return await work(client);
-  } finally {
-    client.close();
-  }
 }
 
 /** Returns the server addresses. Throws a CommandFailure that names the flag or the variable. */
-function addressesOf({ address }: ServerFlags, { environment }: Terminal): readonly string[] {
+export function addressesOf({ address }: ServerFlags, { environment }: Terminal): readonly string[] {
   const variable = environment['GRAVEYAR_ADDRESS'] ?? '';
   try {
     return readAddresses((address ?? (variable === '' ? DEFAULT_ADDRESS : variable)).split(','));

@@ -34,7 +34,7 @@ export interface User {
 export interface Grant {
   /**
    * read, append, delete, erase, metadata, backup, group-consume, group-admin, cluster-read,
-   * cluster-admin, users.
+   * cluster-admin, users, full-backup.
    */
   readonly actions: readonly string[];
   /** A stream id, or the beginning of ids followed by `*`. */

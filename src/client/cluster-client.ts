@@ -15,6 +15,8 @@ import {
   InviteResponse,
   ListMembersResponse,
   PromoteRequest,
+  ReadRecordsRequest,
+  ReadRecordsResponse,
   RemoveRequest,
   ReplaceRequest,
   TransferLeadershipRequest,
@@ -24,11 +26,13 @@ import { asNumber, checkOptionalWhole, checkText, checkWhole } from './arguments
 import type { Caller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterMember, ClusterState } from './cluster-state.ts';
-import { malformed, memberOf, stateOf } from './cluster-state.ts';
+import { malformed, memberOf, stateOf, textOrNull } from './cluster-state.ts';
+import { ReadTimer } from './read/read-limits.ts';
+import type { ReadLimits } from './read/read-limits.ts';
 
 /** How far the members have carried out an erasure. */
 export interface ErasureProgress {
-  /** The erased content is in no file of any member's data directory. */
+  /** The erased content is in no file of any member's data directory, or of the archive. */
   readonly done: boolean;
   /** All members, sorted by name. */
   readonly members: readonly {
@@ -38,6 +42,15 @@ export interface ErasureProgress {
     /** Whether it answers. A member that does not keeps the erasure open. */
     readonly active: boolean;
   }[];
+  /** The continuous archive. Absent when the store has none. */
+  readonly archive?: {
+    readonly target: string;
+    readonly done: boolean;
+    /** Why the erasure does not reach the archive at the moment. */
+    readonly error: string | null;
+    /** Why the target may keep the content although the erasure is done, such as versioning. */
+    readonly caveat: string | null;
+  };
 }
 
 /** Options of {@link ClusterClient.addLearner}. */
@@ -57,6 +70,9 @@ export interface Invitation {
   readonly token: string;
   readonly expiresAt: Date;
 }
+
+/** Names a method that only the command line uses: records are no part of the SDK. */
+export const READ_RECORDS = Symbol('readRecords');
 
 const nothing = new Uint8Array(0);
 const ignored = (): void => undefined;
@@ -96,12 +112,7 @@ export class ClusterClient {
    */
   erasure(position: number, options: CallOptions = {}): Promise<ErasureProgress> {
     const request = (): Uint8Array => GetErasureRequest.encode({ position: checkWhole(position, 'position') }).finish();
-    return this.#caller.unary(
-      ClusterService.getErasure.path,
-      request,
-      (answer) => GetErasureResponse.decode(answer),
-      options,
-    );
+    return this.#caller.unary(ClusterService.getErasure.path, request, erasureOf, options);
   }
 
   /**
@@ -219,6 +230,32 @@ export class ClusterClient {
       yield stateOf(WatchResponse.decode(message).state);
     }
   }
+
+  /**
+   * Calls ReadRecords once, without retries.
+   * @internal
+   */
+  async *[READ_RECORDS](request: ReadRecordsRequest, limits: ReadLimits): AsyncGenerator<ReadRecordsResponse> {
+    const time = new ReadTimer(this.#caller.settings, limits);
+    const bytes = ReadRecordsRequest.encode(request).finish();
+    try {
+      for await (const message of this.#caller.stream(ClusterService.readRecords.path, bytes, {
+        signal: time.signal,
+      })) {
+        time.answered();
+        yield ReadRecordsResponse.decode(message);
+        time.waitsAgain();
+      }
+    } finally {
+      time.end();
+    }
+  }
+}
+
+function erasureOf(answer: Uint8Array): ErasureProgress {
+  const { archive, ...rest } = GetErasureResponse.decode(answer);
+  if (archive === undefined) return rest;
+  return { ...rest, archive: { ...archive, error: textOrNull(archive.error), caveat: textOrNull(archive.caveat) } };
 }
 
 function checkId(id: unknown, field = 'memberId'): number {

@@ -2,7 +2,11 @@
  * The state of a cluster as the SDK returns it, and its conversion from messages.
  */
 import { MemberRole } from '../wire/gen/graveyar/v1/cluster.ts';
-import type { ClusterMember as MemberMessage, ClusterState as StateMessage } from '../wire/gen/graveyar/v1/cluster.ts';
+import type {
+  ArchiveState as ArchiveMessage,
+  ClusterMember as MemberMessage,
+  ClusterState as StateMessage,
+} from '../wire/gen/graveyar/v1/cluster.ts';
 import { GraveyarError } from './errors.ts';
 
 /** A member. A field is null when the answering member does not know it. */
@@ -56,6 +60,28 @@ export interface MemberDisk {
   readonly reserveBytes: number;
 }
 
+/** A period, in microseconds since the epoch. */
+export interface Moments {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The continuous archive (`--archive-to`), as one member sees it. */
+export interface ArchiveState {
+  /** A directory, or `s3://bucket/prefix`. */
+  readonly target: string;
+  /** The events below this position are in the archive. */
+  readonly archivedEvents: number;
+  /** The age of the oldest event that is not in the archive. 0: there is none. */
+  readonly oldestUnarchivedMillis: number;
+  /** From the earliest moment that can be restored to the newest archived event. Null: none yet. */
+  readonly restorable: Moments | null;
+  /** Moments whose events were reclaimed before they were archived. The newest 16, oldest first. */
+  readonly lost: readonly Moments[];
+  /** Why archiving fails, or which settings differ between members. Null when all is well. */
+  readonly error: string | null;
+}
+
 /** The cluster as one member sees it. */
 export interface ClusterState {
   /** Null when the member belongs to no cluster yet. */
@@ -91,13 +117,17 @@ export interface ClusterState {
    * `no-client-tls`, `no-authentication`, `no-member-tls`, or another value of a later version.
    */
   readonly risks: readonly string[];
+  /** The lineage of the store: see `StoreIdentity`. Empty when the member has no cluster yet. */
+  readonly lineage?: string;
+  /** Null when the store is not archived and the answering member has no `--archive-to`. */
+  readonly archive?: ArchiveState | null;
   readonly members: readonly ClusterMember[];
 }
 
 /** Converts the message. Throws INTERNAL when there is none. */
 export function stateOf(message: StateMessage | undefined): ClusterState {
   if (message === undefined) throw malformed();
-  const { clusterId, leaderId = null, newestEventAt = null, members, ...rest } = message;
+  const { clusterId, leaderId = null, newestEventAt = null, members, archive, ...rest } = message;
   const quarantine = textOrNull(rest.quarantine);
   return {
     ...rest,
@@ -106,11 +136,17 @@ export function stateOf(message: StateMessage | undefined): ClusterState {
     newestEventAt,
     quarantine,
     quarantineKind: quarantine === null ? null : (textOrNull(rest.quarantineKind) ?? 'unknown'),
+    archive: archive === undefined ? null : archiveOf(archive),
     members: members.map(memberOf),
   };
 }
 
-function textOrNull(text: string): string | null {
+function archiveOf(message: ArchiveMessage): ArchiveState {
+  return { ...message, restorable: message.restorable ?? null, error: textOrNull(message.error) };
+}
+
+/** Null for the empty text, which a message has for a field that is not set. */
+export function textOrNull(text: string): string | null {
   return text === '' ? null : text;
 }
 

@@ -5,7 +5,7 @@ export { GraveyarClient } from './graveyar-client.ts';
 export type { AppendOptions, ListStreamsOptions, SetMetadataOptions, StreamPage } from './graveyar-client.ts';
 export type { TransactionOptions, TransactionPart } from './append/transaction.ts';
 export type { AddLearnerOptions, ClusterClient, ErasureProgress, Invitation, InviteOptions } from './cluster-client.ts';
-export type { ClusterMember, ClusterState, MemberDisk } from './cluster-state.ts';
+export type { ArchiveState, ClusterMember, ClusterState, MemberDisk, Moments } from './cluster-state.ts';
 export type { CallOptions, ClientOptions, ClientTls, ClientTlsFiles, Credentials } from './client-options.ts';
 export type {
   AccessClient,

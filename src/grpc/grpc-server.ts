@@ -2,6 +2,7 @@
  * The gRPC server: options, start and stop. Composes the other files of this folder, and defines
  * the order of the steps of a stop.
  */
+import type { Backups } from '../ports/backups.ts';
 import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
@@ -63,6 +64,8 @@ export interface GrpcServerOptions {
     readonly forwardTls: TlsSource | null;
     /** See `ClusterState.risks`. Default: none. */
     readonly risks?: readonly string[];
+    /** Default: the server sends no records, and has no archive. */
+    readonly backups?: Backups;
   };
   /** Users and their rights. Without it, there is no Access service, and everybody may call. */
   readonly access?: AccessControl;
@@ -227,7 +230,7 @@ function callContext(options: GrpcServerOptions, memory: ServerMemory, authentic
 
 function clusterOf({ cluster, clock, tlsOptional }: GrpcServerOptions): ServedCluster | null {
   if (cluster === undefined) return null;
-  const { admin, forwardTls, risks = [] } = cluster;
+  const { admin, forwardTls, risks = [], backups } = cluster;
   const connections = new LeaderConnections(forwardTls, clock, tlsOptional);
-  return { admin, risks, forwarder: new Forwarder(admin, connections, clock) };
+  return { admin, risks, backups, forwarder: new Forwarder(admin, connections, clock) };
 }

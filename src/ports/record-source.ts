@@ -19,6 +19,15 @@ export interface RecordSource {
   records(from: number): AsyncIterable<readonly PageItem[]>;
 }
 
+/** The records of a running store, which reclaims while it is read. */
+export interface LiveRecordSource extends RecordSource {
+  /**
+   * The items yielded so far reproduce the store only from this number of events on, because later
+   * events explain why some of them are reclaimed. 0: none are. It may be above `end`.
+   */
+  readonly consistentFrom: number;
+}
+
 /** A store that is being written, and serves nobody yet. */
 export interface RecordSink {
   /** The position at which the next items must begin, and the time of the newest event. */

@@ -13,6 +13,7 @@ import type { Query } from '../domain/query/query.ts';
 import type { VisibleFrom } from '../domain/removal/retention.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import type { EncodedGroup } from '../storage/record/group.ts';
+import type { PageItem } from '../storage/record/removed-records.ts';
 import type { StoredAppend } from '../storage/record/stored-append.ts';
 
 /**
@@ -195,6 +196,13 @@ export interface Store {
    * found through the indexes. The caller tests the events. Chunks may be empty.
    */
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
+
+  /**
+   * What the store has for each position, from the item that contains `from` on, without gaps, in
+   * bounded chunks: also removed events, and what is left of reclaimed ones. Only erased content is
+   * left out. A removed range may begin before `from`, and end beyond `appliedEnd`.
+   */
+  records(from: number): AsyncIterable<readonly PageItem[]>;
 
   /**
    * Whether the next chunk of an iteration would have to wait for memory. The iteration would hold

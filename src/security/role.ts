@@ -9,8 +9,8 @@ const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup
  * includes `group-consume`.
  */
 const GROUP_ACTIONS = ['group-consume', 'group-admin'] as const;
-/** Actions on the cluster and on users. */
-const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users'] as const;
+/** Actions on the cluster and on users. `full-backup` reads all records, also of system streams. */
+const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users', 'full-backup'] as const;
 /** The actions that roles can grant. */
 export const ACTIONS = [...STREAM_ACTIONS, ...GROUP_ACTIONS, ...CLUSTER_ACTIONS] as const;
 

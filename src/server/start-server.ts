@@ -3,6 +3,7 @@
  * port in this order, and stops them in reverse. If a step fails, it stops what was already
  * started.
  */
+import type { Backups } from '../ports/backups.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { hasPeerPort } from '../config/advertised.ts';
 import type { Risk } from '../config/exposure.ts';
@@ -52,6 +53,7 @@ import { openOperatorToken } from './access/operator-token-file.ts';
 import { untilCompacted } from './resources/compaction-wait.ts';
 import { MemberAudit } from './access/member-audit.ts';
 import { openAccess } from './access/open-access.ts';
+import { openBackups } from './open-backups.ts';
 import { openMember, peerHostIn } from './open-member.ts';
 import { openServerTls } from './access/open-tls.ts';
 import type { ServerTls } from './access/open-tls.ts';
@@ -123,7 +125,8 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
     started.push(access.stop);
 
-    const served = { pipeline, groups, node, tls, access, risks };
+    const backups = openBackups({ node, contact, accounts, clock });
+    const served = { pipeline, groups, node, tls, access, risks, backups };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
@@ -232,12 +235,13 @@ interface GrpcParts {
   readonly tls: ServerTls;
   readonly access: AccessControl;
   readonly risks: readonly Risk[];
+  readonly backups: Backups;
 }
 
 function grpcServer(
   settings: Settings,
   { logger, clock, onFatal }: ServerContext,
-  { pipeline, groups, node, registry, descriptors, tls, memory, accounts, access, risks }: GrpcParts,
+  { pipeline, groups, node, registry, descriptors, tls, memory, accounts, access, risks, backups }: GrpcParts,
 ): GrpcServer {
   return createGrpcServer({
     pipeline,
@@ -249,7 +253,7 @@ function grpcServer(
     port: settings.port,
     observer: createCallMetrics(registry),
     onFatal,
-    cluster: { admin: node.admin, forwardTls: tls.clients?.forMembers ?? null, risks },
+    cluster: { admin: node.admin, forwardTls: tls.clients?.forMembers ?? null, risks, backups },
     more: kurrentMethods,
     serving: false,
     workers: planWorkers(memory),

@@ -13,9 +13,8 @@ import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
 import { describeDuration } from '../lib/text/quantities.ts';
 import type { ReadDirection, Store } from '../ports/store.ts';
-import type { StoredAppend } from './record/stored-append.ts';
 
-type Chunk = readonly StoredAppend[];
+type Chunk = readonly { readonly bytes: Uint8Array }[];
 
 /**
  * A chunk takes memory three times: for itself, for the next one, which is fetched meanwhile, and
@@ -43,16 +42,17 @@ const SEARCH_MILLIS = 500;
 export function meterReads(store: Store, budget: ByteBudget, clock: Clock): Store {
   const reads = new ReadMeter(budget, clock, null);
   const searches = new ReadMeter(budget, clock, SEARCH_MILLIS);
-  const metered = (chunks: AsyncIterable<Chunk>, meter = reads): AsyncIterable<Chunk> => ({
+  const metered = <C extends Chunk>(chunks: AsyncIterable<C>, meter = reads): AsyncIterable<C> => ({
     [Symbol.asyncIterator]: () => new MeteredChunks(chunks[Symbol.asyncIterator](), meter),
   });
-  const methods: Pick<Store, 'readAll' | 'readStream' | 'readQuery' | 'isShortOfMemory'> = {
+  const methods: Pick<Store, 'readAll' | 'readStream' | 'readQuery' | 'records' | 'isShortOfMemory'> = {
     isShortOfMemory: () => budget.waiting > 0,
     readAll: (from, direction, streamPrefix) => metered(store.readAll(from, direction, streamPrefix)),
     readStream: (streamId: string, from: number, direction: ReadDirection) =>
       metered(store.readStream(streamId, from, direction)),
     readQuery: (query: Query, from: number, direction: ReadDirection) =>
       metered(store.readQuery(query, from, direction), searches),
+    records: (from) => metered(store.records(from)),
   };
   return Object.assign(forwardingTo(store), methods);
 }
@@ -115,7 +115,7 @@ class ReadMeter {
   }
 
   /** Runs a fetch for which {@link begin} made room. */
-  async fetch(source: AsyncIterator<Chunk>): Promise<IteratorResult<Chunk>> {
+  async fetch<C>(source: AsyncIterator<C>): Promise<IteratorResult<C>> {
     let counted = true;
     const end = (): void => {
       if (counted) this.#fetches.release(1);
@@ -164,17 +164,17 @@ class ReadMeter {
 }
 
 /** One iteration. */
-class MeteredChunks implements AsyncIterator<Chunk, void, undefined> {
-  readonly #source: AsyncIterator<Chunk>;
+class MeteredChunks<C extends Chunk> implements AsyncIterator<C, void, undefined> {
+  readonly #source: AsyncIterator<C>;
   readonly #meter: ReadMeter;
   #held = 0;
 
-  constructor(source: AsyncIterator<Chunk>, meter: ReadMeter) {
+  constructor(source: AsyncIterator<C>, meter: ReadMeter) {
     this.#source = source;
     this.#meter = meter;
   }
 
-  async next(): Promise<IteratorResult<Chunk, void>> {
+  async next(): Promise<IteratorResult<C, void>> {
     this.#release();
     this.#held = await this.#meter.begin();
     try {
@@ -191,7 +191,7 @@ class MeteredChunks implements AsyncIterator<Chunk, void, undefined> {
     return { done: true, value: undefined };
   }
 
-  async return(): Promise<IteratorResult<Chunk, void>> {
+  async return(): Promise<IteratorResult<C, void>> {
     this.#release();
     await this.#source.return?.();
     return { done: true, value: undefined };

@@ -9,9 +9,10 @@ import { runsAccess, tableOf } from './access-command.ts';
 
 const HELP = `
 A grant is a list of actions, and for actions on streams "on" and the streams: a stream id, or the beginning of ids and "*".
-Actions on streams: read, append, delete, erase, metadata, backup. On the cluster: cluster-read, cluster-admin, users.
+Actions on streams: read, append, delete, erase, metadata, backup. On the cluster: cluster-read, cluster-admin, users, full-backup.
 On consumer groups: group-consume, group-admin. Both need read too, for all streams that the consumer group delivers.
 The action backup reads streams and their metadata whatever their ACLs say. A complete export needs it on *.
+The action full-backup, for "graveyar backup create", reads everything, including the hashes of passwords and tokens.
 The action users is as powerful as the role admin, because its holders can give themselves any role.
 So is cluster-admin, which the role operator has: its holders can add a member that requires no authentication.
 Holders of metadata can change the ACL of a stream, and so give themselves every right to it.

@@ -57,6 +57,7 @@ const cluster: Rules<typeof ClusterService> = {
   listMembers: anyUser,
   // Those who erase events wait for it.
   getErasure: anyUser,
+  readRecords: { needs: 'full-backup', audited: true },
   bootstrap: changesCluster,
   found: changesCluster,
   addLearner: changesCluster,

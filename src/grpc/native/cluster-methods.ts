@@ -3,10 +3,12 @@
  * changes and the list of members. Removing an unknown member succeeds, so that a client can repeat
  * the request after a lost response. Ids are never reused.
  */
-import type { ClusterAdmin, ErasureStatus, InvitationToken, MemberStatus } from '../../ports/cluster-admin.ts';
+import type { Backups } from '../../ports/backups.ts';
+import type { ClusterAdmin, ClusterStatus, InvitationToken, MemberStatus } from '../../ports/cluster-admin.ts';
 import { invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
 import { parseHostPort } from '../../net/host-port.ts';
 import { discoveryMessage, memberMessage, stateMessage } from './cluster-state.ts';
+import { readRecords } from './read-records.ts';
 import { leaderCalls } from '../calls/forwarded-method.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 import {
@@ -28,6 +30,7 @@ import {
   TransferLeadershipRequest,
   WatchResponse,
 } from '../../wire/gen/graveyar/v1/cluster.ts';
+import type { ClusterState } from '../../wire/gen/graveyar/v1/cluster.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { StreamingCall } from '../calls/streaming-call.ts';
 import { unary } from '../calls/unary-call.ts';
@@ -51,6 +54,8 @@ export interface ServedCluster {
   readonly forwarder: Forwarder;
   /** See `ClusterState.risks`. */
   readonly risks: readonly string[];
+  /** Absent: the server sends no records, and has no archive. */
+  readonly backups?: Backups | undefined;
 }
 
 /** Creates the calls of each method. */
@@ -58,6 +63,7 @@ export function clusterMethods({
   admin,
   forwarder,
   risks,
+  backups,
 }: ServedCluster): Record<keyof typeof ClusterService, CallFactory> {
   const changes = changesOf(admin);
   const atLeader = <Request, Response>(
@@ -65,9 +71,10 @@ export function clusterMethods({
     definition: UnaryMethod<Request, Response>,
     repeatable: boolean,
   ): CallFactory => leaderCalls(definition, ClusterService[key].path, forwarder, repeatable);
+  const stateOf = (own: ClusterStatus): ClusterState => stateMessage(own, risks, backups?.archive());
   const status: UnaryMethod<null, Uint8Array> = {
     read: readNothing,
-    run: () => Promise.resolve(ClusterStatusResponse.encode({ state: stateMessage(admin.status(), risks) }).finish()),
+    run: () => Promise.resolve(ClusterStatusResponse.encode({ state: stateOf(admin.status()) }).finish()),
     encode: (bytes) => bytes,
   };
   const listMembers: UnaryMethod<null, Uint8Array> = {
@@ -80,11 +87,6 @@ export function clusterMethods({
     },
     encode: (bytes) => bytes,
   };
-  const getErasure: UnaryMethod<number, ErasureStatus> = {
-    read: (message) => decodeRequest(GetErasureRequest, message).position,
-    run: (position, signal) => admin.erasure(position, signal),
-    encode: ({ done, members }) => GetErasureResponse.encode({ done, members: [...members] }).finish(),
-  };
   const heal: UnaryMethod<number, void> = {
     read: (message) => required('member_id', decodeRequest(HealRequest, message).memberId),
     run: (id, signal) => admin.heal(id, signal),
@@ -94,7 +96,7 @@ export function clusterMethods({
   return {
     status: unary(status),
     listMembers: atLeader('listMembers', listMembers, true),
-    getErasure: atLeader('getErasure', getErasure, true),
+    getErasure: atLeader('getErasure', getErasure(admin, backups), true),
     bootstrap: unary(changes.bootstrap),
     // FoundRequest has the fields of BootstrapRequest.
     found: unary(changes.bootstrap),
@@ -107,13 +109,27 @@ export function clusterMethods({
     remove: atLeader('remove', changes.remove, false),
     replace: atLeader('replace', changes.replace, false),
     transferLeadership: atLeader('transferLeadership', changes.transferLeadership, false),
+    readRecords: (base, context, name) => new StreamingCall(base, context, name, readRecords(backups)),
     watch: (base, context, name) =>
       new StreamingCall(base, context, name, {
         read: readNothing,
         run: (_, signal) => admin.watch(signal),
-        encode: (state) => WatchResponse.encode({ state: stateMessage(state, risks) }).finish(),
+        encode: (state) => WatchResponse.encode({ state: stateOf(state) }).finish(),
         endless: true,
       }),
+  };
+}
+
+function getErasure(admin: ClusterAdmin, backups: Backups | undefined): UnaryMethod<number, GetErasureResponse> {
+  return {
+    read: (message) => decodeRequest(GetErasureRequest, message).position,
+    run: async (position, signal) => {
+      const { done, members } = await admin.erasure(position, signal);
+      const found = (await backups?.erasure(position)) ?? null;
+      const archive = found === null ? undefined : { ...found, error: found.error ?? '', caveat: found.caveat ?? '' };
+      return { done: done && (found?.done ?? true), members: [...members], archive };
+    },
+    encode: (response) => GetErasureResponse.encode(response).finish(),
   };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Encodes what a member knows about its cluster.
  */
+import type { ArchiveStatus } from '../../ports/backups.ts';
 import type { ClusterStatus, MemberRole as Role, MemberStatus } from '../../ports/cluster-admin.ts';
 import { MemberRole } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { ClusterMember, ClusterState } from '../../wire/gen/graveyar/v1/cluster.ts';
@@ -67,7 +68,11 @@ export function discoveryMessage(member: MemberStatus): ClusterMember {
 }
 
 /** The ClusterState message. `risks`: what the member lacks although others can reach it. */
-export function stateMessage(status: ClusterStatus, risks: readonly string[]): ClusterState {
+export function stateMessage(
+  status: ClusterStatus,
+  risks: readonly string[],
+  archive: ArchiveStatus | null = null,
+): ClusterState {
   const {
     clusterId,
     lineage,
@@ -99,6 +104,15 @@ export function stateMessage(status: ClusterStatus, risks: readonly string[]): C
     quarantine: quarantine === null ? '' : `${quarantine.kind}: ${quarantine.finding}`,
     quarantineKind: quarantine?.kind ?? '',
     risks: [...risks],
+    archive:
+      archive === null
+        ? undefined
+        : {
+            ...archive,
+            restorable: archive.restorable ?? undefined,
+            lost: [...archive.lost],
+            error: archive.error ?? '',
+          },
     members: status.members.map(memberMessage),
   };
 }

@@ -12,6 +12,7 @@ import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import type { EventReads } from './read/event-reads.ts';
 import type { EventState } from './event-state.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../../ports/store.ts';
+import type { PageItem } from '../record/removed-records.ts';
 import type { StoredAppend } from '../record/stored-append.ts';
 
 /** A state that can be read. See `EventState` for the contracts. */
@@ -57,6 +58,10 @@ export abstract class StateReads<S extends ReadableState = EventState> {
 
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
     return this.#chunks(() => this.state.reads.readQuery(query, from, direction));
+  }
+
+  records(from: number): AsyncIterable<readonly PageItem[]> {
+    return this.#chunks(() => this.state.reads.records(from));
   }
 
   get removals(): number {

@@ -58,6 +58,7 @@ const CLUSTER: Record<keyof typeof ClusterService, string> = {
   watch: /*             */ 'd a a d d d d a',
   listMembers: /*       */ 'a a a a a a a a',
   getErasure: /*        */ 'a a a a a a a a',
+  readRecords: /*       */ 'd d d d d d d a',
   bootstrap: /*         */ 'd d a d d d d a',
   found: /*             */ 'd d a d d d d a',
   addLearner: /*        */ 'd d a d d d d a',

@@ -191,6 +191,10 @@ export class ControlledStore implements Store {
     return Promise.reject(UNUSED);
   }
 
+  records(): never {
+    throw UNUSED;
+  }
+
   readAll(): AsyncIterable<readonly StoredAppend[]> {
     throw UNUSED;
   }

@@ -20,6 +20,7 @@ import {
 import { defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { recordsIn } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
@@ -30,6 +31,7 @@ import { positionAtTime } from './position-at-time.ts';
 import { readAllBackwards, readAllForwards } from './read-all.ts';
 import { readPrefix } from './read-prefix.ts';
 import { readQuery } from './read-query.ts';
+import { readRecords } from './read-records.ts';
 import { placeOf, readStreamBackwards, readStreamForwards } from './read-stream.ts';
 import type { Retentions } from '../retentions.ts';
 import { readHeads } from '../state-view.ts';
@@ -99,6 +101,10 @@ export class EventReads {
     }
     const chunks = direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from);
     for await (const chunk of chunks) yield await view.visible(recordsIn(chunk));
+  }
+
+  records(from: number): AsyncIterable<readonly PageItem[]> {
+    return readRecords(this.#applied.view(), from, this.#erasures.forRead());
   }
 
   async *readStream(streamId: string, from: number, direction: ReadDirection): AsyncGenerator<readonly StoredAppend[]> {

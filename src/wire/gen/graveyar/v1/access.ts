@@ -51,7 +51,7 @@ export interface User {
 export interface Grant {
   /**
    * Actions: read, append, delete, erase, metadata, backup, group-consume, group-admin,
-   * cluster-read, cluster-admin, users.
+   * cluster-read, cluster-admin, users, full-backup.
    */
   actions: string[];
   /**

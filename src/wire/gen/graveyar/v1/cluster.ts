@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { StoreIdentity } from "./event_store.ts";
 
 export const protobufPackage = "graveyar.v1";
 
@@ -188,6 +189,79 @@ export interface ClusterState {
    * "no-client-tls", "no-authentication" (of clients), "no-member-tls". Later versions may add values.
    */
   risks: string[];
+  /**
+   * The continuous archive. Not set when the store is not archived and the answering member has no
+   * --archive-to.
+   */
+  archive: ArchiveState | undefined;
+}
+
+/** The continuous archive (--archive-to), as one member sees it. */
+export interface ArchiveState {
+  /** A directory, or s3://bucket/prefix. */
+  target: string;
+  /** The events below this position are in the archive. */
+  archivedEvents: number;
+  /**
+   * The age of the oldest event that is not in the archive; 0: there is none. Each member computes
+   * it by itself, so it grows whatever has stopped the leader from archiving.
+   */
+  oldestUnarchivedMillis: number;
+  /**
+   * From the earliest moment that can be restored to the newest archived event. Not set until the
+   * archive has such a moment.
+   */
+  restorable:
+    | Moments
+    | undefined;
+  /**
+   * The moments that cannot be restored, because their events were reclaimed before they were
+   * archived. The newest 16, oldest first.
+   */
+  lost: Moments[];
+  /** Why archiving fails, or which settings differ between members. Empty when all is well. */
+  error: string;
+}
+
+/** A period, in microseconds since 1970-01-01T00:00:00Z. */
+export interface Moments {
+  /** Its first moment. */
+  from: number;
+  /** Its last moment. */
+  to: number;
+}
+
+/** Names the records to send. */
+export interface ReadRecordsRequest {
+  /** The first position. Not set: only the first response is sent. */
+  fromPosition?:
+    | number
+    | undefined;
+  /** The end_position of an earlier response. Not set: the end of all that was acknowledged. */
+  endPosition?:
+    | number
+    | undefined;
+  /** Any other store answers STORE_CHANGED. Not set: any store. */
+  store: StoreIdentity | undefined;
+}
+
+/** The next records. The first response has none. */
+export interface ReadRecordsResponse {
+  /** The store that they belong to. */
+  store:
+    | StoreIdentity
+    | undefined;
+  /** The call ends before this position, where a transaction ends. */
+  endPosition: number;
+  /** A group of records, as docs/internals/FORMAT.md describes it. It may end inside a transaction. */
+  records: Buffer;
+  /** The checksum of records, as in FORMAT.md. */
+  checksum: number;
+  /**
+   * The records sent so far reproduce the store only from this number of events on, because later
+   * events explain why some of them are reclaimed. 0: none are. It may be above end_position.
+   */
+  consistentFrom: number;
 }
 
 /** Empty. */
@@ -358,10 +432,27 @@ export interface GetErasureRequest {
 
 /** The progress of the erasure. */
 export interface GetErasureResponse {
-  /** All members are done. */
+  /** All members are done, and so is the archive. */
   done: boolean;
   /** All members of the cluster, sorted by name. */
   members: ErasingMember[];
+  /** Not set when the store has no archive. */
+  archive: ErasingArchive | undefined;
+}
+
+/** The progress of an erasure in the continuous archive. */
+export interface ErasingArchive {
+  /** As in ArchiveState. */
+  target: string;
+  /** Nothing more will be done there. */
+  done: boolean;
+  /** Why the erasure does not reach the archive at the moment. Empty when nothing is wrong. */
+  error: string;
+  /**
+   * Why the target may keep the content although the erasure is done: versioning, object lock, or
+   * archiving is switched off. Empty when it keeps nothing.
+   */
+  caveat: string;
 }
 
 /** The progress of an erasure on one member. */
@@ -678,6 +769,7 @@ function createBaseClusterState(): ClusterState {
     newestEventAt: undefined,
     quarantineKind: "",
     risks: [],
+    archive: undefined,
   };
 }
 
@@ -730,6 +822,9 @@ export const ClusterState: MessageFns<ClusterState> = {
     }
     for (const v of message.risks) {
       writer.uint32(130).string(v!);
+    }
+    if (message.archive !== undefined) {
+      ArchiveState.encode(message.archive, writer.uint32(138).fork()).join();
     }
     return writer;
   },
@@ -873,6 +968,330 @@ export const ClusterState: MessageFns<ClusterState> = {
             }
 
             message.risks.push(reader.string());
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.archive = ArchiveState.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseArchiveState(): ArchiveState {
+  return { target: "", archivedEvents: 0, oldestUnarchivedMillis: 0, restorable: undefined, lost: [], error: "" };
+}
+
+export const ArchiveState: MessageFns<ArchiveState> = {
+  encode(message: ArchiveState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.target !== "") {
+      writer.uint32(10).string(message.target);
+    }
+    if (message.archivedEvents !== 0) {
+      writer.uint32(16).uint64(message.archivedEvents);
+    }
+    if (message.oldestUnarchivedMillis !== 0) {
+      writer.uint32(24).uint64(message.oldestUnarchivedMillis);
+    }
+    if (message.restorable !== undefined) {
+      Moments.encode(message.restorable, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.lost) {
+      Moments.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.error !== "") {
+      writer.uint32(50).string(message.error);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.target = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.archivedEvents = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.oldestUnarchivedMillis = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.restorable = Moments.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.lost.push(Moments.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMoments(): Moments {
+  return { from: 0, to: 0 };
+}
+
+export const Moments: MessageFns<Moments> = {
+  encode(message: Moments, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.from !== 0) {
+      writer.uint32(8).int64(message.from);
+    }
+    if (message.to !== 0) {
+      writer.uint32(16).int64(message.to);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Moments {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMoments();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.from = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.to = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadRecordsRequest(): ReadRecordsRequest {
+  return { fromPosition: undefined, endPosition: undefined, store: undefined };
+}
+
+export const ReadRecordsRequest: MessageFns<ReadRecordsRequest> = {
+  encode(message: ReadRecordsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.fromPosition !== undefined) {
+      writer.uint32(8).uint64(message.fromPosition);
+    }
+    if (message.endPosition !== undefined) {
+      writer.uint32(16).uint64(message.endPosition);
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadRecordsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadRecordsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.fromPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.endPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadRecordsResponse(): ReadRecordsResponse {
+  return { store: undefined, endPosition: 0, records: Buffer.alloc(0), checksum: 0, consistentFrom: 0 };
+}
+
+export const ReadRecordsResponse: MessageFns<ReadRecordsResponse> = {
+  encode(message: ReadRecordsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(10).fork()).join();
+    }
+    if (message.endPosition !== 0) {
+      writer.uint32(16).uint64(message.endPosition);
+    }
+    if (message.records.length !== 0) {
+      writer.uint32(26).bytes(message.records);
+    }
+    if (message.checksum !== 0) {
+      writer.uint32(32).uint32(message.checksum);
+    }
+    if (message.consistentFrom !== 0) {
+      writer.uint32(40).uint64(message.consistentFrom);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadRecordsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadRecordsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.endPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.records = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.checksum = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.consistentFrom = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -2146,7 +2565,7 @@ export const GetErasureRequest: MessageFns<GetErasureRequest> = {
 };
 
 function createBaseGetErasureResponse(): GetErasureResponse {
-  return { done: false, members: [] };
+  return { done: false, members: [], archive: undefined };
 }
 
 export const GetErasureResponse: MessageFns<GetErasureResponse> = {
@@ -2156,6 +2575,9 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
     }
     for (const v of message.members) {
       ErasingMember.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.archive !== undefined) {
+      ErasingArchive.encode(message.archive, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -2187,6 +2609,93 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
             }
 
             message.members.push(ErasingMember.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.archive = ErasingArchive.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseErasingArchive(): ErasingArchive {
+  return { target: "", done: false, error: "", caveat: "" };
+}
+
+export const ErasingArchive: MessageFns<ErasingArchive> = {
+  encode(message: ErasingArchive, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.target !== "") {
+      writer.uint32(10).string(message.target);
+    }
+    if (message.done !== false) {
+      writer.uint32(16).bool(message.done);
+    }
+    if (message.error !== "") {
+      writer.uint32(26).string(message.error);
+    }
+    if (message.caveat !== "") {
+      writer.uint32(34).string(message.caveat);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ErasingArchive {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseErasingArchive();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.target = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.done = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.caveat = reader.string();
             continue;
           }
         }
@@ -2452,7 +2961,8 @@ export const ClusterService = {
   },
   /**
    * Returns how far the members have carried out an erasure. It is done when the erased content is
-   * in no file of any member's data directory. A member that does not answer keeps it open.
+   * in no file of any member's data directory, or of the archive. A member that does not answer
+   * keeps it open.
    */
   getErasure: {
     path: "/graveyar.v1.Cluster/GetErasure" as const,
@@ -2475,6 +2985,21 @@ export const ClusterService = {
     requestDeserialize: (value: Buffer): WatchRequest => WatchRequest.decode(value),
     responseSerialize: (value: WatchResponse): Buffer => Buffer.from(WatchResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchResponse => WatchResponse.decode(value),
+  },
+  /**
+   * Sends what the store has for each position, for a backup: system streams, hashes of passwords
+   * and tokens, and removed events that are not reclaimed yet, but no erased content. Needs the
+   * action `full-backup`. Any member answers, to 4 calls at once. Ends with UNAVAILABLE when the
+   * member stops: continue on another one.
+   */
+  readRecords: {
+    path: "/graveyar.v1.Cluster/ReadRecords" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ReadRecordsRequest): Buffer => Buffer.from(ReadRecordsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadRecordsRequest => ReadRecordsRequest.decode(value),
+    responseSerialize: (value: ReadRecordsResponse): Buffer => Buffer.from(ReadRecordsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadRecordsResponse => ReadRecordsResponse.decode(value),
   },
 } as const;
 
@@ -2540,7 +3065,8 @@ export interface ClusterServer extends UntypedServiceImplementation {
   heal: handleUnaryCall<HealRequest, HealResponse>;
   /**
    * Returns how far the members have carried out an erasure. It is done when the erased content is
-   * in no file of any member's data directory. A member that does not answer keeps it open.
+   * in no file of any member's data directory, or of the archive. A member that does not answer
+   * keeps it open.
    */
   getErasure: handleUnaryCall<GetErasureRequest, GetErasureResponse>;
   /**
@@ -2548,6 +3074,13 @@ export interface ClusterServer extends UntypedServiceImplementation {
    * cancelled.
    */
   watch: handleServerStreamingCall<WatchRequest, WatchResponse>;
+  /**
+   * Sends what the store has for each position, for a backup: system streams, hashes of passwords
+   * and tokens, and removed events that are not reclaimed yet, but no erased content. Needs the
+   * action `full-backup`. Any member answers, to 4 calls at once. Ends with UNAVAILABLE when the
+   * member stops: continue on another one.
+   */
+  readRecords: handleServerStreamingCall<ReadRecordsRequest, ReadRecordsResponse>;
 }
 
 export interface ClusterClient extends Client {
@@ -2791,7 +3324,8 @@ export interface ClusterClient extends Client {
   ): ClientUnaryCall;
   /**
    * Returns how far the members have carried out an erasure. It is done when the erased content is
-   * in no file of any member's data directory. A member that does not answer keeps it open.
+   * in no file of any member's data directory, or of the archive. A member that does not answer
+   * keeps it open.
    */
   getErasure(
     request: GetErasureRequest,
@@ -2818,6 +3352,18 @@ export interface ClusterClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchResponse>;
+  /**
+   * Sends what the store has for each position, for a backup: system streams, hashes of passwords
+   * and tokens, and removed events that are not reclaimed yet, but no erased content. Needs the
+   * action `full-backup`. Any member answers, to 4 calls at once. Ends with UNAVAILABLE when the
+   * member stops: continue on another one.
+   */
+  readRecords(request: ReadRecordsRequest, options?: Partial<CallOptions>): ClientReadableStream<ReadRecordsResponse>;
+  readRecords(
+    request: ReadRecordsRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ReadRecordsResponse>;
 }
 
 export const ClusterClient = makeGenericClientConstructor(ClusterService, "graveyar.v1.Cluster") as unknown as {

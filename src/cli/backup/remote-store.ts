@@ -1,0 +1,162 @@
+/**
+ * A running store as the source of a backup. It reads from a follower if one answers, so that the
+ * leader keeps its time for appends, and continues on the next member when one fails.
+ *
+ * Invariant: all records come from the store that answered first. Every later request names it.
+ */
+import { READ_RECORDS } from '../../client/cluster-client.ts';
+import { GraveyarError } from '../../client/index.ts';
+import type { ClusterMember, GraveyarClient } from '../../client/index.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { defined } from '../../lib/assert.ts';
+import { delay } from '../../lib/clock.ts';
+import { Backoff } from '../../lib/flow/backoff.ts';
+import { parseHostPort } from '../../net/host-port.ts';
+import { isThisMachine } from '../../net/proxy.ts';
+import { endOf } from '../../ports/record-source.ts';
+import type { LiveRecordSource } from '../../ports/record-source.ts';
+import { checksum } from '../../storage/record/checksum.ts';
+import { decodeItemGroup } from '../../storage/record/group.ts';
+import type { PageItem } from '../../storage/record/removed-records.ts';
+import type { ReadRecordsRequest, ReadRecordsResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
+import { addressesOf, openClient } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import type { Terminal } from '../terminal.ts';
+
+/** The default of `--timeout`: how long no member may deliver. */
+const PATIENCE_MILLIS = 30_000;
+const BACKOFF = { first: 50, longest: 1_000 };
+
+/** The records of a running store, up to its end when they were asked for. */
+export interface RemoteSource extends LiveRecordSource {
+  readonly identity: StoreIdentity;
+}
+
+export class RemoteStore {
+  readonly #flags: ServerFlags;
+  readonly #terminal: Terminal;
+  /** For the addresses that the user gave. */
+  readonly #given: GraveyarClient;
+  /** In the order in which they are asked. One that fails moves to the end. */
+  #clients: GraveyarClient[];
+  #identity: StoreIdentity | undefined;
+
+  /** Connects on first use. Call {@link close}. */
+  constructor(flags: ServerFlags, terminal: Terminal) {
+    this.#flags = flags;
+    this.#terminal = terminal;
+    this.#given = openClient(flags, terminal);
+    this.#clients = [this.#given];
+  }
+
+  /** Everything that is acknowledged now. Rejects like a read of the SDK. */
+  async source(): Promise<RemoteSource> {
+    if (this.#identity === undefined) await this.#discover();
+    let head: ReadRecordsResponse | undefined;
+    for await (const response of this.#responses(() => ({ store: this.#identity }))) head = response;
+    const { store, endPosition: end } = defined(head, 'a first response');
+    const identity = (this.#identity ??= defined(store, 'the identity of the store'));
+    let consistentFrom = 0;
+    const responses = this.#responses.bind(this);
+    return {
+      identity,
+      end,
+      get consistentFrom() {
+        return consistentFrom;
+      },
+      async *records(from): AsyncGenerator<readonly PageItem[]> {
+        let next = from;
+        if (next >= end) return;
+        for await (const response of responses(() => ({ store: identity, fromPosition: next, endPosition: end }))) {
+          if (response.records.length === 0) continue;
+          const { appends } = decodeItemGroup(response.records);
+          next = endOf(defined(appends.at(-1), 'an item'));
+          consistentFrom = Math.max(consistentFrom, response.consistentFrom);
+          yield appends;
+        }
+      },
+    };
+  }
+
+  close(): void {
+    for (const client of this.#clients) client.close();
+  }
+
+  /**
+   * Adds the members: followers first, the leader last. Their addresses may lead to another store
+   * from here, so they are used only if the identity is known from a given address.
+   */
+  async #discover(): Promise<void> {
+    const options = { signal: this.#terminal.interrupted };
+    const members = await this.#given.cluster.members(options);
+    if (members.length < 2) return;
+    try {
+      for await (const { store } of this.#given.cluster[READ_RECORDS]({ store: undefined }, options)) {
+        this.#identity = store;
+      }
+    } catch (error) {
+      // During an upgrade, the given member may be one that has no such method.
+      if (!isTemporary(error)) throw error;
+      const { clusterId, lineage } = await this.#given.cluster.status(options).catch(() => NO_IDENTITY);
+      if (clusterId === null || lineage === undefined) return;
+      this.#identity = { clusterId, lineage };
+    }
+    const given = addressesOf(this.#flags, this.#terminal);
+    const isSameMachine = members.some(({ clientAddress }) => given.includes(clientAddress));
+    const usable = members.filter(({ clientAddress }) => {
+      const host = parseHostPort(clientAddress)?.host;
+      return host !== undefined && (isSameMachine || !isThisMachine(host));
+    });
+    const isPreferred = ({ role, healthy }: ClusterMember): boolean => role !== 'leader' && healthy !== false;
+    const open = ({ clientAddress: address }: ClusterMember): GraveyarClient =>
+      openClient({ ...this.#flags, address }, this.#terminal, { discover: false });
+    const others = usable.filter((member) => !isPreferred(member));
+    this.#clients = [...usable.filter(isPreferred).map(open), this.#given, ...others.map(open)];
+  }
+
+  /** The responses to `request()`, which is asked again after each failure. */
+  async *#responses(request: () => ReadRecordsRequest): AsyncGenerator<ReadRecordsResponse> {
+    const { clock, interrupted: signal } = this.#terminal;
+    const patience = this.#flags.timeout ?? PATIENCE_MILLIS;
+    const backoff = new Backoff(BACKOFF);
+    let failingSince: number | null = null;
+    let failures = 0;
+    for (;;) {
+      const client = defined(this.#clients[0], 'a client');
+      try {
+        for await (const response of client.cluster[READ_RECORDS](request(), { signal, silenceMillis: patience })) {
+          if (checksum(response.records) !== response.checksum) {
+            throw new GraveyarError('UNAVAILABLE', 'records were damaged on their way from the server', true);
+          }
+          if (response.records.length > 0) [failingSince, failures] = [null, 0];
+          yield response;
+        }
+        return;
+      } catch (error) {
+        signal.throwIfAborted();
+        // A discovered address may be of no use from here for any reason.
+        if (client === this.#given && !isTemporary(error)) throw error;
+        failingSince ??= clock.monotonicMillis();
+        failures += 1;
+        const hasAskedAll = failures >= this.#clients.length;
+        if (hasAskedAll && clock.monotonicMillis() - failingSince >= patience) throw explained(error);
+        this.#clients = [...this.#clients.slice(1), client];
+        if (hasAskedAll) await delay(clock, backoff.next(), signal);
+      }
+    }
+  }
+}
+
+const NO_IDENTITY = { clusterId: null, lineage: undefined };
+/** Another member may succeed where one fails with these. */
+const OF_ONE_MEMBER = new Set(['UNIMPLEMENTED', 'DEADLINE_EXCEEDED', 'STORAGE_CORRUPT', 'STORAGE_IO']);
+
+function isTemporary(error: unknown): boolean {
+  return error instanceof GraveyarError && (error.retryable || OF_ONE_MEMBER.has(error.code));
+}
+
+function explained(error: unknown): unknown {
+  if (!(error instanceof GraveyarError) || error.code !== 'UNIMPLEMENTED') return error;
+  const message = 'the server is too old for backups: upgrade it, or stop it and back up its data directory';
+  return new GraveyarError(error.code, message, false, { cause: error });
+}

@@ -1,0 +1,41 @@
+/**
+ * The method ReadRecords: its request and its responses.
+ */
+import { notServing } from '../../domain/errors.ts';
+import type { Backups, RecordBatch, RecordRead } from '../../ports/backups.ts';
+import { checksum } from '../../storage/record/checksum.ts';
+import { joinGroup } from '../../storage/record/group.ts';
+import { ReadRecordsRequest, ReadRecordsResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
+import { asBuffer, decodeRequest } from '../../wire/request-reader.ts';
+import type { StreamingMethod } from '../calls/streaming-call.ts';
+import { toStoreIdentity } from './store-identity.ts';
+
+const NO_RECORDS = new Uint8Array(0);
+
+/** The method. Without `backups`, it refuses every call. */
+export function readRecords(backups: Backups | undefined): StreamingMethod<RecordRead, RecordBatch> {
+  return {
+    read: (message) => {
+      const { fromPosition = null, endPosition = null, store } = decodeRequest(ReadRecordsRequest, message);
+      return { from: fromPosition, end: endPosition, store: toStoreIdentity(store, 'store') };
+    },
+    run: (read, signal, call) => {
+      if (backups === undefined) throw notServing('this server offers no backups');
+      call.target = read.from === null ? 'no records' : `records from position ${read.from}`;
+      return backups.records(read, signal);
+    },
+    encode: ({ store, end, items, consistentFrom }) => {
+      const records = items.length === 0 ? NO_RECORDS : joinGroup(items).bytes;
+      const message = {
+        store,
+        endPosition: end,
+        records: asBuffer(records),
+        checksum: checksum(records),
+        consistentFrom,
+      };
+      return ReadRecordsResponse.encode(message).finish();
+    },
+    // A backup may take hours, and continues on another member.
+    endless: true,
+  };
+}

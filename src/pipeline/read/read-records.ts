@@ -1,0 +1,78 @@
+/**
+ * Reads the records of a running store, for backups and for the archive. Checks no rights.
+ */
+import { beyondEnd } from '../../domain/beyond-end.ts';
+import { notServing, StoreError } from '../../domain/errors.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
+import type { Backups } from '../../ports/backups.ts';
+import { recordSource } from '../../ports/record-source.ts';
+import type { LiveRecordSource } from '../../ports/record-source.ts';
+import type { Store } from '../../ports/store.ts';
+import { StoredRecord } from '../../storage/record/record.ts';
+import type { PageItem } from '../../storage/record/removed-records.ts';
+import { awaitConsistency } from './consistency.ts';
+import type { ConsistencyParts } from './consistency.ts';
+import { Operations } from './operation.ts';
+
+/** Each reads the disk as fast as its client takes the records. */
+export const RECORD_READS_MAX = 4;
+
+/** The records of `store` below `end`, which must be applied. */
+export function liveSource(store: Pick<Store, 'records' | 'appliedEnd'>, end: number): LiveRecordSource {
+  let consistentFrom = 0;
+  const source = recordSource((from) => store.records(from), end);
+  return {
+    end,
+    get consistentFrom() {
+      return consistentFrom;
+    },
+    async *records(from) {
+      for await (const items of source.records(from)) {
+        // Read after the items, so that it covers the events that explain their removal.
+        if (items.some(isAltered)) consistentFrom = store.appliedEnd;
+        yield items;
+      }
+    },
+  };
+}
+
+/**
+ * Whether an earlier state of the store cannot be rebuilt from the item. Erased content is gone
+ * from all moments, but an erased metadata event no longer says what it removed.
+ */
+function isAltered(item: PageItem): boolean {
+  if (!(item instanceof StoredRecord)) return true;
+  if (!item.isSystem || subjectOf(item.streamId) === null) return false;
+  return Array.from({ length: item.count }, (_, ordinal) => item.event(ordinal)).some(({ erased }) => erased === true);
+}
+
+/** Returns `Backups.records` for the store. */
+export function createRecordReads(parts: ConsistencyParts): Backups['records'] {
+  const operations = new Operations('backups', RECORD_READS_MAX);
+  return async function* ({ from, end: asked, store: expected }, outer) {
+    const operation = operations.begin(outer);
+    const { signal } = operation;
+    try {
+      // It also learns of erasures, which a member that lags would otherwise hand out.
+      await awaitConsistency(parts, { kind: 'linearizable' }, signal);
+      const { identity: store, appliedEnd } = parts.store;
+      if (store === null) throw notServing('this member belongs to no cluster yet');
+      // Unlike a subscriber, a backup must not continue in a descendant of its store.
+      if (expected !== undefined && (expected.clusterId !== store.clusterId || expected.lineage !== store.lineage)) {
+        const message = `the backup is of lineage ${expected.lineage}, but this is cluster ${store.clusterId}, lineage ${store.lineage}`;
+        throw new StoreError('STORE_CHANGED', message, { expected, actual: store });
+      }
+      const end = asked ?? appliedEnd;
+      const last = Math.max(end, from ?? 0);
+      if (last > appliedEnd) throw beyondEnd(null, last, appliedEnd);
+      yield { store, end, items: [], consistentFrom: 0 };
+      const source = liveSource(parts.store, end);
+      for await (const items of source.records(from ?? end)) {
+        signal.throwIfAborted();
+        yield { store, end, items, consistentFrom: source.consistentFrom };
+      }
+    } finally {
+      operation.end();
+    }
+  };
+}

@@ -1,0 +1,32 @@
+/**
+ * Reads what the state has for each position, for backups. Contract: `Store.records`.
+ */
+import { eraseEvents } from '../../record/erase-events.ts';
+import { StoredRecord } from '../../record/record.ts';
+import type { PageItem } from '../../record/removed-records.ts';
+import type { ErasedForRead } from '../erasures.ts';
+import type { StateView } from '../state-view.ts';
+import { readAllForwards } from './read-all.ts';
+
+/** The items from the one that contains `from` to the end of the view, without erased content. */
+export async function* readRecords(
+  view: StateView,
+  from: number,
+  erased: ErasedForRead,
+): AsyncGenerator<readonly PageItem[]> {
+  // Pages that are merged into a removed range during a read leave a gap. The next read finds it.
+  for (let next = from; next < view.end;) {
+    for await (const chunk of readAllForwards(view, next)) {
+      const items: PageItem[] = [];
+      for (const item of chunk) {
+        const end = item.firstPosition + item.count;
+        if (item.firstPosition > next || end <= next) break;
+        const isErased = item instanceof StoredRecord && erased.any() ? erased.of(item.streamId) : null;
+        items.push(item instanceof StoredRecord && isErased !== null ? eraseEvents(item, isErased) : item);
+        next = end;
+      }
+      if (items.length > 0) yield items;
+      if (items.length < chunk.length) break;
+    }
+  }
+}

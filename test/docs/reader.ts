@@ -7,12 +7,13 @@ import { execFileSync, spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { eventually } from '../support/eventually.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { cleanEnvironment } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../support/temporary-directory.ts';
+import { CLIENT_PACKAGE, ENTRY_POINTS } from '../tooling/client-package/entry-points.ts';
 import { projectWith } from '../tooling/kurrent/node-packages.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 
@@ -27,17 +28,29 @@ export interface Outcome {
   readonly output: string;
 }
 
+/** Makes a package whose subpaths lead to their sources. */
+function linkSdk(folder: string): void {
+  for (const [subpath, source] of Object.entries(ENTRY_POINTS)) {
+    const path = join(folder, `${subpath}.js`);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, `export * from ${JSON.stringify(join(ROOT, source))};`);
+  }
+  writeFileSync(
+    join(folder, 'package.json'),
+    '{ "type": "module", "exports": { ".": "./index.js", "./*": "./*.js" } }',
+  );
+}
+
 async function prepare(checkout: string, application: string): Promise<void> {
-  const sdk = join(application, 'node_modules/graveyar_db');
-  for (const path of [checkout, sdk]) mkdirSync(path, { recursive: true });
+  mkdirSync(checkout);
   for (const name of ['src', 'node_modules']) symlinkSync(join(ROOT, name), join(checkout, name));
   for (const name of ['package.json', '.gitignore']) cpSync(join(ROOT, name), join(checkout, name));
   execFileSync('git', ['init', '--quiet'], { cwd: checkout });
   execFileSync('git', ['add', '.'], { cwd: checkout });
-  writeFileSync(join(sdk, 'package.json'), '{ "type": "module", "exports": "./index.js" }');
-  writeFileSync(join(sdk, 'index.js'), `export * from ${JSON.stringify(join(ROOT, 'src/client/index.ts'))};`);
+  for (const name of ['graveyar_db', CLIENT_PACKAGE]) linkSdk(join(application, 'node_modules', name));
   const kurrent = join(await projectWith('@kurrent/kurrentdb-client'), 'node_modules/@kurrent');
   symlinkSync(kurrent, join(application, 'node_modules/@kurrent'));
+  symlinkSync(join(ROOT, 'node_modules/@opentelemetry'), join(application, 'node_modules/@opentelemetry'));
 }
 
 export class Reader {

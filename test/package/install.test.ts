@@ -1,17 +1,14 @@
 // The package as users install it into empty folders, on each Node that it supports.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { downloadNode } from '../../src/cli/download-node.ts';
-import { cleanEnvironment, startServerProcess } from '../support/processes/server-process.ts';
+import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { cacheDirectory } from '../tooling/kubernetes/go-programs.ts';
 import { ROOT } from '../tooling/source-tree.ts';
-import { makeSources, run } from './sources.ts';
+import { makeSources, run, userShell, VERSIONS } from './sources.ts';
 import type { Environment } from './sources.ts';
 
-const VERSIONS = ['20.19.0', '22.22.0', process.versions.node] as const;
 const [OLDEST, MIDDLE, NEWEST] = VERSIONS;
 
 const APPLICATION = `
@@ -34,14 +31,7 @@ let application: string;
 let command: string;
 let servers = 0;
 
-/** A user's shell with this Node: it has nothing of the npm script that runs the tests. */
-function shellWith(version: string): Environment {
-  const node = version === NEWEST ? process.execPath : downloadNode(version, cacheDirectory());
-  const path = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
-  const inherited = Object.entries(cleanEnvironment()).filter(([name]) => !name.startsWith('npm_'));
-  const own = { PATH: [dirname(node), ...path].join(delimiter), XDG_CACHE_HOME: join(scratch.path, 'cache') };
-  return { ...Object.fromEntries(inherited), ...own, npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
-}
+const shellWith = (version: string): Environment => userShell(version, scratch.path);
 
 /** Installs into a new folder, and returns the path of the command. */
 async function install(name: string, source: string, place: 'local' | 'global', env: Environment): Promise<string> {
@@ -112,19 +102,27 @@ describe('installed from the tarball', () => {
     expect(existsSync(join(application, 'data'))).toBe(false);
   });
 
+  it('offers the subpaths of the client package, to import and to require', async () => {
+    const program = `const store = await (await import('graveyar_db/testing')).startTestStore();
+      console.log(store.client instanceof require('graveyar_db').GraveyarClient);
+      await store.stop();`;
+    expect(await run(application, shellWith(OLDEST), 'node', '-e', `(async () => { ${program} })()`)).toBe('true\n');
+  });
+
   it("leaves the application's scripts their Node, and has the types", () => {
     expect(existsSync(join(application, 'node_modules/.bin/node'))).toBe(false);
-    const types = join(application, 'node_modules/graveyar_db/dist/src/client/index.d.ts');
+    const types = join(application, 'node_modules/graveyar_db/dist/client/types/src/client/index.d.ts');
     expect(readFileSync(types, 'utf8')).toContain('GraveyarClient');
   });
 });
 
 it.each([
-  ['local', MIDDLE],
-  ['global', OLDEST],
-] as const)('installed from a git URL (%s), the command works on Node %s', async (place, version) => {
+  ['git', 'local', MIDDLE],
+  ['git', 'global', OLDEST],
+  ['tarball', 'global', NEWEST],
+] as const)('installed from %s (%s), the command works on Node %s', async (source, place, version) => {
   const env = shellWith(version);
-  const main = await install(place, sources.git, place, env);
+  const main = await install(`${source}-${place}`, sources[source], place, env);
   await appendAndRead(main, env, await serve(main, env));
 });
 

@@ -4,9 +4,15 @@
  */
 import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { downloadNode } from '../../src/cli/download-node.ts';
+import { cleanEnvironment } from '../support/processes/server-process.ts';
+import { cacheDirectory } from '../tooling/kubernetes/go-programs.ts';
 import { listFiles, ROOT } from '../tooling/source-tree.ts';
+
+/** The versions of Node that the packages support. */
+export const VERSIONS = ['20.19.0', '22.22.0', process.versions.node] as const;
 
 export type Environment = Readonly<Record<string, string>>;
 
@@ -20,12 +26,27 @@ export async function run(cwd: string, env: Environment, command: string, ...arg
   return (await promisify(execFile)(command, args, { cwd, env, timeout: 280_000 })).stdout;
 }
 
-/** Makes both in `scratch`, and returns them as arguments of `npm install`. */
-export async function makeSources(scratch: string, env: Environment): Promise<{ tarball: string; git: string }> {
+/** A user's shell with this Node: it has nothing of the npm script that runs the tests. */
+export function userShell(version: string, scratch: string): Environment {
+  const node = version === process.versions.node ? process.execPath : downloadNode(version, cacheDirectory());
+  const path = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
+  const inherited = Object.entries(cleanEnvironment()).filter(([name]) => !name.startsWith('npm_'));
+  const own = { PATH: [dirname(node), ...path].join(delimiter), XDG_CACHE_HOME: join(scratch, 'cache') };
+  return { ...Object.fromEntries(inherited), ...own, npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
+}
+
+/** Copies what a build needs into `scratch`, and returns the copy's path. */
+export function copyCheckout(scratch: string): string {
   const checkout = join(scratch, 'checkout');
-  const isNeeded = /^(src\/|operator\/|test\/tooling\/[^/]+$|(test\/)?[^/]+$)/;
+  const isNeeded = /^(src\/|operator\/|test\/tooling\/(client-package\/)?[^/]+$|(test\/)?[^/]+$)/;
   for (const path of listFiles().filter((one) => isNeeded.test(one))) cpSync(join(ROOT, path), join(checkout, path));
   symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+  return checkout;
+}
+
+/** Makes both in `scratch`, and returns them as arguments of `npm install`. */
+export async function makeSources(scratch: string, env: Environment): Promise<{ tarball: string; git: string }> {
+  const checkout = copyCheckout(scratch);
   const tarball = join(checkout, (await run(checkout, env, 'npm', 'pack')).trim().split('\n').at(-1) ?? '');
   rmSync(join(checkout, 'node_modules'));
 

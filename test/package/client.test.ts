@@ -1,0 +1,161 @@
+// The client package as applications install, import, compile and bundle it.
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import * as sdk from '../../src/client/index.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../tooling/client-package/entry-points.ts';
+import { ROOT } from '../tooling/source-tree.ts';
+import { copyCheckout, run, userShell, VERSIONS } from './sources.ts';
+
+const [OLDEST, , NEWEST] = VERSIONS;
+
+/** It must end by itself, and print {@link OUTPUT}. */
+const APPLICATION = `
+import { WrongExpectedVersionError } from 'graveyar-client';
+import { startTestStore } from 'graveyar-client/testing';
+
+async function main() {
+  const { client, stop } = await startTestStore();
+  await client.groups.create('mail', { stream: 'cart' });
+  await client.transaction([{ streamId: 'cart', events: [{ type: 'added' }, { type: 'paid', tags: ['ann'] }] }]);
+  await client.append('cart', [{ type: 'sent', data: new Uint8Array(500_000) }]);
+  const stale = await client.append('cart', [{ type: 'late' }], { expectedVersion: 0 }).catch((error) => error);
+  console.log(stale instanceof WrongExpectedVersionError);
+  for await (const { event } of client.deliveries('mail')) { console.log(event.type); break; }
+  const query = { items: [{ types: [], tags: ['ann'] }] };
+  for await (const event of client.readAll({ filter: { kind: 'query', query } })) console.log(event.type);
+  await client.setStreamMetadata('cart', { maxCount: 1 });
+  for await (const event of client.readAll({ filter: { kind: 'type-regex', pattern: '^[aps]' } })) console.log(event.type);
+  for await (const event of client.subscribe({ stream: 'cart' })) { console.log(event.type); break; }
+  await stop();
+}
+main();
+`;
+const OUTPUT = 'true\nadded\npaid\nsent\nsent\n';
+
+const scratch = await temporaryDirectory();
+const application = join(scratch.path, 'application');
+const installed = join(application, 'node_modules', CLIENT_PACKAGE);
+let tarball: string;
+
+const write = (name: string, text: string): void => writeFileSync(join(application, name), text);
+const node = (version: string, ...args: string[]): Promise<string> =>
+  run(application, userShell(version, scratch.path), 'node', ...args);
+const tool = (name: string, ...args: string[]): Promise<string> =>
+  node(NEWEST, join(ROOT, 'node_modules/.bin', name), ...args);
+
+/** Installs the package into a new application with this package.json. */
+async function install(folder: string, manifest: object): Promise<void> {
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
+  writeFileSync(join(folder, 'main.mjs'), APPLICATION);
+  await run(folder, userShell(OLDEST, scratch.path), 'npm', 'install', '--engine-strict', tarball);
+}
+
+beforeAll(async () => {
+  const checkout = copyCheckout(scratch.path);
+  const output = await run(checkout, userShell(NEWEST, scratch.path), 'npm', 'run', 'pack:client');
+  tarball = join(checkout, output.trim().split('\n').at(-1) ?? '');
+  await install(application, {});
+});
+afterAll(scratch.remove);
+
+it('installs nothing else, and takes less than 15 MB without native code', () => {
+  const names = readdirSync(join(application, 'node_modules')).filter((name) => !name.startsWith('.'));
+  expect(names).toEqual([CLIENT_PACKAGE]);
+  const files = readdirSync(installed, { recursive: true, encoding: 'utf8' }).map((path) => join(installed, path));
+  expect(files.reduce((sum, path) => sum + statSync(path).size, 0)).toBeLessThan(15_000_000);
+  expect(files.filter((path) => /\.(node|bare|wasm)$/.test(path))).toEqual([]);
+  expect(readFileSync(join(installed, 'NOTICE'), 'utf8')).not.toMatch(/^# \S*native/m);
+});
+
+it('is clean under publint and attw', async () => {
+  expect(await tool('publint', 'run', tarball, '--strict')).toContain('All good');
+  expect(await tool('attw', tarball, '--no-definitely-typed')).toContain('No problems found');
+});
+
+describe.each(VERSIONS)('on Node %s', (version) => {
+  it('runs an application on the test store, which writes no file', async () => {
+    const permission = version === OLDEST ? '--experimental-permission' : '--permission';
+    expect(await node(version, permission, '--allow-fs-read=*', 'main.mjs')).toBe(OUTPUT);
+  });
+
+  it('gives import and require the same classes, under their own names', async () => {
+    const program = `import('graveyar-client').then((imported) => {
+      const same = Object.entries(require('graveyar-client')).filter(([name, one]) => imported[name] === one);
+      console.log(JSON.stringify(same.filter(([name, one]) => (one.name ?? name) === name).map(([name]) => name).sort()));
+    })`;
+    expect(JSON.parse(await node(version, '-e', program))).toEqual(Object.keys(sdk).sort());
+  });
+});
+
+it.each(['esm', 'cjs'] as const)('works in a minified bundle of the format %s', async (format) => {
+  const outfile = join(scratch.path, format === 'esm' ? 'bundle.mjs' : 'bundle.cjs');
+  const options = { bundle: true, platform: 'node', minify: true, logLevel: 'silent', format, outfile } as const;
+  const { warnings } = await build({ ...options, entryPoints: [join(application, 'main.mjs')] });
+  expect(warnings).toEqual([]);
+  expect(await node(OLDEST, outfile)).toBe(OUTPUT);
+});
+
+it('works beside an old grpc-js, even if the application forces it on all packages', async () => {
+  const folder = join(scratch.path, 'old-grpc');
+  const old = { '@grpc/grpc-js': '1.8.22' };
+  await install(folder, { dependencies: old, overrides: old });
+  const program = `
+    const grpc = require('@grpc/grpc-js');
+    const { GraveyarClient } = require('graveyar-client');
+    for (const credentials of [grpc.credentials.createInsecure(), new grpc.Metadata()]) {
+      try { new GraveyarClient('db', { credentials }); } catch (error) { console.log(error.code); }
+    }
+    require('graveyar-client/testing').startTestStore().then(({ address, stop }) => {
+      const own = new grpc.Client(address, grpc.credentials.createInsecure());
+      own.makeUnaryRequest('/grpc.health.v1.Health/Check', (x) => x, (x) => x, Buffer.alloc(0), async (error) => {
+        console.log(error);
+        own.close();
+        await stop();
+        await import('./main.mjs');
+      });
+    });`;
+  const output = await run(folder, userShell(NEWEST, scratch.path), 'node', '-e', program);
+  expect(output).toBe(`INVALID_ARGUMENT\nINVALID_ARGUMENT\nnull\n${OUTPUT}`);
+});
+
+describe('with the tools of a developer', () => {
+  const testWith = (runner: string): string => `
+    import assert from 'node:assert';
+    import { test } from '${runner}';
+    import { startTestStore } from 'graveyar-client/testing';
+    test('appends', async () => {
+      await using store = await startTestStore();
+      assert.equal((await store.client.append('cart', [{ type: 'added' }])).lastRevision, 0);
+    });`;
+
+  beforeAll(() => {
+    for (const name of ['vitest', '@types', ...Object.keys(OPTIONAL_PEERS)]) {
+      mkdirSync(join(application, 'node_modules', name, '..'), { recursive: true });
+      symlinkSync(join(ROOT, 'node_modules', name), join(application, 'node_modules', name));
+    }
+  });
+
+  it('tests run under node:test and vitest', async () => {
+    write('node.mts', testWith('node:test'));
+    expect(await node(NEWEST, '--test', '--test-reporter=tap', 'node.mts')).toContain('# pass 1');
+    write('vitest.test.mts', testWith('vitest'));
+    expect(await tool('vitest', 'run', '--no-color')).toMatch(/Tests +1 passed/);
+  });
+
+  it('every subpath loads, and its types compile in both formats', async () => {
+    const subpaths = Object.keys(ENTRY_POINTS).map((name) => `${CLIENT_PACKAGE}/${name}`.replace(/\/index$/, ''));
+    const imports = subpaths.map((name, at) => `export * as subpath${at} from '${name}';`).join('\n');
+    write('all.mjs', imports);
+    expect(await node(NEWEST, 'all.mjs')).toBe('');
+    const wrong = "// @ts-expect-error\nnew sdk.GraveyarClient('db').append(5, []);";
+    for (const name of ['typed.mts', 'typed.cts']) {
+      write(name, `${imports}\nimport * as sdk from 'graveyar-client';\n${wrong}\n${testWith('node:test')}`);
+    }
+    const flags = ['--noEmit', '--strict', '--module', 'node16', '--target', 'es2022', '--types', 'node'];
+    expect(await tool('tsc', ...flags, 'typed.mts', 'typed.cts')).toBe('');
+  });
+});

@@ -1,0 +1,79 @@
+/**
+ * Bundles the code of the client package.
+ *
+ * - The libraries are bundled too, so no version or override in an application can replace them.
+ * - There is one copy of the code, in CommonJS, and the ES modules re-export it. So `import` and
+ *   `require` see the same classes.
+ */
+import { builtinModules } from 'node:module';
+import { join, relative } from 'node:path';
+import { build, transform } from 'esbuild';
+import type { Metafile, Plugin } from 'esbuild';
+import { defined } from '../../../src/lib/assert.ts';
+import * as buildInfo from '../../../src/lib/build-info.ts';
+import { ROOT } from '../source-tree.ts';
+import { ENTRY_POINTS, OPTIONAL_PEERS } from './entry-points.ts';
+
+const TARGET = { platform: 'node', target: 'node20.19' } as const;
+/** Without the modules that only newer versions have, which are listed with their prefix. */
+const BUILT_IN = new RegExp(`^(node:)?(${builtinModules.filter((name) => !name.startsWith('node:')).join('|')})$`);
+
+/** Replaces the modules that are not needed, or would not work in an application's own bundle. */
+const selfContained: Plugin = {
+  name: 'self-contained',
+  setup(plugin) {
+    const replace = (namespace: string, filter: RegExp, contentsOf: (path: string) => string): void => {
+      plugin.onResolve({ filter }, ({ path }) => ({ path: path.replace(/^node:|^\..*\//, ''), namespace }));
+      plugin.onLoad({ filter: /./, namespace }, ({ path }) => ({ contents: contentsOf(path) }));
+    };
+    // A bundle in the format of ES modules has no `require`.
+    replace('node', BUILT_IN, (name) => `module.exports = process.getBuiltinModule('${name}');`);
+    // It reads files beside the sources.
+    replace('constants', /\/build-info\.ts$/, () =>
+      Object.entries(buildInfo)
+        .map(([name, value]) => (typeof value === 'function' ? '' : `export const ${name} = ${JSON.stringify(value)};`))
+        .join('\n'),
+    );
+    // grpc-js loads it only to serve channelz and load reports, which nothing here does.
+    replace('absent', /^@grpc\/proto-loader$/, () => `throw new Error('@grpc/proto-loader is not bundled');`);
+    // The translations of zod would be a seventh of the test store.
+    replace('empty', /^\.\.\/locales\/index\.js$/, () => '');
+  },
+};
+
+/** Returns the files by their paths in the package, and the paths of the bundled sources. */
+export async function bundle(): Promise<{ files: Map<string, string>; inputs: string[] }> {
+  const { outputFiles, metafile } = await build({
+    ...{ ...TARGET, bundle: true, format: 'esm', splitting: true, write: false, metafile: true },
+    ...{ absWorkingDir: ROOT, outdir: ROOT, chunkNames: 'chunks/[name]-[hash]', preserveSymlinks: true },
+    entryPoints: ENTRY_POINTS,
+    external: Object.keys(OPTIONAL_PEERS),
+    inject: [join(import.meta.dirname, 'node-20.ts')],
+    plugins: [selfContained],
+  });
+  const files = new Map<string, string>();
+  for (const { path, text } of outputFiles) {
+    const name = relative(ROOT, path);
+    const output = defined(metafile.outputs[name], 'a description of each output');
+    const isChunk = name.startsWith('chunks/');
+    const { code } = await transform(text, {
+      ...{ ...TARGET, format: 'cjs', supported: { 'dynamic-import': false } },
+      // Parsing is most of the test store's start. The client stays readable in a debugger.
+      ...(isChunk && output.entryPoint !== undefined ? { minifyWhitespace: true, lineLimit: 120 } : {}),
+      legalComments: 'none',
+    });
+    files.set(name, `'use strict';\n${code}`);
+    if (isChunk) continue;
+    files.set(name.replace(/js$/, 'mjs'), importsPeer(output) ? text : reExport(name, output.exports));
+  }
+  return { files, inputs: Object.keys(metafile.inputs) };
+}
+
+/** A peer may have a copy for each format, and an adapter must use the application's. */
+function importsPeer({ imports }: Metafile['outputs'][string]): boolean {
+  return imports.some(({ path }) => path in OPTIONAL_PEERS);
+}
+
+function reExport(name: string, names: readonly string[]): string {
+  return `export { ${names.join(', ')} } from './${name.replace(/^.*\//, '')}';\n`;
+}

@@ -4,6 +4,8 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { DEFAULT_PORT, readAddresses } from '../client/connection/addresses.ts';
+import { isConnectionString, overrideOptions, parseConnectionString } from '../client/connection/connection-string.ts';
+import type { Destination } from '../client/connection/connection-string.ts';
 import { GraveyarClient } from '../client/index.ts';
 import type { ClientOptions } from '../client/index.ts';
 import { parseDuration } from '../config/duration.ts';
@@ -19,6 +21,8 @@ import type { Terminal } from './terminal.ts';
 export interface ServerFlags extends TlsFlags, CredentialFlags {
   readonly address?: string;
   readonly timeout?: number;
+  /** No flag: the one member to connect to, with the TLS and the credentials of `address`. */
+  readonly onlyAt?: string;
 }
 
 const DEFAULT_ADDRESS = `127.0.0.1:${DEFAULT_PORT}`;
@@ -31,7 +35,7 @@ const CONNECT_MILLIS = 3_000;
 
 /** Returns the `--address` flag. */
 export function addressFlag(): Option {
-  const help = `server address, or several separated by commas; the port defaults to ${DEFAULT_PORT} (GRAVEYAR_ADDRESS, default ${DEFAULT_ADDRESS})`;
+  const help = `server address, several separated by commas, or a connection string (graveyar://…); the port defaults to ${DEFAULT_PORT} (GRAVEYAR_ADDRESS, default ${DEFAULT_ADDRESS})`;
   return new Option('--address <host:port>', help);
 }
 
@@ -62,30 +66,45 @@ export async function withClient<T>(
 
 /** Creates a client, which the caller must close. Flags override `options`. */
 export function openClient(flags: ServerFlags, terminal: Terminal, options: ClientOptions = {}): GraveyarClient {
-  const addresses = addressesOf(flags, terminal);
-  const tls = readClientTls(flags, terminal.environment);
-  return new GraveyarClient(addresses, {
+  const { addresses, options: given, isTlsOff = false } = destinationOf(flags, terminal);
+  // Variables may be meant for another store than the one that a connection string describes.
+  const hasOwnTls = isTlsOff || Object.keys(given.tls ?? {}).some((key) => key.endsWith('File'));
+  const tls = readClientTls(flags, hasOwnTls ? {} : terminal.environment);
+  const hasOwnUser = given.credentials !== undefined && flags.username === undefined;
+  const { GRAVEYAR_INSECURE } = terminal.environment;
+  const credentials = readCredentials(flags, hasOwnUser ? { GRAVEYAR_INSECURE } : terminal.environment);
+  const overrides: ClientOptions = {
     ...options,
-    connectMillis: flags.timeout ?? CONNECT_MILLIS,
+    connectMillis: flags.timeout ?? given.connectMillis ?? CONNECT_MILLIS,
     ...(flags.timeout === undefined ? {} : { deadlineMillis: flags.timeout }),
     ...(tls === null ? {} : { tls }),
     onWarning: (message) => {
       terminal.stderr.write(`graveyar: ${message}\n`);
     },
-    ...readCredentials(flags, terminal.environment),
-  });
+    ...credentials,
+    insecure: flags.insecure ?? given.insecure ?? credentials.insecure ?? false,
+    // An import must store events as they are.
+    traces: false,
+  };
+  return new GraveyarClient(flags.onlyAt ?? addresses, overrideOptions(given, overrides));
 }
 
 /** Returns the server addresses. Throws a CommandFailure that names the flag or the variable. */
-export function addressesOf({ address }: ServerFlags, { environment }: Terminal): readonly string[] {
+export function addressesOf(flags: ServerFlags, terminal: Terminal): readonly string[] {
+  return destinationOf(flags, terminal).addresses;
+}
+
+function destinationOf({ address }: ServerFlags, { environment }: Terminal): Destination & { isTlsOff?: boolean } {
   const variable = environment['GRAVEYAR_ADDRESS'] ?? '';
+  const text = address ?? (variable === '' ? DEFAULT_ADDRESS : variable);
   try {
-    return readAddresses((address ?? (variable === '' ? DEFAULT_ADDRESS : variable)).split(','));
+    if (isConnectionString(text)) return parseConnectionString(text);
+    // A password may contain commas, and its pieces must not be quoted as addresses.
+    return { addresses: readAddresses(text.includes('@') ? [text] : text.split(',')), options: {} };
   } catch (error) {
     const where = address === undefined ? 'GRAVEYAR_ADDRESS' : '--address';
-    throw new CommandFailure((error as Error).message.replace(/^addresses\[\d+\]/, where), EXIT.usage, {
-      cause: error,
-    });
+    const message = (error as Error).message.replace(/^(addresses\[\d+\]|connection string)/, where);
+    throw new CommandFailure(message, EXIT.usage, { cause: error });
   }
 }
 

@@ -3,6 +3,7 @@
  */
 import type { BackoffRange } from '../lib/flow/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
+import type { Traces } from './traces/traces.ts';
 
 /** Certificates in PEM. */
 export interface ClientTls {
@@ -87,6 +88,11 @@ export interface ClientOptions {
    * `no_proxy` and so on). Default true. Connections to this machine never use it.
    */
   readonly useProxy?: boolean;
+  /**
+   * Whether the client makes spans and adds their context to events, if the application uses
+   * OpenTelemetry. Default true.
+   */
+  readonly traces?: boolean;
   /** For tests. */
   readonly clock?: Clock;
 }
@@ -116,5 +122,6 @@ export interface ClientSettings {
   readonly deadlineMillis: number;
   /** Pauses between retries. */
   readonly backoff: BackoffRange;
+  readonly traces: Traces;
   readonly clock: Clock;
 }

@@ -19,7 +19,7 @@ import { systemClock } from '../lib/clock.ts';
 import { AccessClient } from './access-client.ts';
 import { AppendSession } from './append/append-session.ts';
 import type { SessionOptions } from './append/append-session.ts';
-import { readAddresses } from './connection/addresses.ts';
+import { readDestination } from './connection/connection-string.ts';
 import { asNumber, checkBoolean, checkMillis, checkText, checkWhole } from './arguments.ts';
 import { Authorization } from './connection/authorization.ts';
 import { Caller } from './connection/caller.ts';
@@ -49,6 +49,8 @@ import type { SubscriptionTarget } from './read/subscription-requests.ts';
 import { timeLeft } from './connection/time-left.ts';
 import type { TransactionOptions, TransactionPart } from './append/transaction.ts';
 import { transactionMessage } from './append/transaction.ts';
+import { Traces } from './traces/traces.ts';
+import type { TracedEvent } from './traces/traces.ts';
 import { EventCodec } from './typed/event-codec.ts';
 import { TypedClient } from './typed/typed-client.ts';
 import type { DomainEvent, JsonEvent, TypedOptions } from './typed/typed-event.ts';
@@ -109,13 +111,16 @@ export class GraveyarClient {
   readonly #caller: Caller;
   readonly #warn: (message: string) => void;
 
-  /** `addresses`: `host:port` of one or more members. */
-  constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
-    const list = readAddresses(addresses);
+  /**
+   * `addresses`: `host:port` of one or more members, or a connection string such as
+   * `graveyar://user:password@a,b,c?tls=true`, which `overrides` take precedence over.
+   */
+  constructor(addresses: string | readonly string[], overrides: ClientOptions = {}) {
+    const { addresses: list, options } = readDestination(addresses, overrides);
     for (const key of ['deadlineMillis', 'connectMillis', 'firstBackoffMillis', 'longestBackoffMillis'] as const) {
       checkMillis(options[key] ?? undefined, `options.${key}`);
     }
-    for (const key of ['insecure', 'discover', 'useProxy'] as const)
+    for (const key of ['insecure', 'discover', 'useProxy', 'traces'] as const)
       checkBoolean(options[key] ?? false, `options.${key}`);
     const clock = options.clock ?? systemClock;
     const connectMillis = options.connectMillis ?? Infinity;
@@ -127,6 +132,7 @@ export class GraveyarClient {
       deadlineMillis: options.deadlineMillis ?? 30_000,
       backoff: { first: options.firstBackoffMillis ?? 50, longest: options.longestBackoffMillis ?? 500 },
       clock,
+      traces: new Traces(options.traces ?? true),
     });
     this.#warn = warn;
     this.cluster = new ClusterClient(this.#caller);
@@ -151,20 +157,27 @@ export class GraveyarClient {
    * Concurrent appends are independent of each other, although they share a call to the server.
    */
   append(streamId: string, events: readonly NewEvent[], options: AppendOptions = {}): Promise<AppendResult> {
-    return this.#caller.append(() => encodeAppend(appendMessage(streamId, events, options.expectedVersion)), options);
+    const span = this.#caller.settings.traces.startAppend('append', streamId);
+    const request = (): Uint8Array => {
+      const message = appendMessage(streamId, events, options.expectedVersion);
+      span?.stamp([message], [{ events }]);
+      return encodeAppend(message);
+    };
+    const result = this.#caller.append(request, options);
+    return span?.endWith(result) ?? result;
   }
 
   /** Appends to several streams atomically. Returns one result for each part, in order. */
   transaction(parts: readonly TransactionPart[], options: TransactionOptions = {}): Promise<readonly AppendResult[]> {
-    const request = (): Uint8Array => AppendTransactionRequest.encode(transactionMessage(parts, options)).finish();
-    const { path } = EventStoreService.appendTransaction;
-    return this.#caller.unary(
-      path,
-      request,
-      (answer) => AppendTransactionResponse.decode(answer).appends,
-      options,
-      'append',
-    );
+    const span = this.#caller.settings.traces.startAppend('transaction');
+    const request = (): Uint8Array => {
+      const message = transactionMessage(parts, options);
+      span?.stamp(message.appends, parts);
+      return AppendTransactionRequest.encode(message).finish();
+    };
+    const read = (answer: Uint8Array): AppendResult[] => AppendTransactionResponse.decode(answer).appends;
+    const results = this.#caller.unary(EventStoreService.appendTransaction.path, request, read, options, 'append');
+    return span?.endWith(results) ?? results;
   }
 
   /** Opens a session: many appends in flight, in order. */
@@ -206,6 +219,14 @@ export class GraveyarClient {
   /** Like {@link consume}, but yields the events. Settle each of them. */
   deliveries(group: string, options: DeliveriesOptions = {}): Deliveries {
     return new Deliveries(this.#caller, group, options);
+  }
+
+  /**
+   * Runs `handler` in the OpenTelemetry span of an event that a loop has received, so that its own
+   * spans and appends continue the producer's trace. Without OpenTelemetry it only runs `handler`.
+   */
+  async traceEvent<T>(event: TracedEvent, handler: () => T | Promise<T>): Promise<T> {
+    return this.#caller.settings.traces.continue(event, handler);
   }
 
   /** All streams, sorted by the bytes of their ids. Fetches the next page when it is needed. */

@@ -60,3 +60,4 @@ export type { Filter } from '../domain/query/filter.ts';
 export type { Query, QueryItem } from '../domain/query/query.ts';
 export type { StoreIdentity } from '../domain/store-identity.ts';
 export { limits } from '../domain/limits.ts';
+export type { TracedEvent } from './traces/traces.ts';

@@ -108,8 +108,8 @@ export class RemoteStore {
       return host !== undefined && (isSameMachine || !isThisMachine(host));
     });
     const isPreferred = ({ role, healthy }: ClusterMember): boolean => role !== 'leader' && healthy !== false;
-    const open = ({ clientAddress: address }: ClusterMember): GraveyarClient =>
-      openClient({ ...this.#flags, address }, this.#terminal, { discover: false });
+    const open = ({ clientAddress: onlyAt }: ClusterMember): GraveyarClient =>
+      openClient({ ...this.#flags, onlyAt }, this.#terminal, { discover: false });
     const others = usable.filter((member) => !isPreferred(member));
     this.#clients = [...usable.filter(isPreferred).map(open), this.#given, ...others.map(open)];
   }

@@ -56,7 +56,7 @@ export function addRejoinCommand(cluster: Command, terminal: Terminal): void {
 
 async function rejoin(client: GraveyarClient, name: string, flags: RejoinFlags, terminal: Terminal): Promise<void> {
   const at = <T>({ clientAddress }: ClusterMember, work: (own: GraveyarClient) => Promise<T>): Promise<T> =>
-    withClient({ ...flags, address: clientAddress }, terminal, work, { discover: false });
+    withClient({ ...flags, onlyAt: clientAddress }, terminal, work, { discover: false });
   const members = await client.cluster.members();
   const old = quarantinedMember(members, name) ?? (await emptiedMember(members, name, at));
   const isDiscarded = await at(old, (own) => discardData(own, old));

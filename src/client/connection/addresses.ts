@@ -21,8 +21,8 @@ export function readAddresses(addresses: string | readonly string[]): readonly s
     if (place !== null) return printHostPort(place);
     const field = typeof addresses === 'string' ? 'addresses' : `addresses[${at}]`;
     const rule = 'host:port, with an IPv6 address in brackets: [::1]:4000';
-    // What precedes an @ may be a password.
-    const shown = typeof address === 'string' ? address.replace(/^.*@/su, '…@') : address;
+    // What precedes an @ may be a password, and what follows a ? a token.
+    const shown = typeof address === 'string' ? address.replace(/^.*@/su, '…@').replace(/\?.*/su, '?…') : address;
     throw new InvalidArgumentError(
       `${field}: ${JSON.stringify(shown)} is not an address; allowed: ${rule}`,
       field,

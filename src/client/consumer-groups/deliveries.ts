@@ -48,7 +48,14 @@ export class Deliveries implements AsyncIterable<Delivery> {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Delivery, void, undefined> {
     try {
-      for (let next = await this.next(); next !== null; next = await this.next()) yield next;
+      for (let next = await this.next(); next !== null; next = await this.next()) {
+        const end = this.#caller.settings.traces.startIteration(next.event, this.#group);
+        try {
+          yield next;
+        } finally {
+          end?.();
+        }
+      }
     } finally {
       await this.close();
     }

@@ -14,6 +14,7 @@ import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
+import type { Traces } from '../traces/traces.ts';
 import { Deliveries } from './deliveries.ts';
 import type { DeliveriesOptions } from './deliveries.ts';
 import type { Delivery, Refusal } from './delivery.ts';
@@ -71,6 +72,8 @@ export class Worker {
   readonly #handler: Handler;
   readonly #options: ConsumeOptions;
   readonly #clock: Clock;
+  readonly #traces: Traces;
+  readonly #group: string;
   /** Null: an argument is invalid. */
   #deliveries: Deliveries | null = null;
   /** The error that stopped the worker, if any. */
@@ -82,6 +85,8 @@ export class Worker {
     this.#handler = handler;
     this.#options = options;
     this.#clock = caller.settings.clock;
+    this.#traces = caller.settings.traces;
+    this.#group = group;
     this.finished = this.#run(caller, group);
   }
 
@@ -126,7 +131,7 @@ export class Worker {
     metrics.running += 1;
     if (delivery.attempt > 1) metrics.repeated += 1;
     try {
-      await this.#callHandler(delivery);
+      await this.#traces.handle(delivery.event, () => this.#callHandler(delivery), this.#group);
       metrics.handled += 1;
       delivery.acknowledge();
     } catch (error) {

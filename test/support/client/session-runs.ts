@@ -9,6 +9,7 @@ import { Caller } from '../../../src/client/connection/caller.ts';
 import { encodeAppend } from '../../../src/client/append/encode-append.ts';
 import type { Endpoints } from '../../../src/client/connection/endpoints.ts';
 import { appendMessage } from '../../../src/client/new-event.ts';
+import { Traces } from '../../../src/client/traces/traces.ts';
 import type { AppendResult } from '../../../src/domain/append.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { decodeAnswers, encodeAppends } from '../../../src/wire/append-lists.ts';
@@ -49,7 +50,12 @@ function start(seed: number, isOrdered: boolean): Run {
     givenUp: false,
     requiresLeader: true,
   } as unknown as Endpoints;
-  const settings = { deadlineMillis: DEADLINE_MILLIS, backoff: { first: 1, longest: 2 }, clock };
+  const settings = {
+    deadlineMillis: DEADLINE_MILLIS,
+    backoff: { first: 1, longest: 2 },
+    clock,
+    traces: new Traces(false),
+  };
   return { seed, random, model, clock, caller: new Caller(endpoints, settings) };
 }
 

@@ -6,6 +6,7 @@ import { Caller } from '../../../../src/client/connection/caller.ts';
 import type { CallOptions } from '../../../../src/client/index.ts';
 import { Endpoints } from '../../../../src/client/connection/endpoints.ts';
 import { DeadlineExceededError, NotLeaderError } from '../../../../src/client/errors.ts';
+import { Traces } from '../../../../src/client/traces/traces.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { NotConnected } from '../../../../src/wire/connection.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -18,7 +19,12 @@ describe('an append that ends while its member is being connected', () => {
     const clock = new ManualClock();
     const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
     const endpoints = new Endpoints(['a.example:4000', 'b.example:4000'], options);
-    const caller = new Caller(endpoints, { deadlineMillis: 30_000, backoff: { first: 1, longest: 1 }, clock });
+    const caller = new Caller(endpoints, {
+      deadlineMillis: 30_000,
+      backoff: { first: 1, longest: 1 },
+      clock,
+      traces: new Traces(false),
+    });
     const attempt = Promise.withResolvers<Client>();
     endpoints.next('append').open = () => attempt.promise;
     const aborted = new AbortController();
@@ -38,7 +44,12 @@ describe('an append that was redirected to a leader whose name does not resolve'
     const clock = new ManualClock();
     const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
     const endpoints = new Endpoints(['a.example:4000'], options);
-    const caller = new Caller(endpoints, { deadlineMillis: 30_000, backoff: { first: 1, longest: 1 }, clock });
+    const caller = new Caller(endpoints, {
+      deadlineMillis: 30_000,
+      backoff: { first: 1, longest: 1 },
+      clock,
+      traces: new Traces(false),
+    });
     const redirect = new NotLeaderError('not the leader', { leaderId: '1', endpoint: 'b.example:4000' });
     endpoints.failed(endpoints.next('append'), redirect);
     endpoints.next('append').open = () => new Promise(() => undefined);
@@ -68,7 +79,13 @@ describe('a call whose credentials are not available yet', () => {
     const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
     const endpoints = new Endpoints(['a.example:4000'], options);
     const authorization = { headerFor: () => header };
-    const settings = { deadlineMillis: 30_000, backoff: { first: 1, longest: 1 }, clock, authorization };
+    const settings = {
+      deadlineMillis: 30_000,
+      backoff: { first: 1, longest: 1 },
+      clock,
+      traces: new Traces(false),
+      authorization,
+    };
     const started = { caller: new Caller(endpoints, settings), open: client(false) };
     endpoints.next('append').open = () => Promise.resolve(started.open);
     return started;

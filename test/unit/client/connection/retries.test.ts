@@ -8,6 +8,7 @@ import {
   WrongExpectedVersionError,
 } from '../../../../src/client/errors.ts';
 import { Retries } from '../../../../src/client/connection/retries.ts';
+import { Traces } from '../../../../src/client/traces/traces.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const overloaded = new OverloadedError('full', { queue: 'admission', limit: 1 });
@@ -25,7 +26,10 @@ it.each<[GraveyarError, GraveyarError, string]>([
   [overloaded, unauthenticated, 'UNAUTHENTICATED'],
 ])('after %s, a call that ends with %s rejects with %s', async (first, last, code) => {
   const clock = new ManualClock();
-  const retries = new Retries({ deadlineMillis: 10, backoff: { first: 1, longest: 1 }, clock }, 10);
+  const retries = new Retries(
+    { deadlineMillis: 10, backoff: { first: 1, longest: 1 }, clock, traces: new Traces(false) },
+    10,
+  );
   retries.reached(first);
   const paused = retries.after(first, true, undefined);
   clock.advance(1);
@@ -37,7 +41,7 @@ it.each<[GraveyarError, GraveyarError, string]>([
 
 it('waits as long as the server says before the next attempt', async () => {
   const clock = new ManualClock();
-  const settings = { deadlineMillis: 1_000, backoff: { first: 1, longest: 1 }, clock };
+  const settings = { deadlineMillis: 1_000, backoff: { first: 1, longest: 1 }, clock, traces: new Traces(false) };
   const refused = new OverloadedError('slower', { queue: 'appends', limit: 1, retryAfterMillis: 500 });
   const retries = new Retries(settings, 1_000);
   let isOver = false;

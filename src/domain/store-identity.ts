@@ -1,6 +1,12 @@
 /**
- * Identifies the history of events that a position belongs to. Pure data.
+ * Identifies the history of events that a position belongs to, and the histories that it descends
+ * from. Each restore, copy or fork leaves a `$lineage` event in `$graveyar-lineage`. Pure.
+ *
+ * Invariant: these events are written before any server starts on the new lineage. So they never
+ * change while a server runs.
  */
+import { parseObject } from '../lib/text/raw-members.ts';
+import type { RecordedEvent } from './event.ts';
 
 /**
  * Identifies one history of events. In stores with equal identities, a position refers to the same
@@ -15,4 +21,58 @@ export interface StoreIdentity {
    * fork or a restore.
    */
   readonly lineage: string;
+}
+
+/** Whether both identify the same history. */
+export function isSameStore(one: StoreIdentity, other: StoreIdentity): boolean {
+  return one.clusterId === other.clusterId && one.lineage === other.lineage;
+}
+
+export const LINEAGE_STREAM = '$graveyar-lineage';
+export const LINEAGE_EVENT_TYPE = '$lineage';
+
+/** The point at which a lineage left its parent. */
+export interface ForkPoint {
+  readonly parent: StoreIdentity;
+  /** Both have the same events below this position. */
+  readonly position: number;
+  /** When the lineage was made, in microseconds since the epoch. */
+  readonly at: number;
+}
+
+/** Encodes the data of a `$lineage` event. */
+export function encodeFork({ parent: { clusterId, lineage }, position, at }: ForkPoint): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify({ parent: { clusterId, lineage }, position, at }));
+}
+
+/** Decodes an event of the lineage stream. Null: it is not one that this version understands. */
+function decodeFork({ type, data }: Pick<RecordedEvent, 'type' | 'data'>): ForkPoint | null {
+  const { parent, position, at } = parseObject(new TextDecoder().decode(data)) ?? {};
+  const { clusterId, lineage } = (parent ?? {}) as Readonly<Record<string, unknown>>;
+  if (type !== LINEAGE_EVENT_TYPE || typeof clusterId !== 'string' || typeof lineage !== 'string') return null;
+  return isCount(position) && isCount(at) ? { parent: { clusterId, lineage }, position, at } : null;
+}
+
+/** The forks in records of the lineage stream, in their order. */
+export async function forksIn(
+  chunks: AsyncIterable<readonly { readonly count: number; event(ordinal: number): RecordedEvent }[]>,
+): Promise<readonly ForkPoint[]> {
+  const forks: (ForkPoint | null)[] = [];
+  for await (const records of chunks) {
+    for (const one of records) for (let i = 0; i < one.count; i += 1) forks.push(decodeFork(one.event(i)));
+  }
+  return forks.filter((fork) => fork !== null);
+}
+
+/**
+ * The position below which a store with these forks, oldest first, has the events of `other`. Null:
+ * it does not descend from it.
+ */
+export function sharedWith(forks: readonly ForkPoint[], other: StoreIdentity): number | null {
+  const first = forks.findIndex(({ parent }) => isSameStore(parent, other));
+  return first === -1 ? null : Math.min(...forks.slice(first).map(({ position }) => position));
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }

@@ -1,25 +1,79 @@
 /**
- * Rejects requests whose positions belong to another store. Pure.
+ * Rejects requests whose positions belong to another store. Those of an ancestor are valid up to
+ * the fork.
  */
 import { StoreError } from '../domain/errors.ts';
-import type { StoreIdentity } from '../domain/store-identity.ts';
+import { forksIn, isSameStore, LINEAGE_STREAM, sharedWith } from '../domain/store-identity.ts';
+import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
+import type { Store } from '../ports/store.ts';
+import type { AllRead, StreamRead, SubscriptionTarget } from './event-pipeline.ts';
+import { awaitCatchUp } from './read/consistency.ts';
+import type { ConsistencyParts } from './read/consistency.ts';
+
+/** The newest event that a caller has seen: a revision of a stream, or else a position. */
+interface SeenPlace {
+  readonly streamId: string | null;
+  readonly place: number;
+}
+
+/** What the caller of a read has seen; null: its start says nothing about that. */
+export function seenByRead(read: StreamRead | AllRead): SeenPlace | null {
+  const before = read.direction === 'forwards' ? 1 : 0;
+  if (!('streamId' in read))
+    return read.from?.kind === 'position' ? { streamId: null, place: read.from.position - before } : null;
+  return read.fromRevision === null ? null : { streamId: read.streamId, place: read.fromRevision - before };
+}
+
+/** Like {@link seenByRead}. */
+export function seenBySubscriber(target: SubscriptionTarget): SeenPlace | null {
+  const { start } = target;
+  return start.kind === 'after'
+    ? { streamId: target.kind === 'all' ? null : target.streamId, place: start.value }
+    : null;
+}
 
 /**
- * Throws STORE_CHANGED when the caller's positions belong to a store other than `actual`.
- * `expected` undefined: any store will do. Throws NOT_SERVING when this member has no store yet.
+ * Rejects with STORE_CHANGED unless this store is `expected`, or descends from it and has what the
+ * caller has seen there. Rejects with NOT_SERVING when this member has no store yet.
  */
-export function checkStoreIdentity(expected: StoreIdentity | undefined, actual: StoreIdentity | null): void {
-  if (expected === undefined) return;
+export async function checkOrigin(
+  parts: ConsistencyParts,
+  expected: StoreIdentity,
+  seen: SeenPlace | null,
+  signal: AbortSignal,
+): Promise<void> {
+  const { store } = parts;
+  const actual = store.identity;
   if (actual === null) {
     const reason = 'this member belongs to no cluster yet';
     throw new StoreError('NOT_SERVING', `${reason}: ask another member, or try again later`, { reason });
   }
-  if (expected.clusterId === actual.clusterId && expected.lineage === actual.lineage) return;
+  if (isSameStore(expected, actual)) return;
+  if (!store.caughtUp) await awaitCatchUp(parts, signal);
+  const shared = sharedWith(await readForks(store), expected);
+  if (shared !== null && (await positionOf(store, seen)) < shared) return;
   const changed =
-    expected.clusterId === actual.clusterId
-      ? 'the store was restored or forked after this position was recorded'
-      : 'this position was recorded from another store';
+    shared === null && expected.clusterId !== actual.clusterId
+      ? 'this position was recorded from another store'
+      : 'the store was restored or forked after this position was recorded';
   const found = `this is cluster ${actual.clusterId}, lineage ${actual.lineage}`;
-  const message = `${changed}: ${found}; the position is not valid here`;
+  const kept = shared === null ? '' : `, which has the earlier events only below position ${shared}`;
+  const message = `${changed}: ${found}${kept}; the position is not valid here`;
   throw new StoreError('STORE_CHANGED', message, { expected, actual });
+}
+
+/** The forks in the applied state, oldest first. */
+export function readForks(store: Pick<Store, 'readStream'>): Promise<readonly ForkPoint[]> {
+  return forksIn(store.readStream(LINEAGE_STREAM, 0, 'forwards'));
+}
+
+/** The position of the seen event, or a later one if it is forgotten. */
+async function positionOf(store: Store, seen: SeenPlace | null): Promise<number> {
+  if (seen === null || seen.place < 0) return -1;
+  const { streamId, place } = seen;
+  if (streamId === null) return place;
+  const position = await store.positionOf(streamId, place);
+  if (position !== null) return position;
+  const head = (await store.loadForDecision({ streams: new Map([[streamId, []]]) })).heads.get(streamId);
+  return head !== undefined && place <= head.lastRevision ? head.lastPosition : Infinity;
 }

@@ -6,9 +6,11 @@ import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
 import type { AppendResult, StreamAppend } from '../domain/append.ts';
 import type { RecordedEvent } from '../domain/event.ts';
+import type { ForkPoint } from '../domain/store-identity.ts';
 import type { Store } from '../ports/store.ts';
 import type { AppendOptions } from './append/append-options.ts';
 import { AppendPipeline } from './append/append-pipeline.ts';
+import { readForks } from './check-store-identity.ts';
 import type { Contact } from './contact.ts';
 import { alwaysInTouch } from './contact.ts';
 import type { EventPipeline } from './event-pipeline.ts';
@@ -50,6 +52,7 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
   const reads = createReads(store, options.read, clock, contact, slices);
   const subscriptions = createSubscriptions(store, { ...options.subscribe, clock, contact, slices });
   let acls: StreamAcls | null = null;
+  let forks: readonly ForkPoint[] | null = null;
   return {
     get acls() {
       return (acls ??= new StreamAcls(store));
@@ -57,6 +60,10 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
     follow: (streamId, fold) => new SystemStream(store, streamId, fold, clock),
     get identity() {
       return store.identity;
+    },
+    async forks(signal) {
+      if (forks === null && signal !== null) await reads.catchUp(signal);
+      return (forks ??= await readForks(store));
     },
     appends,
     reads,

@@ -4,7 +4,7 @@
  */
 import type { Append, AppendResult } from '../domain/append.ts';
 import type { Filter } from '../domain/query/filter.ts';
-import type { StoreIdentity } from '../domain/store-identity.ts';
+import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store.ts';
 
 export type { StreamDocument };
@@ -33,7 +33,7 @@ export interface StreamRead {
   readonly limit: number | null;
   readonly consistency: ReadConsistency;
   /**
-   * The store that `fromRevision` belongs to. Any other store rejects with STORE_CHANGED. Absent:
+   * The store that `fromRevision` belongs to. See `checkOrigin` for other stores. Absent:
    * any store will do.
    */
   readonly store?: StoreIdentity | undefined;
@@ -57,7 +57,7 @@ export interface AllRead {
   readonly visibility?: Visibility;
   readonly consistency: ReadConsistency;
   /**
-   * The store that the position belongs to. Any other store rejects with STORE_CHANGED. Absent: any
+   * The store that the position belongs to. See `checkOrigin` for other stores. Absent: any
    * store will do.
    */
   readonly store?: StoreIdentity | undefined;
@@ -113,7 +113,7 @@ export type SubscriptionTarget = (
     }
 ) & {
   /**
-   * The store that the start belongs to. Any other store rejects with STORE_CHANGED. Absent: any
+   * The store that the start belongs to. See `checkOrigin` for other stores. Absent: any
    * store will do.
    */
   readonly store?: StoreIdentity | undefined;
@@ -148,11 +148,17 @@ export interface StreamPage {
 }
 
 /** The pipeline, as a caller uses it. */
-export type CallerPipeline = Omit<EventPipeline, 'stop'>;
+export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks'>;
 
 export interface EventPipeline {
   /** Cluster id and lineage of the store. Null while this process belongs to no cluster. */
   readonly identity: StoreIdentity | null;
+
+  /**
+   * The forks that led to this store, oldest first. Waits, and rejects like a read, until this
+   * member has caught up. `signal` null: it has just committed an append, so it need not wait.
+   */
+  forks(signal: AbortSignal | null): Promise<readonly ForkPoint[]>;
 
   /**
    * Decides and commits one atomic append, which is durable when the promise resolves. Returns one

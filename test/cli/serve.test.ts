@@ -192,7 +192,7 @@ describe('a server refuses to start', () => {
     expect([forked.code, forked.stderr]).toEqual([0, '']);
     expect((JSON.parse(forked.stdout) as { clusterId: string }).clusterId).not.toBe(summary.clusterId);
     const again = await start(directory, ['--owner', 'staging']);
-    expect(again.log.find(({ message }) => message === 'serving')).toMatchObject({ events: 3 });
+    expect(again.log.find(({ message }) => message === 'serving')).toMatchObject({ events: 4 });
   });
 
   it('on a damaged log, and check locates the damage', async () => {

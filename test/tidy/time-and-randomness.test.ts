@@ -12,6 +12,8 @@ const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts', 'src/web/page/ti
  * the monotonic clock, which cannot be set.
  */
 const WALL_CLOCK_READERS = new Set([
+  'src/transfer/own-events.ts',
+  'src/cli/restore/moment-flags.ts',
   'src/lib/clock.ts',
   'src/cli/certs/create-certificates.ts',
   'src/cli/certs/show-certificates.ts',

@@ -30,7 +30,7 @@ export interface SubscribeOptions {
   readonly signal?: AbortSignal;
   /**
    * The store in which `after` was recorded. With another store, the subscription ends with
-   * StoreChangedError. Default: any.
+   * StoreChangedError, unless that was restored or forked from it behind `after`. Default: any.
    */
   readonly store?: StoreIdentity;
 }
@@ -50,8 +50,8 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
   readonly #options: SubscribeOptions;
   #target: SubscriptionTarget;
   /**
-   * The store in which the subscription began; null before it is known. It never resumes in another
-   * one.
+   * The store that confirmed the subscription last; null before it is known. It resumes only there,
+   * or in a descendant that has all that the consumer received.
    */
   #store: StoreIdentity | null;
   /** The position in the last message that had one; undefined before the first. */
@@ -105,7 +105,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
         for await (const bytes of this.#caller.stream(this.#path, request, options)) {
           const message = decodeSubscriptionMessage(bytes);
           if (message === null) continue;
-          if (message.kind === 'confirmed') this.#store ??= message.store;
+          if (message.kind === 'confirmed') this.#store = message.store ?? this.#store;
           yield message;
           this.#advance(message);
           // An overloaded server may confirm a subscription and then fail it.

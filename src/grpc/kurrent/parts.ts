@@ -7,6 +7,7 @@ import type { ServedCall } from '../calls/identified-call.ts';
 import type { PipelineOf } from '../native/methods.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import { Positions } from './values/position.ts';
 
 export interface StoreParts {
   /** The pipeline as the caller of a call may use it. */
@@ -16,6 +17,14 @@ export interface StoreParts {
   /** Null: this server belongs to no cluster, and answers everything. */
   readonly cluster: ClusterAdmin | null;
   readonly clock: Clock;
+}
+
+/** The positions as clients see them. `signal`: see `EventPipeline.forks`. */
+export async function positionsOf(
+  { pipeline }: Pick<StoreParts, 'pipeline'>,
+  signal: AbortSignal | null,
+): Promise<Positions> {
+  return new Positions(await pipeline.forks(signal));
 }
 
 /** Whether the client wants only the leader to answer. */

@@ -9,7 +9,7 @@ import { systemClock } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { Store } from '../../ports/store.ts';
-import { checkStoreIdentity } from '../check-store-identity.ts';
+import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';
 import type {
@@ -80,7 +80,7 @@ export function createReads(
     const operation = operations.begin(signal);
     try {
       if (slices.over) await slices.next();
-      checkStoreIdentity(read.store, store.identity);
+      if (read.store !== undefined) await checkOrigin(parts, read.store, seenByRead(read), operation.signal);
       await consistent(read.consistency, operation.signal);
       const plan = await makePlan(operation.signal);
       operation.signal.throwIfAborted();

@@ -12,7 +12,7 @@ import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { Store } from '../../ports/store.ts';
 import { noSubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
-import { checkStoreIdentity } from '../check-store-identity.ts';
+import { checkOrigin, seenBySubscriber } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch, outOfTouch } from '../contact.ts';
 import type { EventPipeline, SubscriptionMessage, SubscriptionTarget } from '../event-pipeline.ts';
@@ -131,7 +131,7 @@ export function createSubscriptions(store: Store, options: SubscriptionOptions =
     try {
       // Thousands of subscriptions may begin at once.
       if (slices.over) await slices.next();
-      checkStoreIdentity(target.store, store.identity);
+      if (target.store !== undefined) await checkOrigin(parts, target.store, seenBySubscriber(target), signal);
       await awaitStart(parts, target, signal);
       signal.throwIfAborted();
       const subscription = new Subscription(context, `subscription-${++begun}`, target, filter);

@@ -11,6 +11,7 @@ import { StoredRecord, verifyRecord } from '../../storage/record/record.ts';
 import { batchesOf, endOf } from '../../ports/record-source.ts';
 import type { RecordSink, RecordSource } from '../../ports/record-source.ts';
 import type { PageItem } from '../../storage/record/removed-records.ts';
+import { appendFork, forkedAt } from '../own-events.ts';
 import { CopyRefused } from './ports.ts';
 import type { CopyPurpose, CopySource, CopyTarget } from './ports.ts';
 import { recordsOf } from './stored-items.ts';
@@ -36,7 +37,7 @@ export interface CopyOptions {
 
 /** The result of a run. `--json` prints these names. */
 export interface CopyReport {
-  /** Positions of the target, including those of removed events. */
+  /** Positions that the target has of the source, including those of removed events. */
   readonly events: number;
   /** How many of them this run has added. */
   readonly copied: number;
@@ -57,7 +58,13 @@ export async function copyStore(
   const target = await openTarget({ replica: source.replica, kept: options.keepsIdentity ? source.identity : null });
   try {
     const { end } = source;
-    const resumedAt = target.state.appliedEnd;
+    const forked = await forkedAt(target.state, source.identity);
+    const resumedAt = forked ?? target.state.appliedEnd;
+    if (forked !== null && forked < end) {
+      throw new CopyRefused(
+        `the target ends for good after ${forked} events, but the source has ${end}: copy into a new one`,
+      );
+    }
     if (resumedAt > end) {
       throw new CopyRefused(
         `the target has ${resumedAt} events, but the source only ${end}: the source was rolled back`,
@@ -70,7 +77,7 @@ export async function copyStore(
       });
     // Do not append to a target whose history differs from the source's.
     await verifyCopy(pair, Math.max(0, resumedAt - 1), resumedAt, () => undefined);
-    await addMissing(recordsOf(source), target, options);
+    if (forked === null) await addMissing(recordsOf(source), target, options);
     await target.flush();
     const { hasErasures } = await verify(target.verified, end);
     // New erasures may cover content that an earlier run has copied.
@@ -78,6 +85,10 @@ export async function copyStore(
     await target.noteVerified();
     if (!options.partial) {
       await source.assertStopped();
+      if (!options.keepsIdentity && forked === null) {
+        await appendFork(target, source.identity, end);
+        await target.flush();
+      }
       await target.complete();
     }
     return { events: end, copied: end - resumedAt, complete: !options.partial };
@@ -99,7 +110,12 @@ async function checkSource(source: CopySource, { partial, events }: CopyOptions)
   await source.assertStopped();
 }
 
-async function addMissing(source: RecordSource, sink: RecordSink, options: CopyOptions): Promise<void> {
+/** Adds the records that the sink lacks. */
+export async function addMissing(
+  source: RecordSource,
+  sink: RecordSink,
+  options: Pick<CopyOptions, 'signal' | 'onProgress' | 'groupBytes'>,
+): Promise<void> {
   const { signal, onProgress, groupBytes = GROUP_BYTES } = options;
   const from = sink.tail().nextPosition;
   const isFull = (last: PageItem, bytes: number): boolean =>

@@ -1,6 +1,10 @@
 /**
  * Reads what a store has for each position, including what its readers no longer see.
  */
+import { forksIn, LINEAGE_STREAM } from '../../domain/store-identity.ts';
+import type { ForkPoint } from '../../domain/store-identity.ts';
+import { readStreamForwards } from '../../storage/state/read/read-stream.ts';
+import { readHeads } from '../../storage/state/state-view.ts';
 import { eraseEvents } from '../../storage/record/erase-events.ts';
 import { Erasures } from '../../storage/state/erasures.ts';
 import { readAllForwards } from '../../storage/state/read/read-all.ts';
@@ -28,6 +32,14 @@ export function withoutErased(item: PageItem, erasures: Erasures): PageItem {
   if (!(item instanceof StoredRecord) || !erasures.any) return item;
   const isErased = erasures.of(item.streamId);
   return isErased === null ? item : eraseEvents(item, isErased);
+}
+
+/** The forks that led to the source, oldest first. */
+export async function forksOf({ reader, end }: CopySource): Promise<readonly ForkPoint[]> {
+  const [head = null] = await readHeads(reader, [LINEAGE_STREAM]);
+  return head === null
+    ? []
+    : forksIn(readStreamForwards(storedView(reader, end), { streamId: LINEAGE_STREAM, head }, 0));
 }
 
 /** The records of the source. Erased content is left out, even if it is still on disk. */

@@ -8,7 +8,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { StoreError } from '../../domain/errors.ts';
-import { assert } from '../../lib/assert.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { assert, defined } from '../../lib/assert.ts';
 import { EntryType } from '../../raft/messages.ts';
 import { corruption } from '../../storage/corruption.ts';
 import { newId } from '../../storage/files/directory/create-directory.ts';
@@ -20,6 +21,7 @@ import { newMember } from '../../storage/files/directory/identity.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import type { StateEntry } from '../../storage/state/event-state.ts';
 import { decodeGroup } from '../../storage/record/group.ts';
+import type { ItemGroup } from '../../storage/record/group.ts';
 import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
 import { inspectRaftLog } from '../../storage/log/raft-log/inspect.ts';
@@ -30,6 +32,7 @@ import { newClusterKey } from '../../cluster/membership/cluster-secrets.ts';
 import type { MemberInfo } from '../../cluster/membership/member.ts';
 import { decodeReason } from '../../cluster/quarantine.ts';
 import { recoverLog, singleVoter } from '../../cluster/recover-log.ts';
+import { appendFork } from '../own-events.ts';
 
 export interface ForkOptions {
   /** Name of the only member of the fork. */
@@ -45,7 +48,7 @@ export interface Fork {
   readonly clusterId: string;
   readonly lineage: string;
   readonly memberId: number;
-  /** Count of events. */
+  /** Count of the events that it has of the original. */
   readonly events: number;
 }
 
@@ -176,14 +179,22 @@ async function rewrite(
       assertForkable(statePath, { damage: null, complete: state.consistentFrom <= log.lastIndex() });
       // From here on the state differs from that of the original member.
       await directory.replaceIdentity({ ...identity, forking: true });
-      await applyAll(log, state);
+      await applyUntil(log.initialState().hardState.commit, log, state);
+      const parent = identityOf(state, defined(identity.clusterId, 'the cluster of a fork'));
+      // The original may have replaced the remaining entries, so only this much is surely shared.
+      const position = state.appliedEnd;
       const configuration = singleVoter(clusterId, self, lineage, { key: newClusterKey(), invitations: [] });
       await state.configure(encodeConfiguration(configuration));
+      // Only now: a repeated run would take these entries for committed ones of the parent.
+      await applyUntil(log.lastIndex(), log, state);
+      const events = state.appliedEnd;
+      const add = (group: ItemGroup): Promise<void> => state.applyRecords(group).then(() => undefined);
+      await appendFork({ state, add }, parent, position);
       await state.flush();
       // Without a log, new members get a snapshot. The log would bring them the configuration
       // changes, and so the members, of the original cluster.
       await log.compact(state.appliedIndex, configuration.confState);
-      return state.appliedEnd;
+      return events;
     } finally {
       await log.close();
     }
@@ -192,10 +203,15 @@ async function rewrite(
   }
 }
 
+function identityOf({ confState }: EventState, clusterId: string): StoreIdentity {
+  const known = confState === null ? null : decodeConfiguration(confState);
+  return { clusterId: known?.clusterId ?? clusterId, lineage: known?.lineage ?? clusterId };
+}
+
 /** Configuration changes only advance the applied index: the fork gets its own configuration. */
-async function applyAll(log: RaftLogStore, state: EventState): Promise<void> {
-  while (state.appliedIndex < log.lastIndex()) {
-    const entries = log.entries(state.appliedIndex + 1, log.lastIndex() + 1, APPLY_BYTES);
+async function applyUntil(last: number, log: RaftLogStore, state: EventState): Promise<void> {
+  while (state.appliedIndex < last) {
+    const entries = log.entries(state.appliedIndex + 1, last + 1, APPLY_BYTES);
     assert(typeof entries !== 'string', () => `the log lacks entry ${state.appliedIndex + 1}`);
     await state.apply(
       entries.map(({ index, term, type, data }): StateEntry => {

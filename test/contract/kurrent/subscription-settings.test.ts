@@ -1,6 +1,7 @@
 // Each setting of a persistent subscription takes effect or is refused, and its info is true.
 import { expect, it } from 'vitest';
 import { readUpdate, redefinition } from '../../../src/grpc/kurrent/consumer-groups/group-requests.ts';
+import { Positions } from '../../../src/grpc/kurrent/values/position.ts';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
@@ -84,7 +85,7 @@ it('the start that the SDK for Go sends by default moves nothing', () => {
   const request = encodeFields({ 1: { 4: { 1: { 3: 's' }, 3: {} }, 2: 'g', 3: { 11: 20, 12: 500 } } });
   const source = { kind: 'stream', streamId: 's' } as const;
   const definition = { name: 's::g', id: '', source, settings: DEFAULT_GROUP_SETTINGS, startsAfter: 7 };
-  const from = (userAgent: string) => redefinition(readUpdate(request), userAgent);
+  const from = (userAgent: string) => redefinition(readUpdate(request), userAgent, new Positions([]));
   for (const hasBegun of [false, true]) expect(from('grpc-go/1.71.0')(definition, hasBegun).start).toBeUndefined();
   expect(from('grpc-node-js/1.14.0')(definition, false).start).toEqual({ kind: 'beginning' });
 });
@@ -94,7 +95,7 @@ it('position 0 is the same start as the beginning', () => {
   const source = { kind: 'all', filter: null, includeSystem: true } as const;
   const definition = { name: '$all::g', id: '', source, settings: DEFAULT_GROUP_SETTINGS };
   expect(readUpdate(request).first).toBe(0);
-  expect(redefinition(readUpdate(request), null)(definition, true).start).toBeUndefined();
+  expect(redefinition(readUpdate(request), null, new Positions([]))(definition, true).start).toBeUndefined();
 });
 
 it('the status says why a subscription cannot go on', async () => {
@@ -167,7 +168,7 @@ it('values that an earlier release has clamped may be sent again', () => {
   const update = (retries: number) => {
     const given = { 3: 1, 5: retries, 8: 7, 10: 20_000, 11: 20, 12: 500 };
     const request = encodeFields({ 1: { 4: { 1: { 3: 's' }, 3: {} }, 2: 'g', 3: given } });
-    return redefinition(readUpdate(request), null)(definition, true);
+    return redefinition(readUpdate(request), null, new Positions([]))(definition, true);
   };
   expect(update(5_000).settings).toMatchObject({ retriesMax: 1_000, checkpointEvents: 7 });
   expect(() => update(5_001)).toThrow('max_retry_count');

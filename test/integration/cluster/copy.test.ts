@@ -7,7 +7,7 @@ import type { CopyOptions, CopyReport } from '../../../src/transfer/copy/copy-st
 import { openCqlSource } from '../../../src/transfer/copy/cql-source.ts';
 import { openCqlTarget } from '../../../src/transfer/copy/cql-target.ts';
 import type { CopySource } from '../../../src/transfer/copy/ports.ts';
-import { storedView } from '../../../src/transfer/copy/stored-items.ts';
+import { forksOf, storedView } from '../../../src/transfer/copy/stored-items.ts';
 import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
 import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
@@ -56,7 +56,7 @@ function copy(
   ask = once,
 ): Promise<CopyReport> {
   const retries = { clock: new ManualClock(), random: () => 0 };
-  const defaults = { partial: false, keepsIdentity: false, events: null, signal, onProgress: () => undefined };
+  const defaults = { partial: false, keepsIdentity: true, events: null, signal, onProgress: () => undefined };
   return copyStore(source, (purpose) => openCqlTarget(tables, { ask, retries }, purpose), { ...defaults, ...options });
 }
 
@@ -152,6 +152,21 @@ describe('a copy', () => {
   });
 });
 
+describe('a copy with a new identity', () => {
+  it('records its parent once, after a crash before any statement', async () => {
+    const source = sourceOf(await play([append('a')]));
+    const options = { keepsIdentity: false };
+    for (let crash = 1, isDone = false; !isDone; crash += 1) {
+      const tables = memoryTables();
+      isDone = (await copy(source, tables, options, crashingAt(crash)).catch(() => null)) !== null;
+      if (!isDone) await copy(source, tables, options);
+      const copied = await openCqlSource(tables, once);
+      expect(copied.end).toBe(3);
+      expect(await forksOf(copied)).toMatchObject([{ parent: IDENTITY, position: 2 }]);
+    }
+  });
+});
+
 describe('a copy is not completed', () => {
   it.each(['streamIndex', 'streamHead', 'type', 'tag', 'retention'] as const)(
     'if the database drops %s',
@@ -187,7 +202,7 @@ describe('a copy is not completed', () => {
     const [source, tables] = [sourceOf(await play([append('a')])), memoryTables()];
     await copy(source, tables, { partial: true });
     await expect(copy({ ...source, replica: 'other' }, tables)).rejects.toThrow('incomplete copy of one');
-    await expect(copy(source, tables, { keepsIdentity: true })).rejects.toThrow('begun without --keep-identity');
+    await expect(copy(source, tables, { keepsIdentity: false })).rejects.toThrow('begun with --keep-identity');
     await expect(copy(sourceOf(await play([])), tables)).rejects.toThrow('rolled back');
     await expect(copy(sourceOf(await play([append('b'), append('b')])), tables)).rejects.toThrow('a different record');
     expect(await copy(source, tables)).toEqual({ events: 2, copied: 0, complete: true });

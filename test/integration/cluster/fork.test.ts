@@ -7,6 +7,9 @@ import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.
 import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import type { Peer } from '../../../src/cluster/transport.ts';
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
+import { readForks } from '../../../src/pipeline/check-store-identity.ts';
+import { EntryType } from '../../../src/raft/messages.ts';
+import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import { readIdentity } from '../../../src/storage/files/directory/identity-file.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
@@ -15,6 +18,7 @@ import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
 import { append } from '../../support/events.ts';
+import { nth } from '../../support/nth.ts';
 import { Decider } from '../../support/store/decided.ts';
 import { StoreWriter } from '../../support/store/store-writer.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -34,7 +38,8 @@ const SEGMENT_BYTES = 1024 * 1024;
 async function eventsOf(node: ReplicatedNode): Promise<string[]> {
   const ids: string[] = [];
   for await (const appends of node.store.readAll(0, 'forwards')) {
-    for (const append of appends) for (let i = 0; i < append.count; i++) ids.push(append.event(i).id);
+    for (const append of appends.filter(({ isSystem }) => !isSystem))
+      for (let i = 0; i < append.count; i++) ids.push(append.event(i).id);
   }
   return ids;
 }
@@ -89,16 +94,44 @@ describe('a fork', () => {
     const forked = await open(network, `${root}/copy`, 'copy:1', peers, 'staging');
     expect(forked.store.identity).toEqual({ clusterId: fork.clusterId, lineage: fork.lineage });
     expect(forked.store.identity).not.toEqual(original);
+    expect(await readForks(forked.store)).toMatchObject([{ parent: original, position: ids.length }]);
     expect(forked.admin.status()).toMatchObject({ role: 'leader', memberId: fork.memberId, members: [{}] });
     expect(await eventsOf(forked)).toEqual(ids);
 
     // A new member must get the history, but none of the configurations in the original's log.
     const joined = await open(network, `${root}/c`, 'c:1', peers);
     await forked.admin.addLearner('c:1', SIGNAL);
-    await joined.store.waitForApplied(ids.length, SIGNAL);
+    await joined.store.waitForApplied(ids.length + 1, SIGNAL);
     expect(await eventsOf(joined)).toEqual(ids);
+    expect(await readForks(joined.store)).toEqual(await readForks(forked.store));
     expect(new Set(peers.map(({ address }) => address))).toEqual(new Set(['copy:1', 'c:1']));
     await joined.close();
+    await forked.close();
+  }, 180_000);
+
+  it('does not share the events that the original may never have committed', async () => {
+    const node = await openReplicatedStore(root, { segmentBytes: SEGMENT_BYTES });
+    await new StoreWriter(node.store).write({ streamId: 's', events: [{}] });
+    await node.close();
+    const { term, lastIndex: index } = await summariseDirectory(root);
+    const { logId } = await readIdentity(nodeFileSystem, root);
+    const log = await RaftLogStore.open({
+      fileSystem: nodeFileSystem,
+      directory: `${root}/log`,
+      logId,
+      applied: { index },
+    });
+    const decider = new Decider();
+    const groups = ['s', 't'].map((streamId) =>
+      encodeGroup([decider.decide({ streamId, events: [EVENT], createdAt: 2 ** 52 })]),
+    );
+    const entries = [{ index: index + 1, term, type: EntryType.Normal, data: nth(groups, 1).bytes }];
+    await log.persist({ entries, hardState: null });
+    await log.close();
+
+    expect((await forkDirectory(root, { name: 'node-1', owner: null })).events).toBe(2);
+    const forked = await openReplicatedStore(root, { segmentBytes: SEGMENT_BYTES });
+    expect(await readForks(forked.store)).toMatchObject([{ position: 1 }]);
     await forked.close();
   }, 180_000);
 

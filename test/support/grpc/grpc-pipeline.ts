@@ -40,6 +40,7 @@ import type {
 export function pipelineOver(client: GraveyarClient, stopServer: () => Promise<void>): EventPipeline {
   return {
     identity: null,
+    forks: () => Promise.resolve([]),
     append: (append, signal) => translated(runAppend(client, append, signal), signal),
     readStream: (read, signal) =>
       batches(client.readStream(read.streamId, { ...readOptions(read), ...from(read.fromRevision), signal }).batches()),

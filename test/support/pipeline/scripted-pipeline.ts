@@ -15,6 +15,7 @@ function notExpected(): never {
 export function scriptedPipeline(given: Partial<EventPipeline>): EventPipeline {
   return {
     identity: null,
+    forks: () => Promise.resolve([]),
     append: notExpected,
     readStream: notExpected,
     readAll: notExpected,

@@ -20,7 +20,6 @@ import {
 import { Status } from '../../../wire/gen/google/rpc/status.ts';
 import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
-import { writePosition } from '../values/position.ts';
 import type { BatchOptions as Options } from './batch-request.ts';
 import type { AppendOutcome } from './run-append.ts';
 
@@ -50,7 +49,7 @@ export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome:
     return;
   }
   // By hand, because the generated code allocates a writer and a buffer for each answer.
-  const position = outcome.position === null ? 0 : Number(writePosition(outcome.position));
+  const position = outcome.position ?? 0;
   const positionBytes = position === 0 ? 0 : 2 * (1 + varintLength(position));
   const successBytes = 1 + varintLength(revision ?? 0) + fieldBytes(positionBytes);
   beginAnswer(out, append, successBytes).field(sized(3), successBytes);

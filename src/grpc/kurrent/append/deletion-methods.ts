@@ -19,7 +19,7 @@ import { DeleteReq, DeleteResp, TombstoneReq } from '../../../wire/gen/bigint/ku
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { readExpectedVersion } from '../values/expected-version.ts';
 import type { StoreParts } from '../parts.ts';
-import { checkLeader } from '../parts.ts';
+import { checkLeader, positionsOf } from '../parts.ts';
 import { wirePosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { refuseSystemName } from './stream-part.ts';
@@ -29,7 +29,10 @@ export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFacto
   return unary({
     read: (message) => readDeletion(message, tombstone),
     target: ({ streamId }) => streamId,
-    run: (deletion, signal, call) => runDeletion(parts, deletion, signal, call),
+    run: async (deletion, signal, call) => {
+      const position = await runDeletion(parts, deletion, signal, call);
+      return (await positionsOf(parts, null)).write(position);
+    },
     // The response of Tombstone has the same fields.
     encode: (position) =>
       DeleteResp.encode({ positionOption: { $case: 'position', position: wirePosition(position) } }).finish(),

@@ -10,10 +10,14 @@ import { validateStreamId } from '../../../domain/validate/validate-text.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
+import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { streamPart } from './stream-part.ts';
 
-/** Revision and position are those of the append's last event; null when it had none to store. */
+/**
+ * Revision and position, as clients see it, are those of the append's last event; null when it had
+ * none to store.
+ */
 export type AppendOutcome =
   | { readonly kind: 'appended'; readonly revision: number | null; readonly position: number | null }
   /** Nothing was appended. `revision` is the stream's last one; null when it does not exist. */
@@ -48,7 +52,8 @@ export async function runAppend(
     const result = defined(results[0], 'a result for the one stream of an append');
     if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };
-    return { kind: 'appended', revision: result.lastRevision, position: result.lastPosition };
+    const position = (await positionsOf(parts, null)).write(result.lastPosition);
+    return { kind: 'appended', revision: result.lastRevision, position };
   } catch (error) {
     if (!isStoreError(error)) throw error;
     if (error.is('WRONG_EXPECTED_VERSION')) return { kind: 'conflict', revision: error.details.actualRevision };

@@ -22,6 +22,7 @@ import type {
 } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
+import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
 import type { EventForm } from '../read/links.ts';
@@ -92,12 +93,13 @@ class ConsumerCall extends ConsumingCall {
       const target = readTarget(options.streamOption, options.groupName);
       const name = await groupName(this.groups, target);
       await this.authorize(name);
+      const positions = await positionsOf(this.#parts, this.signal);
       const consumer = await this.#joinGroup(name, target);
       const { definition } = consumer;
       const structured = options.uuidOption?.content?.$case === 'structured';
       const derived = definition.source.kind === 'all' && derivedFilter(target.stream) !== null ? target.stream : null;
       const { resolveLinks } = settingsInEffect(definition);
-      const joined = { consumer, target, form: { structured, derived, resolveLinks } };
+      const joined = { consumer, target, form: { structured, derived, resolveLinks, positions } };
       this.#joined = joined;
       if (!this.attach(consumer, () => this.#deliver(joined))) return;
       consumer.request(Math.min(BUFFER_MAX, Math.max(1, options.bufferSize)));

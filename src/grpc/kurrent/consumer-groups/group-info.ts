@@ -4,17 +4,21 @@
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
 import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
 import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import { writePosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
 import { annotatedStart, settingsInEffect } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
 
 /** `lastPlace`: that of the last event of its source; null: there is none. */
-export function subscriptionInfo(status: GroupStatus, lastPlace: number | null): SubscriptionInfo {
+export function subscriptionInfo(
+  status: GroupStatus,
+  lastPlace: number | null,
+  positions: Positions,
+): SubscriptionInfo {
   const { definition, consumers, inFlight, delayed, parked, lagEvents, stall } = status;
   const { stream, group } = targetOf(definition.name, definition.source);
   const settings = settingsInEffect(definition);
-  const place = (at: number | null): string => (at === null ? '' : printPlace(stream, at));
+  const place = (at: number | null): string => (at === null ? '' : printFirst(stream, named(stream, at, positions)));
   return {
     eventSource: stream,
     groupName: group,
@@ -36,7 +40,7 @@ export function subscriptionInfo(status: GroupStatus, lastPlace: number | null):
     lastCheckpointedEventPosition: place(doneUntil(status, lastPlace)),
     lastKnownEventPosition: place(lastPlace),
     resolveLinkTos: settings.resolveLinks,
-    startFrom: startInEffect(definition),
+    startFrom: startInEffect(definition, positions),
     messageTimeoutMilliseconds: settings.messageTimeoutMillis,
     extraStatistics: settings.extraStatistics,
     maxRetryCount: settings.maxRetryCount,
@@ -67,13 +71,14 @@ function doneUntil({ waiting, settledUntil }: GroupStatus, lastPlace: number | n
 }
 
 /** Where the consumer group began, as clients read it. */
-export function startInEffect(definition: GroupDefinition): string {
+export function startInEffect(definition: GroupDefinition, positions: Positions): string {
   const { name, source, startsAfter = null } = definition;
-  const first = startsAfter === null ? 'start' : startsAfter + 1;
-  return annotatedStart(definition) ?? printFirst(targetOf(name, source).stream, first);
+  const { stream } = targetOf(name, source);
+  const first = startsAfter === null ? 'start' : named(stream, startsAfter + 1, positions);
+  return annotatedStart(definition) ?? printFirst(stream, first);
 }
 
-/** Where a consumer group begins: with this revision or position, inclusive. */
+/** Where a consumer group begins: with this revision or client's position from 0, inclusive. */
 export type FirstPlace = number | 'start' | 'end';
 
 /** The numbers that stand for both ends. */
@@ -81,13 +86,17 @@ const ENDS = { start: 0, end: -1 } as const;
 
 /** The beginning of a consumer group, as clients parse it. */
 export function printFirst(stream: string, first: FirstPlace): string {
-  if (typeof first === 'number') return printPlace(stream, first);
+  if (typeof first === 'number') return printNumber(stream, hasPositions(stream) ? first + 1 : first);
   return printNumber(stream, ENDS[first]);
 }
 
-function printPlace(stream: string, place: number): string {
-  const isPosition = stream === ALL || derivedFilter(stream) !== null;
-  return printNumber(stream, isPosition ? Number(writePosition(place)) : place);
+/** Our place as a {@link FirstPlace}. */
+function named(stream: string, place: number, positions: Positions): number {
+  return hasPositions(stream) ? positions.write(place) - 1 : place;
+}
+
+function hasPositions(stream: string): boolean {
+  return stream === ALL || derivedFilter(stream) !== null;
 }
 
 function printNumber(stream: string, number: number): string {

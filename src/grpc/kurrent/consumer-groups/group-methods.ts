@@ -22,13 +22,14 @@ import type { PersistentSubscriptionsService } from '../../../wire/gen/bigint/ku
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { lastRevision } from '../append/run-append.ts';
 import { listNotLeader } from '../error-status.ts';
+import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { consumerMethod } from './consumer-call.ts';
 import { findGroup } from './find-group.ts';
 import { groupNotFound } from './group-failures.ts';
 import { subscriptionInfo } from './group-info.ts';
-import { readCreate, readUpdate, redefinition } from './group-requests.ts';
+import { readCreate, readUpdate, redefinition, startInStore } from './group-requests.ts';
 import { ALL, nameOf, readTarget, targetOf } from './group-target.ts';
 
 const NO_FIELDS = new Uint8Array(0);
@@ -45,7 +46,9 @@ export function groupMethods(
       target: ({ group }) => group.name,
       run: async ({ group, refusal }, signal, call) => {
         const allowed = await permitted(group, call);
-        if (refusal === null) return groups.create(allowed, signal);
+        const start =
+          group.start.kind === 'after' ? startInStore(group.start, await positionsOf(parts, signal)) : group.start;
+        if (refusal === null) return groups.create({ ...allowed, start }, signal);
         // Programs create theirs at each start, also with settings that an earlier release took.
         throw (await exists(groups, group.name)) ? groupExists(group.name) : refusal;
       },
@@ -54,9 +57,9 @@ export function groupMethods(
     update: unary({
       read: readUpdate,
       target: ({ target }) => nameOf(target),
-      run: async (asked, _, call) => {
+      run: async (asked, signal, call) => {
         const name = await findGroup(groups, asked.target, 'group-admin', call);
-        await groups.redefine(name, redefinition(asked, call.header('user-agent')));
+        await groups.redefine(name, redefinition(asked, call.header('user-agent'), await positionsOf(parts, signal)));
       },
       encode: noFields,
     }),
@@ -174,10 +177,11 @@ async function listed(
 
 async function infoOf({ pipeline }: StoreParts, status: GroupStatus, signal: AbortSignal): Promise<Info> {
   const { source } = status.definition;
-  if (source.kind === 'all') return subscriptionInfo(status, status.waiting?.last ?? status.settledUntil);
+  const positions = await positionsOf({ pipeline }, signal);
+  if (source.kind === 'all') return subscriptionInfo(status, status.waiting?.last ?? status.settledUntil, positions);
   const last = await lastRevision(pipeline, source.streamId, signal).catch((error: unknown) => {
     if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return null;
     throw error;
   });
-  return subscriptionInfo(status, last);
+  return subscriptionInfo(status, last, positions);
 }

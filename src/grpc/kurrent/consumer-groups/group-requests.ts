@@ -17,6 +17,7 @@ import type {
 } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { readPosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
 import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../values/stream-name.ts';
@@ -67,11 +68,15 @@ export function readUpdate(message: Uint8Array): Asked {
  * is refused. The end never moves the start, because clients also send it when their user names
  * none. It is refused where a move is likely meant: with no other change, before it has begun.
  */
-export function redefinition({ target, first, given }: Asked, userAgent: string | null): Redefinition {
+export function redefinition(
+  { target, first, given }: Asked,
+  userAgent: string | null,
+  positions: Positions,
+): Redefinition {
   // The SDK for Go sends the beginning instead of the end, so it may mean either.
   const isAmbiguous = first === 'start' && userAgent?.includes('grpc-go/') === true;
   return (definition, hasBegun) => {
-    const [before, asked] = [startInEffect(definition), printFirst(target.stream, first)];
+    const [before, asked] = [startInEffect(definition, positions), printFirst(target.stream, first)];
     const beginning = [printFirst(target.stream, 'start'), printFirst(target.stream, 0)];
     const isKept = asked === before || (beginning.includes(asked) && beginning.includes(before));
     const moves = !isKept && !isAmbiguous && first !== 'end';
@@ -84,7 +89,7 @@ export function redefinition({ target, first, given }: Asked, userAgent: string 
     const settings = toGroupSettings(given, definition.settings);
     validateGroupSettings(settings, 'options.settings');
     const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };
-    if (moves) return { ...update, start: startAt(first, definition.source) };
+    if (moves) return { ...update, start: startInStore(startAt(first, definition.source), positions) };
     const isSame = isDeepStrictEqual(settingsInEffect({ ...definition, ...update }), settingsInEffect(definition));
     if (isSame && first === 'end' && !isKept && !hasBegun) {
       const problem = `cannot move the start from ${before} to the end, because SDKs also send the end when no start is named`;
@@ -139,6 +144,13 @@ function startAt(first: FirstPlace, source: GroupSource): GroupStart {
   if (source.kind === 'all') return { kind: 'after', value: first - 1 };
   validateInteger(first, 0, () => 'options.stream.revision');
   return { kind: 'revision', revision: first };
+}
+
+/** The start with our position for the client's. Throws if that is of another lineage. */
+export function startInStore(start: GroupStart, positions: Positions): GroupStart {
+  if (start.kind !== 'after') return start;
+  const first = positions.first(start.value + 1);
+  return first === 0 ? { kind: 'beginning' } : { kind: 'after', value: first - 1 };
 }
 
 function filterOf(option: CreateOptions['streamOption']): Extract<GroupSource, { kind: 'all' }>['filter'] {

@@ -18,8 +18,9 @@ import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
 import { AppendRecordsRequest, AppendRecordsResponse } from '../../../wire/gen/bigint/kurrent/v2/streams.ts';
 import type { AppendRecord, ConsistencyCheck } from '../../../wire/gen/bigint/kurrent/v2/streams.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
+import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { writePosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
 import { repetitionConflict } from './repetition.ts';
 
@@ -36,7 +37,7 @@ export function appendRecordsMethod({ pipeline, pipelineOf }: StoreParts): CallF
       // The last result of each stream.
       const byStream = new Map(results.map((result, at) => [answered[at]?.streamId ?? '', result]));
       if (isRepeated) await checkRepetition(pipeline, append, byStream, signal);
-      return responseOf(append, byStream);
+      return responseOf(append, byStream, await positionsOf({ pipeline }, null));
     },
     encode: (response) => AppendRecordsResponse.encode(response).finish(),
   });
@@ -92,12 +93,16 @@ async function checkRepetition(
   if (failed[0] !== undefined) throw new ChecksFailed(failed[0], failed);
 }
 
-function responseOf({ streams }: Append, results: ReadonlyMap<string, AppendResult>): AppendRecordsResponse {
+function responseOf(
+  { streams }: Append,
+  results: ReadonlyMap<string, AppendResult>,
+  positions: Positions,
+): AppendRecordsResponse {
   const resultOf = (stream: string): AppendResult => defined(results.get(stream), 'a result for each stream');
   // In the order of the request, also for a repetition.
   const written = [...new Set(streams.map(({ streamId }) => streamId))];
   return {
     revisions: written.map((stream) => ({ stream, revision: BigInt(resultOf(stream).lastRevision) })),
-    position: writePosition(resultOf(defined(streams.at(-1), 'a part').streamId).lastPosition),
+    position: BigInt(positions.write(resultOf(defined(streams.at(-1), 'a part').streamId).lastPosition)),
   };
 }

@@ -12,8 +12,9 @@ import { AppendRequest, AppendSessionResponse } from '../../../wire/gen/bigint/k
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
+import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { writePosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
 import { repetitionConflict } from './repetition.ts';
 import { streamRepeated } from './multi-stream-errors.ts';
@@ -53,16 +54,16 @@ class SessionCollector implements Collector {
       const conflict = await repetitionConflict(this.#parts.pipeline, part, results[at], signal);
       if (conflict !== null) throw conflict;
     }
-    return encodeResults(append, results);
+    return encodeResults(append, results, await positionsOf(this.#parts, null));
   }
 }
 
-function encodeResults({ streams }: Append, results: readonly AppendResult[]): Uint8Array {
+function encodeResults({ streams }: Append, results: readonly AppendResult[], positions: Positions): Uint8Array {
   const output = results.map(({ lastRevision, lastPosition }, at) => ({
     stream: streams[at]?.streamId ?? '',
     streamRevision: BigInt(lastRevision),
-    position: writePosition(lastPosition),
+    position: BigInt(positions.write(lastPosition)),
   }));
-  const position = writePosition(Math.max(...results.map(({ lastPosition }) => lastPosition)));
+  const position = BigInt(positions.write(Math.max(...results.map(({ lastPosition }) => lastPosition))));
   return AppendSessionResponse.encode({ output, position }).finish();
 }

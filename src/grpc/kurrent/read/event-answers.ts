@@ -37,7 +37,7 @@ export class EventAnswers {
     this.#pipeline = pipeline;
     this.#form = form;
     this.#signal = signal;
-    this.#copier = form.derived === null ? new EventCopier(form.structured) : null;
+    this.#copier = form.derived === null ? new EventCopier(form) : null;
   }
 
   /**

@@ -9,6 +9,7 @@ import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import { ticks } from '../values/ticks.ts';
+import type { EventForm } from './links.ts';
 import { BINARY_TYPE, JSON_TYPE } from './recorded-event.ts';
 
 /** An entry of the map `metadata`, for short ASCII texts. */
@@ -29,6 +30,7 @@ const FIELDS = 16;
 
 export class EventCopier {
   readonly #structured: boolean;
+  readonly #positions: EventForm['positions'];
   /** By field number of the stored event: where its content starts, and its length or value. */
   readonly #starts = new Array<number>(FIELDS).fill(0);
   readonly #values = new Array<number>(FIELDS).fill(0);
@@ -37,8 +39,8 @@ export class EventCopier {
   /** Neighbouring events mostly have the same time. */
   #created = { micros: 0, entry: entry('created', ticks(0)) };
 
-  /** `structured`: whether the client wants ids as numbers. */
-  constructor(structured: boolean) {
+  constructor({ structured, positions }: Pick<EventForm, 'structured' | 'positions'>) {
+    this.#positions = positions;
     this.#structured = structured;
   }
 
@@ -54,7 +56,7 @@ export class EventCopier {
     const created = this.#created.entry;
     const contentType = this.#isJson(wire) ? JSON_ENTRY : BINARY_ENTRY;
     const revision = this.#value(stored.REVISION);
-    const position = this.#value(stored.POSITION) + 1;
+    const position = this.#positions.write(this.#value(stored.POSITION));
     const id = this.#structured ? this.#readBits(wire) : this.#value(stored.ID);
     const stream = fieldBytes(this.#value(stored.STREAM_ID));
     const type = fieldBytes(TYPE_KEY.length) + fieldBytes(this.#value(stored.TYPE));

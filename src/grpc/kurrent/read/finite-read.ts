@@ -9,30 +9,33 @@ import { readMetadataRules, subjectOf, withTruncation } from '../../../domain/re
 import { isSystemEvent } from '../../../domain/system-events.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
-import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
+import type { AllRead, CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
 import { lastRevision } from '../append/run-append.ts';
+import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { writePosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { writeStreamName } from '../values/stream-name.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
 import { resolvedEvent } from './links.ts';
 import type { ReadRequest } from './read-request.ts';
 
-type Request<Kind> = Extract<ReadRequest, { kind: Kind }>;
+type Request<Kind> = Extract<ReadRequest, { kind: Kind }> & { readonly positions: Positions };
 
 /** The messages of a read. */
 export async function* readAnswers(
   parts: StoreParts,
-  request: Request<'all' | 'stream' | 'derived'>,
+  asked: Extract<ReadRequest, { kind: 'all' | 'stream' | 'derived' }>,
   signal: AbortSignal,
   call: ServedCall,
 ): Answers {
   const pipeline = parts.pipelineOf(call);
+  const request = { ...asked, positions: await positionsOf(parts, signal) };
   const answers = new EventAnswers(pipeline, request, signal);
   if (request.kind === 'all') {
     if (request.read === null) return;
-    for await (const batch of untilEnd(pipeline.readAll(request.read, signal))) yield* answers.encode(batch);
+    for await (const batch of untilEnd(pipeline.readAll(inStore(request.read, request.positions), signal)))
+      yield* answers.encode(batch);
     return;
   }
   if (request.kind === 'derived') {
@@ -84,7 +87,7 @@ function withoutDeletion(event: RecordedEvent): RecordedEvent {
 /** Such a stream exists once the caller can see an event of it. */
 async function* derivedAnswers(
   pipeline: CallerPipeline,
-  { read, filter, wantsLastRevision }: Request<'derived'>,
+  { read, filter, wantsLastRevision, positions }: Request<'derived'>,
   answers: EventAnswers,
   signal: AbortSignal,
 ): Answers {
@@ -92,7 +95,8 @@ async function* derivedAnswers(
   const from = fromRevision === null ? null : ({ kind: 'position', position: Math.max(0, fromRevision - 1) } as const);
   let exists = false;
   if (direction === 'forwards' || fromRevision !== 0) {
-    for await (const batch of untilEnd(pipeline.readAll({ direction, from, limit, filter, consistency }, signal))) {
+    const all = inStore({ direction, from, limit, filter, consistency }, positions);
+    for await (const batch of untilEnd(pipeline.readAll(all, signal))) {
       exists = true;
       yield* answers.encode(batch);
     }
@@ -102,9 +106,17 @@ async function* derivedAnswers(
   for await (const { lastPosition } of pipeline.readAll(newest, signal)) {
     exists = true;
     if (wantsLastRevision)
-      yield answer({ $case: 'lastStreamPosition', lastStreamPosition: writePosition(lastPosition) });
+      yield answer({ $case: 'lastStreamPosition', lastStreamPosition: BigInt(positions.write(lastPosition)) });
   }
   if (!exists) yield notFound(read.streamId);
+}
+
+/** The read with our position for the client's. Only a forwards read could skip events. */
+function inStore(read: AllRead, positions: Positions): AllRead {
+  if (read.from?.kind !== 'position') return read;
+  const named = read.from.position;
+  const position = read.direction === 'forwards' ? positions.first(named) : positions.atOrBefore(named);
+  return { ...read, from: { kind: 'position', position: Math.max(0, position) } };
 }
 
 async function* untilEnd(batches: AsyncIterable<EventBatch>): AsyncGenerator<EventBatch, void, undefined> {

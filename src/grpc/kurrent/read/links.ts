@@ -8,7 +8,7 @@ import { validateStreamId } from '../../../domain/validate/validate-text.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
 import type { ReadResp_ReadEvent as ReadEvent } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { writePosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { eventMessage } from './recorded-event.ts';
 
 /** The type of a link. Its data is `revision@stream`. */
@@ -32,6 +32,7 @@ export interface EventForm {
   readonly resolveLinks: boolean;
   /** The `$ce-` or `$et-` stream that the client reads. Null: it reads stored events. */
   readonly derived: string | null;
+  readonly positions: Positions;
 }
 
 /**
@@ -40,22 +41,22 @@ export interface EventForm {
  */
 export async function resolvedEvent(
   stored: RecordedEvent,
-  { structured, resolveLinks, derived }: EventForm,
+  { structured, resolveLinks, derived, positions }: EventForm,
   pipeline: CallerPipeline,
   signal: AbortSignal,
 ): Promise<ReadEvent> {
-  const position = { $case: 'commitPosition', commitPosition: writePosition(stored.position) } as const;
-  const listed = derived === null ? stored : linkTo(stored, derived);
-  const message = eventMessage(listed, structured);
+  const number = positions.write(stored.position);
+  const position = { $case: 'commitPosition', commitPosition: BigInt(number) } as const;
+  const listed = derived === null ? stored : linkTo(stored, derived, number);
+  const message = eventMessage(listed, structured, positions);
   if (!resolveLinks || !isLink(listed)) return { event: message, link: undefined, position };
   const target = isLink(stored) ? await linkedEvent(pipeline, stored, signal) : stored;
-  return { event: target === null ? undefined : eventMessage(target, structured), link: message, position };
+  return { event: target === null ? undefined : eventMessage(target, structured, positions), link: message, position };
 }
 
 /** It has the id of its event, so that consumers may acknowledge either. */
-function linkTo(event: RecordedEvent, streamId: string): RecordedEvent {
+function linkTo(event: RecordedEvent, streamId: string, revision: number): RecordedEvent {
   const data = isLink(event) ? event.data : Buffer.from(`${event.revision}@${event.streamId}`);
-  const revision = Number(writePosition(event.position));
   return { ...event, streamId, revision, type: LINK_TYPE, contentType: '', data, metadata: NO_BYTES };
 }
 

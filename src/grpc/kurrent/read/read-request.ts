@@ -14,11 +14,12 @@ import { readDerivedFilter } from './derived-stream.ts';
 import type { EventForm } from './links.ts';
 
 /** How the client wants the events. */
-interface ReadForm extends EventForm {
+interface ReadForm extends Omit<EventForm, 'positions'> {
   /** Whether the client understands the last revision of a stream at the end of a read. */
   readonly wantsLastRevision: boolean;
 }
 
+/** Its positions are the client's, counted from 0. */
 export type ReadRequest = ReadForm &
   (
     | { readonly kind: 'stream'; readonly read: StreamRead }

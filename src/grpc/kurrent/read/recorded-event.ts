@@ -12,6 +12,7 @@ import { isSystemEvent } from '../../../domain/system-events.ts';
 import type { ReadResp_ReadEvent_RecordedEvent as EventMessage } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { asBuffer } from '../../../wire/request-reader.ts';
 import { wirePosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { writeStreamName } from '../values/stream-name.ts';
 import { ticks } from '../values/ticks.ts';
 import { writeUuid } from '../values/uuid.ts';
@@ -24,13 +25,13 @@ const LAST_REVISION = 2n ** 63n - 1n;
 const NO_BYTES = Buffer.alloc(0);
 
 /** `structured`: whether the client wants ids as numbers. */
-export function eventMessage(event: RecordedEvent, structured: boolean): EventMessage {
+export function eventMessage(event: RecordedEvent, structured: boolean, positions: Positions): EventMessage {
   const subject = isSystemEvent(event) ? subjectOf(event.streamId) : null;
   const message = {
     id: writeUuid(event.id, structured),
     streamIdentifier: writeStreamName(event.streamId),
     streamRevision: BigInt(event.revision),
-    ...wirePosition(event.position),
+    ...wirePosition(positions.write(event.position)),
     metadata: {
       type: event.type,
       'content-type': event.contentType === JSON_TYPE ? JSON_TYPE : BINARY_TYPE,

@@ -6,13 +6,16 @@ import type { ServedCall } from '../../calls/identified-call.ts';
 import type { SubscriptionMessage } from '../../../pipeline/event-pipeline.ts';
 import type { ReadResp, ReadResp_CaughtUp as CaughtUp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { lastBatch } from '../append/run-append.ts';
+import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { wirePosition, writePosition } from '../values/position.ts';
+import { wirePosition } from '../values/position.ts';
+import type { Positions } from '../values/position.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
 import type { ReadRequest } from './read-request.ts';
 
-type SubscriptionRequest = Extract<ReadRequest, { kind: 'subscription' }>;
+type AskedSubscription = Extract<ReadRequest, { kind: 'subscription' }>;
+type SubscriptionRequest = AskedSubscription & { readonly positions: Positions };
 
 /** More intervals than this at once were skipped rather than searched, and get one checkpoint. */
 const CHECKPOINTS_MAX = 1024;
@@ -20,14 +23,18 @@ const CHECKPOINTS_MAX = 1024;
 /** The messages of a subscription, those of a batch together. Ends only with an error. */
 export async function* subscriptionAnswers(
   parts: StoreParts,
-  request: SubscriptionRequest,
+  asked: AskedSubscription,
   signal: AbortSignal,
   call: ServedCall,
 ): Answers {
   const pipeline = parts.pipelineOf(call);
+  const positions = await positionsOf(parts, signal);
+  const request = { ...asked, positions };
   const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
+  const { kind, start: named } = request.target;
+  const start = kind === 'all' && named.kind === 'after' ? { ...named, value: positions.seen(named.value) } : named;
   // Clients expect to receive their own appends before the caught-up message.
-  const target = { ...request.target, linearizable: true };
+  const target = { ...request.target, start, linearizable: true };
   for await (const message of pipeline.subscribe(target, signal)) yield* answers.encode(message);
 }
 
@@ -59,7 +66,7 @@ class SubscriptionAnswers {
       case 'events': {
         const { batch } = message;
         this.#revision =
-          this.#request.derived === null ? batch.lastRevision : Number(writePosition(batch.lastPosition));
+          this.#request.derived === null ? batch.lastRevision : this.#request.positions.write(batch.lastPosition);
         const preceding = (position: number): ReadResp['content'][] => this.#checkpointsUpTo(position - 1);
         yield* this.#events.encode(batch, this.#interval === undefined ? undefined : preceding);
         yield* this.#checkpoint(batch.lastPosition);
@@ -98,7 +105,8 @@ class SubscriptionAnswers {
     const contents: ReadResp['content'][] = [];
     while (position - this.#reported >= every) {
       this.#reported += every;
-      contents.push({ $case: 'checkpoint', checkpoint: { ...wirePosition(this.#reported), timestamp } });
+      const place = wirePosition(this.#request.positions.write(this.#reported));
+      contents.push({ $case: 'checkpoint', checkpoint: { ...place, timestamp } });
     }
     return contents;
   }
@@ -107,11 +115,11 @@ class SubscriptionAnswers {
     if (this.#isLive) return [];
     this.#isLive = true;
     const caughtUp: CaughtUp = { timestamp: this.#now, streamRevision: undefined, position: undefined };
-    const { target, derived } = this.#request;
+    const { target, derived, positions } = this.#request;
     if (derived !== null) {
       caughtUp.streamRevision = this.#revision === null ? undefined : BigInt(this.#revision);
     } else if (target.kind === 'all') {
-      caughtUp.position = position === null ? undefined : wirePosition(position);
+      caughtUp.position = position === null ? undefined : wirePosition(positions.write(position));
     } else {
       const revision = this.#revision ?? (await this.#revisionAt(target.streamId, position));
       caughtUp.streamRevision = revision === null ? undefined : BigInt(revision);

@@ -1,7 +1,14 @@
 /**
  * Converts positions. To clients, position 0 means "before the first event"; here, it is the first
  * event. So each of their positions is ours plus one. Commit and prepare position are always equal.
+ *
+ * Clients do not say which lineage a position is from. So from a fork on, their positions continue
+ * at the time of the fork in microseconds. No store takes a million events a second for long, so
+ * neither the parent nor a sibling has used these numbers, and those that they did use are refused.
  */
+import { status as Code } from '@grpc/grpc-js';
+import type { ForkPoint } from '../../../domain/store-identity.ts';
+import { CompatibleError } from '../compatible-error.ts';
 
 /** A position in the form of the protocol's messages. */
 export interface WirePosition {
@@ -9,18 +16,68 @@ export interface WirePosition {
   readonly preparePosition: bigint;
 }
 
-/** The client's number for our position. */
-export function writePosition(position: number): bigint {
-  return BigInt(position + 1);
+/** From our position `from` on, clients see positions that are higher by `shift` plus one. */
+interface Section {
+  readonly from: number;
+  readonly shift: number;
 }
 
-/** The same for both numbers of a position. */
-export function wirePosition(position: number): WirePosition {
-  const number = writePosition(position);
+const FIRST: Section = { from: -1, shift: 0 };
+
+/** The positions of one store, as clients see them. `named` is a result of {@link readPosition}. */
+export class Positions {
+  readonly #sections: readonly Section[];
+
+  /** `forks`: those that led to the store, oldest first. */
+  constructor(forks: readonly ForkPoint[]) {
+    this.#sections = forks.reduce(
+      (sections, { position, at }) => {
+        const shift = Math.max(at - position, (sections.at(-1) ?? FIRST).shift + 1);
+        return [...sections.filter(({ from }) => from < position), { from: position, shift }];
+      },
+      [FIRST],
+    );
+  }
+
+  /** The client's number for our position. */
+  write(position: number): number {
+    if (this.#sections.length === 1) return position + 1;
+    return position + 1 + (this.#sections.findLast(({ from }) => from <= position) ?? FIRST).shift;
+  }
+
+  /** Our last position that is not beyond the named one. */
+  atOrBefore(named: number): number {
+    const at = this.#sections.findLastIndex(({ from, shift }) => from + shift <= named);
+    const { shift } = this.#sections[at] ?? FIRST;
+    return Math.min(named - shift, (this.#sections[at + 1]?.from ?? Infinity) - 1);
+  }
+
+  /** Our position for one that the client has seen. Throws if it is of another lineage. */
+  seen(named: number): number {
+    const position = this.atOrBefore(named);
+    if (this.write(position) !== named + 1) throw lostPosition(named, this.write(position));
+    return position;
+  }
+
+  /** Like {@link seen}, for an inclusive start. Clients also name the number after a seen one. */
+  first(named: number): number {
+    const position = this.atOrBefore(named);
+    return this.write(position) === named ? position + 1 : this.seen(named);
+  }
+}
+
+/** Both numbers of a position, from a result of {@link Positions.write}. */
+export function wirePosition(written: number): WirePosition {
+  const number = BigInt(written);
   return { commitPosition: number, preparePosition: number };
 }
 
-/** Our position for a client's. -1: before the first event. */
+/** The client's position, counted from 0 as ours are. -1: before the first event. */
 export function readPosition({ commitPosition }: WirePosition): number {
   return Number(commitPosition) - 1;
+}
+
+function lostPosition(named: number, shared: number): Error {
+  const problem = `the store was restored or forked after position ${shared}, and position ${named + 1} is not valid here`;
+  return new CompatibleError(Code.FAILED_PRECONDITION, `${problem}: start over`, 'invalid-position', {});
 }

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MessageBuffer } from '../../../../src/grpc/kurrent/message-buffer.ts';
 import { EventCopier } from '../../../../src/grpc/kurrent/read/event-copier.ts';
+import { Positions } from '../../../../src/grpc/kurrent/values/position.ts';
 import { eventMessage } from '../../../../src/grpc/kurrent/read/recorded-event.ts';
 import { eventLength, writeEvent } from '../../../../src/storage/record/write-event.ts';
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
@@ -30,8 +31,10 @@ const events = fc.record({
   tags: fc.array(name, { maxLength: 2 }),
 });
 
+const positions = new Positions([{ parent: { clusterId: 'c', lineage: 'l' }, position: 1000, at: 1001 }]);
+
 it.each([true, false])('a copied event equals a converted one (ids as numbers: %s)', (structured) => {
-  const copier = new EventCopier(structured);
+  const copier = new EventCopier({ structured, positions });
   fc.assert(
     fc.property(events, (event) => {
       const place = { ...event, streamIdLength: Buffer.byteLength(event.streamId) };
@@ -41,10 +44,10 @@ it.each([true, false])('a copied event equals a converted one (ids as numbers: %
       const { length } = out;
       const framed = Buffer.from(out.take());
       expect(framed.readUInt32BE(1)).toBe(length - 5);
-      const position = { $case: 'commitPosition', commitPosition: BigInt(event.position + 1) };
+      const position = { $case: 'commitPosition', commitPosition: BigInt(positions.write(event.position)) };
       expect(ReadResp.decode(framed.subarray(5)).content).toEqual({
         $case: 'event',
-        event: { event: eventMessage(event, structured), position },
+        event: { event: eventMessage(event, structured, positions), position },
       });
     }),
   );

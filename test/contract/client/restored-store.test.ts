@@ -1,0 +1,81 @@
+// Positions of an ancestor are valid up to the fork, and refused after it.
+import { expect, it } from 'vitest';
+import { StoreChangedError } from '../../../src/client/index.ts';
+import type { GraveyarClient } from '../../../src/client/index.ts';
+import { forkedService } from '../../support/store/forked-service.ts';
+
+async function write(client: GraveyarClient, stream: string, ...types: string[]): Promise<void> {
+  for (const type of types) await client.append(stream, [{ type }]);
+}
+
+async function first(events: AsyncIterable<{ readonly type: string }>): Promise<string | undefined> {
+  try {
+    for await (const { type } of events) return type;
+  } catch (error) {
+    if (error instanceof StoreChangedError) return 'changed';
+    throw error;
+  }
+  return undefined;
+}
+
+it('accepts the last shared position and revision, and refuses the next, after the store has regrown', async () => {
+  const parent = await forkedService();
+  await write(parent.client(), 's', 'a', 'b', 'lost', 'lost');
+  const client = (await forkedService(parent, 2)).client();
+  await write(client, 's', 'new', 'newer', 'newest');
+  const store = parent.store.identity;
+  for (const [seen, next] of [
+    [1, 'new'],
+    [2, 'changed'],
+    [99, 'changed'],
+  ] as const) {
+    expect(await first(client.subscribe({ after: seen }, { store }))).toBe(next);
+    expect(await first(client.subscribe({ stream: 's', after: seen }, { store }))).toBe(next);
+    expect(await first(client.readAll({ from: seen + 1, store }))).toBe(next);
+    expect(await first(client.readStream('s', { from: seen + 1, store }))).toBe(next);
+    expect(await first(client.readAll({ from: seen, direction: 'backwards', store }))).toBe(seen === 1 ? 'b' : next);
+  }
+  await client.groups.create('kept', { after: 1, store });
+  await expect(client.groups.create('lost', { after: 2, store })).rejects.toBeInstanceOf(StoreChangedError);
+  expect(await first(client.subscribe({}, { store: { ...store, lineage: 'sibling' } }))).toBe('changed');
+});
+
+it('follows a chain of restores', async () => {
+  const grandparent = await forkedService();
+  await write(grandparent.client(), 's', 'a', 'b', 'lost');
+  const parent = await forkedService(grandparent, 2);
+  await write(parent.client(), 's', 'c', 'lost');
+  const client = (await forkedService(parent, 4)).client();
+  await write(client, 's', 'd', 'e');
+  const after = (position: number, { store }: typeof parent): Promise<string | undefined> =>
+    first(client.subscribe({ after: position }, { store: store.identity }));
+  const answers = [after(1, grandparent), after(2, grandparent), after(3, parent), after(4, parent)];
+  expect(await Promise.all(answers)).toEqual(['c', 'changed', 'd', 'changed']);
+});
+
+it('accepts a revision of a stream that was deleted before the fork', async () => {
+  const parent = await forkedService();
+  await write(parent.client(), 's', 'a');
+  await parent.client().deleteStream('s');
+  const client = (await forkedService(parent, 2)).client();
+  const options = { store: parent.store.identity };
+  expect(await first(client.subscribe({ stream: 's', after: 1 }, options))).toBe('changed');
+  const messages = client.subscribe({ stream: 's', after: 0 }, options).messages();
+  expect((await messages.next()).value).toMatchObject({ kind: 'confirmed' });
+  await messages.return();
+});
+
+it('lets a running subscription go on, and gives it the new identity', async () => {
+  const parent = await forkedService();
+  await write(parent.client(), 's', 'a');
+  const subscription = parent.client({ discover: false }).subscribe({});
+  const events = subscription[Symbol.asyncIterator]();
+  expect((await events.next()).value).toMatchObject({ type: 'a' });
+  const next = events.next();
+  await parent.server.stop(0);
+  const restored = await forkedService(parent, 1, parent.port);
+  await write(restored.client(), 's', 'b');
+  expect((await next).value).toMatchObject({ type: 'b' });
+  expect(subscription.store).toEqual(restored.store.identity);
+  await events.return();
+});

@@ -11,7 +11,7 @@ import type { CodeBlock } from './markdown.ts';
 import { Reader } from './reader.ts';
 
 /** What the page about the SDK says that examples leave out. */
-const PRELUDE = `import { GraveyarClient } from 'graveyar_db';
+const PRELUDE = `import { GraveyarClient } from 'graveyar-client';
 using client = new GraveyarClient('127.0.0.1:4000');
 `;
 

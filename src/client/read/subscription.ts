@@ -84,7 +84,15 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
   /** Yields events only. */
   async *[Symbol.asyncIterator](): AsyncGenerator<RecordedEvent, void, undefined> {
     for await (const message of this.messages()) {
-      if (message.kind === 'events') yield* message.events;
+      if (message.kind !== 'events') continue;
+      for (const event of message.events) {
+        const end = this.#caller.settings.traces.startIteration(event);
+        try {
+          yield event;
+        } finally {
+          end?.();
+        }
+      }
     }
   }
 

@@ -4,6 +4,10 @@
 import type { AppendResult } from '../../domain/append.ts';
 import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
 import { checkList, checkObject } from '../arguments.ts';
+import { CommandHandler } from '../commands/command-handler.ts';
+import type { CommandHandlerOptions } from '../commands/command-handler.ts';
+import { Rules } from '../commands/decider.ts';
+import type { Decider } from '../commands/decider.ts';
 import type { Delivery } from '../consumer-groups/delivery.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
 import type { NewEvent } from '../new-event.ts';
@@ -81,6 +85,14 @@ export class TypedClient<E extends DomainEvent> {
     const decoding: Handler = (event, delivery) => handler(this.#codec.decode(event), delivery);
     // The worker reports a handler that is no function.
     return this.#parts.client.consume(group, typeof handler === 'function' ? decoding : handler, options);
+  }
+
+  /** Runs the commands of a decider. Throws InvalidArgumentError for invalid arguments. */
+  commandHandler<State, Command>(
+    decider: Decider<State, Command, E>,
+    options: CommandHandlerOptions = {},
+  ): CommandHandler<State, Command, E> {
+    return new CommandHandler(this.#parts, new Rules(decider, this.#codec), options);
   }
 
   /** Validates and encodes an event for an untyped call, such as the append of a session. */

@@ -1,0 +1,41 @@
+/**
+ * A consistency boundary: the events that one command is decided on, and the append that fails if
+ * they have changed. The command loop knows streams and queries only through it. Only types.
+ */
+import type { AppendResult } from '../../domain/append.ts';
+import type { CallOptions } from '../client-options.ts';
+import type { NewEvent } from '../new-event.ts';
+import type { Held } from './held-state.ts';
+
+/** The options for the next call of a command. Throws when its deadline has passed. */
+export type NextCall = () => CallOptions;
+
+/** Recognizes a stored event. */
+export interface Mark {
+  readonly id: string;
+  readonly revision: number;
+  readonly position: number;
+  readonly erased: boolean;
+}
+
+/** A state, and the last event in it; null: none. */
+export interface Folded<State> {
+  readonly held: Held<State>;
+  readonly last: Mark | null;
+}
+
+/** The boundary of one command. It keeps the state between the command's attempts. */
+export interface Boundary<State> {
+  /** The stream that gets the new events. */
+  readonly streamId: string;
+  /** Commands with the same key would conflict. */
+  readonly key: string;
+  /** A state that needs no call, and may be stale. Null: there is none. */
+  cached(): Folded<State> | null;
+  /** A state with all that was acknowledged before the call, or before the given conflict. */
+  load(conflict?: Error): Promise<Folded<State>>;
+  /** Whether a load would fold this new event. */
+  includes(event: NewEvent): boolean;
+  /** Appends unless the state that was returned last is stale. `next` is the state afterwards. */
+  append(events: readonly (NewEvent & { readonly id: string })[], next: State): Promise<AppendResult>;
+}

@@ -1,0 +1,123 @@
+/**
+ * Folded states in the store: the newest event of the stream `snapshot:NAME:STREAM`.
+ *
+ * A snapshot only saves work: when one cannot be read or written, the command goes on without.
+ *
+ * Invariant: a snapshot is appended at the revision that its stream had before the load began. So a
+ * load that began before `forget` cannot write what it has read afterwards.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '../../lib/error-message.ts';
+import { checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
+import { InvalidArgumentError, WrongExpectedVersionError } from '../errors.ts';
+import type { Expected } from '../new-event.ts';
+import { checkJson } from '../typed/exact-value.ts';
+import type { ClientParts } from '../typed/untyped-client.ts';
+import type { Mark, NextCall } from './boundary.ts';
+import { firstOf } from './stream-events.ts';
+
+/** Stores the states of long streams, which must be JSON. */
+export interface SnapshotOptions {
+  /** Tells this decider from others that fold the same streams. */
+  readonly name: string;
+  /** Change it whenever `evolve`, the state or the upcast changes: other versions are ignored. */
+  readonly version: number;
+  /** A load that has folded this many events stores a snapshot. Default 100. */
+  readonly every?: number;
+}
+
+/** A state, with the first and the last event in it. */
+export interface Snapshot<State> {
+  readonly state: State;
+  readonly first: Mark;
+  readonly last: Mark;
+}
+
+const TYPE = 'snapshot';
+
+/** The snapshots of one command handler. */
+export class Snapshots<State> {
+  readonly every: number;
+  readonly #parts: ClientParts;
+  readonly #name: string;
+  readonly #version: number;
+  /** Whether a failure was reported since the last snapshot was stored. */
+  #hasWarned = false;
+
+  /** Throws InvalidArgumentError. */
+  constructor(options: SnapshotOptions, parts: ClientParts) {
+    checkKeys(options, ['name', 'version', 'every'], 'options.snapshots');
+    this.#name = checkText(options.name, 'options.snapshots.name');
+    if (!/^[^:]+$/u.test(this.#name)) throw invalid('options.snapshots.name', 'is empty or has a colon', 'other text');
+    this.#version = checkWhole(options.version, 'options.snapshots.version');
+    this.every = checkWhole(options.every ?? 100, 'options.snapshots.every', 1);
+    this.#parts = parts;
+  }
+
+  /** The snapshot of this version, and the expected version for the next. Null: the read failed. */
+  async read(
+    streamId: string,
+    nextCall: NextCall,
+  ): Promise<{ snapshot: Snapshot<State> | null; expected: Expected } | null> {
+    const call = nextCall();
+    try {
+      const event = await firstOf(this.#parts.client, this.#streamOf(streamId), { ...call, direction: 'backwards' });
+      const stored = (event?.type === TYPE ? event.json() : null) as (Snapshot<State> & { version: number }) | null;
+      return { snapshot: stored?.version === this.#version ? stored : null, expected: event?.revision ?? 'no-stream' };
+    } catch (error) {
+      call.signal?.throwIfAborted();
+      this.#warn(streamId, 'read', error);
+      return null;
+    }
+  }
+
+  /** Replaces the snapshot, unless another process has done so. */
+  async write(
+    streamId: string,
+    snapshot: Snapshot<State>,
+    expectedVersion: Expected,
+    nextCall: NextCall,
+  ): Promise<void> {
+    const { client } = this.#parts;
+    const own = this.#streamOf(streamId);
+    const call = nextCall();
+    try {
+      checkJson(snapshot.state, 'state');
+      const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, call)));
+      // Whoever may not read the events may not read their state.
+      const acl = source?.metadata.acl;
+      const wanted = { maxCount: 1, ...(acl === undefined ? {} : { acl }) };
+      if (!isDeepStrictEqual(current?.metadata, wanted)) await client.setStreamMetadata(own, wanted, nextCall());
+      const data = { version: this.#version, ...snapshot };
+      await client.append(own, [{ type: TYPE, data }], { ...nextCall(), expectedVersion });
+      this.#hasWarned = false;
+    } catch (error) {
+      call.signal?.throwIfAborted();
+      if (!(error instanceof WrongExpectedVersionError)) this.#warn(streamId, 'stored', error);
+    }
+  }
+
+  /** Erases all snapshots of a stream. Resolves with the position of the erasure, if any. */
+  async forget(streamId: string, nextCall: NextCall): Promise<number | null> {
+    const { client } = this.#parts;
+    const own = this.#streamOf(streamId);
+    const { lastRevision } = await client.append(own, [{ type: 'snapshot-forgotten' }], nextCall());
+    try {
+      return await client.eraseEvents(own, [[0, lastRevision]], { ...nextCall(), reason: 'snapshots forgotten' });
+    } catch (error) {
+      // The CQL engine cannot erase. The new event has displaced the snapshot.
+      if (error instanceof InvalidArgumentError && error.field === 'ranges') return null;
+      throw error;
+    }
+  }
+
+  #streamOf(streamId: string): string {
+    return `snapshot:${this.#name}:${streamId}`;
+  }
+
+  #warn(streamId: string, verb: string, error: unknown): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#parts.warn(`the snapshot of stream "${streamId}" cannot be ${verb}: ${errorMessage(error)}`);
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * The folded states of the streams that were used last.
+ *
+ * Invariant: a state is dropped `ageMillisMax` after the load from which it descends began, however
+ * often it was updated since. An append notices neither an erasure nor a truncation, so only that
+ * limits how long removed events stay in a state.
+ */
+import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { checkKeys, checkWhole } from '../arguments.ts';
+import type { Folded } from './boundary.ts';
+
+/** Keeps folded states in memory. A command on a cached stream takes one round trip. */
+export interface CacheOptions {
+  /** How many streams. The one that was used least recently is dropped first. */
+  readonly streamsMax: number;
+  /** How long a state is used before its stream is loaded again. Default 60,000. */
+  readonly ageMillisMax?: number;
+}
+
+/** When a load began. */
+export interface Origin {
+  readonly expires: number;
+  readonly generation: number;
+}
+
+interface Entry<State> {
+  readonly folded: Folded<State>;
+  readonly origin: Origin;
+  readonly cancel: CancelTimer;
+}
+
+/** The cache of one command handler. */
+export class StateCache<State> {
+  readonly #clock: Clock;
+  readonly #streamsMax: number;
+  readonly #ageMillisMax: number;
+  #warn: ((message: string) => void) | null;
+  /** In the order of their last use. */
+  readonly #entries = new Map<string, Entry<State>>();
+  #generation = 0;
+
+  /** Throws InvalidArgumentError. */
+  constructor(options: CacheOptions, clock: Clock, warn: (message: string) => void) {
+    checkKeys(options, ['streamsMax', 'ageMillisMax'], 'options.cache');
+    this.#streamsMax = checkWhole(options.streamsMax, 'options.cache.streamsMax', 1);
+    this.#ageMillisMax = checkWhole(options.ageMillisMax ?? 60_000, 'options.cache.ageMillisMax', 1);
+    this.#clock = clock;
+    this.#warn = warn;
+  }
+
+  /** Call it before a load, and pass the result to {@link set}. */
+  begin(): Origin {
+    return { expires: this.#clock.monotonicMillis() + this.#ageMillisMax, generation: this.#generation };
+  }
+
+  get(streamId: string): Omit<Entry<State>, 'cancel'> | undefined {
+    return this.#entries.get(streamId);
+  }
+
+  set(streamId: string, folded: Folded<State>, origin: Origin): void {
+    this.#drop(streamId);
+    if (!folded.held.isReusable) {
+      this.#warn?.(`the state of stream "${streamId}" is not cached: it has a function or an instance of a class`);
+      this.#warn = null;
+      return;
+    }
+    const left = origin.expires - this.#clock.monotonicMillis();
+    if (left <= 0 || origin.generation !== this.#generation || folded.last === null) return;
+    this.#entries.set(streamId, { folded, origin, cancel: this.#clock.setTimer(left, () => this.#drop(streamId)) });
+    if (this.#entries.size <= this.#streamsMax) return;
+    const [oldest = ''] = this.#entries.keys();
+    this.#drop(oldest);
+  }
+
+  /** Drops a state, and keeps commands that are under way from bringing it back. */
+  forget(streamId: string): void {
+    this.#generation += 1;
+    this.#drop(streamId);
+  }
+
+  #drop(streamId: string): void {
+    this.#entries.get(streamId)?.cancel();
+    this.#entries.delete(streamId);
+  }
+}

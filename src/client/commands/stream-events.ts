@@ -1,0 +1,42 @@
+/**
+ * Reads of a stream for which a missing stream is an empty one.
+ */
+import { StreamNotFoundError } from '../errors.ts';
+import type { ReadStreamOptions } from '../read/read-requests.ts';
+import type { RecordedEvent } from '../read/recorded-event.ts';
+import type { UntypedClient } from '../typed/untyped-client.ts';
+import type { Mark } from './boundary.ts';
+
+/** The batches of a read; none if the stream does not exist. */
+export async function* batchesOf(
+  client: UntypedClient,
+  streamId: string,
+  options: ReadStreamOptions,
+): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
+  try {
+    yield* client.readStream(streamId, options).batches();
+  } catch (error) {
+    if (!(error instanceof StreamNotFoundError)) throw error;
+  }
+}
+
+/** The first event of a read, if it has one. */
+export async function firstOf(
+  client: UntypedClient,
+  streamId: string,
+  options: ReadStreamOptions,
+): Promise<RecordedEvent | undefined> {
+  let first: RecordedEvent | undefined;
+  for await (const batch of batchesOf(client, streamId, { ...options, limit: 1 })) [first] = batch;
+  return first;
+}
+
+/** A mark that keeps neither the event's content nor its message in memory. */
+export function markOf({ id, revision, position, erased }: Mark): Mark {
+  return { id, revision, position, erased };
+}
+
+/** Whether the event is the marked one, and was not erased since. */
+export function isMarked(event: Mark | undefined, mark: Mark): boolean {
+  return event?.id === mark.id && event.revision === mark.revision && event.erased === mark.erased;
+}

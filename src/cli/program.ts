@@ -12,6 +12,7 @@ import { addEmptyServerCommand } from './bench/empty-server-command.ts';
 import { addCertsCommand } from './certs/certs-command.ts';
 import { addCheckCommand } from './check-command.ts';
 import { addClusterCommand } from './cluster/cluster-command.ts';
+import { addBackupCommand } from './backup/backup-command.ts';
 import { addCopyCommand } from './copy/copy-command.ts';
 import { addCqlCommand } from './cql-command.ts';
 import { addDevClusterCommand } from './dev-cluster/dev-cluster-command.ts';
@@ -47,6 +48,7 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addImportCommand,
   addExportCommand,
   addCopyCommand,
+  addBackupCommand,
   addCertsCommand,
   addUsersCommand,
   addRolesCommand,

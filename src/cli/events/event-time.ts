@@ -5,6 +5,8 @@
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 
+export { formatEventTime } from '../../lib/text/event-time.ts';
+
 /** RFC 3339, and what ISO 8601 and SQL tools leave out of it or write differently. */
 const DAY = /(?<year>\d{4})(?:-(?<month>\d\d)(?:-(?<day>\d\d))?)?/.source;
 const CLOCK = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?/.source;
@@ -13,13 +15,6 @@ const TIME = new RegExp(`^${DAY}(?:(?:T| +)${CLOCK} *${ZONE}?)?$`, 'i');
 /** Other forms that leave no doubt about day and month: `2026/01/31`, and the output of `date`. */
 const OTHER_TIME = /^\d{4}[/-]\d\d?[/-]\d|^(?=.*\b\d{4}\b).*\b(jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i;
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
-
-/** `micros` since the epoch, for example `2026-01-31T12:00:00.123456Z`. */
-export function formatEventTime(micros: number): string {
-  const text = new Date(Math.floor(micros / 1000)).toISOString();
-  const rest = micros % 1000;
-  return rest === 0 ? text : `${text.slice(0, -1)}${String(rest).padStart(3, '0')}Z`;
-}
 
 /**
  * Microseconds since the epoch, for a time in a file. Null: the text is not a time with its zone,

@@ -1,0 +1,77 @@
+/**
+ * The flags that the `backup` commands share, and the target and archive that they name.
+ */
+import type { Command } from 'commander';
+import { printable } from '../../lib/text/printable.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import { readKeyFile } from '../../transfer/backup/format/encryption.ts';
+import { openArchive } from '../../transfer/backup/open-archive.ts';
+import { openTarget } from '../../transfer/backup/target/open-target.ts';
+import type { BackupTarget } from '../../transfer/backup/target/target.ts';
+import type { Terminal } from '../terminal.ts';
+
+/** The flags of {@link addKeyFlags}. */
+export interface KeyFlags {
+  readonly keyFile?: string;
+  readonly json?: boolean;
+}
+
+/** The flags of {@link addArchiveFlags}. */
+export interface ArchiveFlags extends KeyFlags {
+  readonly from: string;
+  readonly lineage?: string;
+}
+
+/** Adds `--key-file` and `--json`. */
+export function addKeyFlags(command: Command): Command {
+  return command
+    .option('--key-file <path>', 'the key of an encrypted archive, as from "openssl rand -hex 32"')
+    .option('--json', 'print JSON');
+}
+
+/** Adds the flags that name an existing archive. */
+export function addArchiveFlags(command: Command): Command {
+  command
+    .requiredOption('--from <target>', 'where the archive is: a directory, or s3://bucket/prefix')
+    .option('--lineage <id>', 'which archive, if the target has several');
+  return addKeyFlags(command);
+}
+
+/** Runs `work` with a target that it closes afterwards. */
+export async function withTarget<T>(
+  url: string,
+  { keyFile }: KeyFlags,
+  { clock, environment, interrupted: signal }: Terminal,
+  work: (target: BackupTarget, key: Uint8Array | null) => Promise<T>,
+): Promise<T> {
+  const key = keyFile === undefined ? null : await readKeyFile(keyFile);
+  const target = await openTarget(url, { clock, environment, signal });
+  try {
+    return await work(target, key);
+  } finally {
+    target.close();
+  }
+}
+
+/** Runs `work` with the archive that the flags name. */
+export function withArchive<T>(
+  flags: ArchiveFlags,
+  terminal: Terminal,
+  work: (archive: Archive) => Promise<T>,
+): Promise<T> {
+  return withTarget(flags.from, flags, terminal, async (target, key) =>
+    work(await openArchive(target, { lineage: flags.lineage ?? null, key })),
+  );
+}
+
+/** Prints each warning on standard error. */
+export function warn({ stderr }: Terminal, warnings: readonly string[]): void {
+  for (const warning of warnings) stderr.write(`graveyar: ${printable(warning)}\n`);
+}
+
+/** A size for people: `812 B`, `3.4 MiB`. */
+export function sizeText(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = units.findLastIndex((_, i) => i === 0 || bytes >= 1024 ** i);
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power] ?? ''}`;
+}

@@ -1,0 +1,29 @@
+/**
+ * `graveyar backup`: the commands that write, inspect and restore archives.
+ */
+import type { Command } from 'commander';
+import type { Terminal } from '../terminal.ts';
+import { addListCommand } from './list-command.ts';
+import { addPruneCommand } from './prune-command.ts';
+import { addVerifyCommand } from './verify-command.ts';
+
+/** In the order of `--help`. */
+const SUBCOMMANDS: readonly ((backup: Command, terminal: Terminal) => void)[] = [
+  addListCommand,
+  addVerifyCommand,
+  addPruneCommand,
+];
+
+const HELP = `
+A target is a directory, or s3://bucket/prefix. For other providers than AWS, add ?endpoint=https://host:port; further
+parameters are region and path-style. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or
+the role of the pod or machine.`;
+
+/** Adds the command group. */
+export function addBackupCommand(program: Command, terminal: Terminal): void {
+  const backup = program
+    .command('backup')
+    .description('back up a store, and restore it to any moment')
+    .addHelpText('after', HELP);
+  for (const add of SUBCOMMANDS) add(backup, terminal);
+}

@@ -1,0 +1,133 @@
+/**
+ * Adds to an archive what a store has and the archive lacks.
+ *
+ * Invariants: files end at transactions. The `end` mark is written after the files below it. A run
+ * may end at any moment; the next one fills what its parallel writes have left out.
+ */
+import { MiB } from '../../lib/sizes.ts';
+import { batchesOf, endOf, recordSource } from '../../ports/record-source.ts';
+import type { RecordSource } from '../../ports/record-source.ts';
+import { StoredRecord } from '../../storage/record/record.ts';
+import { RemovedRange } from '../../storage/record/removed-records.ts';
+import type { PageItem } from '../../storage/record/removed-records.ts';
+import type { Archive } from './archive.ts';
+import { BackupError } from './backup-error.ts';
+import { itemsWithin, linkAt } from './chain.ts';
+import { endsTransaction } from './format/record-file.ts';
+
+/** A file ends with the first transaction that makes its records this large. */
+export const FILE_BYTES = 8 * MiB;
+const WRITES_MAX = 3;
+
+/** The records of a store, and what only the store knows about them. */
+export interface ArchiveSource extends RecordSource {
+  /**
+   * The end of the store now: it explains every removed record that was read so far. Default:
+   * `end`, as in a stopped store.
+   */
+  consistentFrom?(): number | Promise<number>;
+  /** Whether content is left out if an event below `end` erases it. */
+  readonly omitsErased?: boolean;
+  /** At this time, in microseconds, the store had no event beyond `end`. */
+  readonly currentAt?: number;
+}
+
+export interface AppendOptions {
+  /** Gets the end of the archive after each file. */
+  readonly onProgress?: (end: number) => void;
+  readonly fileBytes?: number;
+}
+
+/** What was added. `bytes`: as stored. */
+export interface Appended {
+  events: number;
+  files: number;
+  bytes: number;
+}
+
+/**
+ * Resolves when the archive durably has everything below `source.end`. Does nothing if the source
+ * is behind the archive. Rejects with IDENTITY_CONFLICT if their histories differ.
+ */
+export async function appendRecords(
+  archive: Archive,
+  source: ArchiveSource,
+  options: AppendOptions = {},
+): Promise<Appended> {
+  const appended = { events: 0, files: 0, bytes: 0 };
+  if (source.end < archive.end) return appended;
+  do await fill(archive, source, options, appended);
+  while (archive.end < source.end);
+  const [mark, time] = [archive.mark('end'), source.currentAt ?? 0];
+  const isNews = mark === undefined || (source.end - mark.position || time - mark.time) > 0;
+  if (isNews) await archive.setMark({ kind: 'end', position: source.end, time });
+  return appended;
+}
+
+/** Writes the positions from the end of the archive to its next file, or to the source's end. */
+async function fill(archive: Archive, source: ArchiveSource, options: AppendOptions, sum: Appended): Promise<void> {
+  const { fileBytes = FILE_BYTES, onProgress } = options;
+  const { end: from, links } = archive;
+  const to = Math.min(source.end, links[linkAt(links, from)]?.from ?? Infinity);
+  const write = async (items: readonly PageItem[]): Promise<void> => {
+    const isWhole = items.every((item) => item instanceof StoredRecord);
+    const consistentFrom = isWhole ? 0 : Math.max(source.end, (await source.consistentFrom?.()) ?? 0);
+    // An erasure concerns only earlier events.
+    const erasedBelow = source.omitsErased === true ? source.end : (items[0]?.firstPosition ?? 0);
+    const file = await archive.write(items, { generation: 0, erasedBelow, consistentFrom });
+    sum.events += file.to - file.from;
+    sum.files += 1;
+    sum.bytes += file.bytes;
+    onProgress?.(archive.end);
+  };
+  const missing = {
+    end: to,
+    records: () =>
+      continuation(
+        archive,
+        recordSource((at) => source.records(at), to),
+        from,
+      ),
+  };
+  const writes: Promise<void>[] = [];
+  try {
+    for await (const items of batchesOf(missing, from, (last, bytes) => bytes >= fileBytes && endsTransaction(last))) {
+      const written = write(items);
+      // It is awaited later.
+      written.catch(() => undefined);
+      if (writes.push(written) >= WRITES_MAX) await writes.shift();
+    }
+    await Promise.all(writes);
+  } finally {
+    await Promise.allSettled(writes);
+  }
+  if (archive.end === from && from < to) throw new BackupError('UNAVAILABLE', `the store sent nothing at ${from}`);
+}
+
+/** The items from `from` on, if the item before them is the last one of the archive. */
+async function* continuation(
+  archive: Archive,
+  source: RecordSource,
+  from: number,
+): AsyncGenerator<readonly PageItem[]> {
+  const last = archive.links[linkAt(archive.links, from - 1)]?.file;
+  let isCompared = from === 0;
+  for await (const items of source.records(Math.max(0, from - 1))) {
+    archive.target.signal.throwIfAborted();
+    const [first] = items;
+    if (isCompared || first === undefined) {
+      yield items;
+      continue;
+    }
+    isCompared = true;
+    // The time of a removed range is only a lower bound.
+    const isSameTime = last?.gapTo === 0 ? first.createdAt === last.lastTime : first.createdAt >= (last?.lastTime ?? 0);
+    if (!(first instanceof RemovedRange) && (endOf(first) !== from || !isSameTime)) {
+      throw new BackupError(
+        'IDENTITY_CONFLICT',
+        `the store and its archive in ${archive.target.url} have different events at position ${from - 1}: the store was rolled back; give it a new lineage with "graveyar cluster fork", or use a new target`,
+      );
+    }
+    yield itemsWithin(items, from, source.end);
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Reads and writes single files of one lineage. Nothing that it returns is unchecked.
+ */
+import type { PageItem } from '../../storage/record/removed-records.ts';
+import { BackupError, MissingFile } from './backup-error.ts';
+import { sealOf } from './format/encryption.ts';
+import { folderOf, isIntact, MARKS, markStemOf, nameOf, RECORDS } from './format/names.ts';
+import type { Mark, MarkFacts, Named, RecordFile } from './format/names.ts';
+import { decodeRecordFile, decodeStreamIndex, encodeRecordFile, indexEndOf } from './format/record-file.ts';
+import type { Provenance, Sealing } from './format/record-file.ts';
+import type { BackupTarget } from './target/target.ts';
+
+/** Bytes may be altered on the way, so damage counts only if it shows every time. */
+const READS_MAX = 3;
+
+/**
+ * Reads a file until `decode` accepts it. Rejects with MissingFile, and with STORAGE_CORRUPT if
+ * `decode` returns null each time.
+ */
+export async function readChecked<T>(
+  target: BackupTarget,
+  path: string,
+  decode: (content: Buffer) => T | null | Promise<T | null>,
+  length?: number,
+): Promise<T> {
+  for (let reads = 0; reads < READS_MAX; reads += 1) {
+    const content = await target.read(path, length);
+    if (content === null) throw new MissingFile(`${target.url}/${path} is missing`);
+    const found = await decode(content);
+    if (found !== null) return found;
+  }
+  throw new BackupError('STORAGE_CORRUPT', `${target.url}/${path} is damaged: it was cut, altered or renamed`);
+}
+
+export class ArchiveFiles {
+  readonly #target: BackupTarget;
+  readonly #sealing: Sealing;
+  readonly #folder: string;
+
+  constructor(target: BackupTarget, lineage: string, key: Uint8Array | null) {
+    this.#target = target;
+    this.#sealing = { lineage, seal: sealOf(key, lineage) };
+    this.#folder = folderOf(lineage);
+  }
+
+  async list(kind: typeof RECORDS | typeof MARKS): Promise<readonly Named[]> {
+    return (await this.#target.list(`${this.#folder}/${kind}`)).files;
+  }
+
+  remove(kind: typeof RECORDS | typeof MARKS, { name }: Named): Promise<void> {
+    return this.#target.remove(`${this.#folder}/${kind}/${name}`);
+  }
+
+  /** Removes half-written files of records. */
+  sweep(): Promise<void> {
+    return this.#target.sweep(`${this.#folder}/${RECORDS}`);
+  }
+
+  /** All items of a file. Rejects as {@link readChecked} does. */
+  items(file: RecordFile): Promise<readonly PageItem[]> {
+    const path = `${this.#folder}/${RECORDS}/${file.name}`;
+    return readChecked(this.#target, path, (content) => decodeRecordFile(this.#sealing, file, content));
+  }
+
+  /** The hashes of a file's streams. Reads only its start. */
+  streams(file: RecordFile): Promise<readonly number[]> {
+    const decode = (start: Buffer): readonly number[] | null => decodeStreamIndex(this.#sealing, file, start);
+    return readChecked(
+      this.#target,
+      `${this.#folder}/${RECORDS}/${file.name}`,
+      decode,
+      indexEndOf(this.#sealing, file),
+    );
+  }
+
+  async writeItems(items: readonly PageItem[], provenance: Provenance): Promise<RecordFile> {
+    const { file, content } = await encodeRecordFile(this.#sealing, items, provenance);
+    await this.#target.write(`${this.#folder}/${RECORDS}/${file.name}`, content);
+    return file;
+  }
+
+  /** The digests that a mark lists. */
+  digests({ name }: Mark): Promise<ReadonlySet<string>> {
+    return readChecked(this.#target, `${this.#folder}/${MARKS}/${name}`, (content) =>
+      isIntact(this.#sealing.lineage, name, content) ? new Set(content.toString().split('\n').slice(1, -1)) : null,
+    );
+  }
+
+  async writeMark(facts: MarkFacts, digests: readonly string[]): Promise<Mark> {
+    const stem = markStemOf(facts);
+    const content = Buffer.from([stem, ...digests, ''].join('\n'));
+    const name = nameOf(this.#sealing.lineage, stem, content);
+    await this.#target.write(`${this.#folder}/${MARKS}/${name}`, content);
+    return { ...facts, name, bytes: content.length };
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * The archive of one lineage, as this process knows it: a listing, and its own changes since.
+ *
+ * Invariant: other processes may change the archive at any time. An outdated view only leads to
+ * overlapping files, or to a MissingFile, after which {@link Archive.retrying} lists again.
+ */
+import type { PageItem } from '../../storage/record/removed-records.ts';
+import { ArchiveFiles } from './archive-files.ts';
+import { isBackupError, MissingFile } from './backup-error.ts';
+import { chainOf, linkAt } from './chain.ts';
+import type { Link } from './chain.ts';
+import type { Manifest } from './format/manifest.ts';
+import { digestOf, MARKS, parseMark, parseRecordFile, RECORDS } from './format/names.ts';
+import type { Mark, MarkFacts, RecordFile } from './format/names.ts';
+import type { Provenance } from './format/record-file.ts';
+import type { BackupTarget } from './target/target.ts';
+
+const LISTINGS_MAX = 4;
+
+export class Archive {
+  readonly target: BackupTarget;
+  readonly manifest: Manifest;
+  readonly key: Uint8Array | null;
+  readonly io: ArchiveFiles;
+  #files = new Map<string, RecordFile>();
+  #links: Link[] | null = null;
+  #marks: readonly Mark[] = [];
+  /** The newest `erased` mark that could be read. */
+  #erased = { position: 0, digests: new Set() as ReadonlySet<string> };
+  /** For each listing under way, the files that were written since it began. */
+  readonly #written = new Set<RecordFile[]>();
+
+  /** It is empty until {@link refresh}. */
+  constructor(target: BackupTarget, manifest: Manifest, key: Uint8Array | null) {
+    this.target = target;
+    this.manifest = manifest;
+    this.key = key;
+    this.io = new ArchiveFiles(target, manifest.lineage, key);
+  }
+
+  /** All files of records, also those that others cover. */
+  get files(): readonly RecordFile[] {
+    return [...this.#files.values()];
+  }
+
+  get links(): readonly Link[] {
+    return (this.#links ??= chainOf(this.#files.values()));
+  }
+
+  /** The first position that no file has. */
+  get end(): number {
+    let end = 0;
+    for (const { from, to } of this.links) if (from === end) end = to;
+    return end;
+  }
+
+  /** The time of the event before {@link end}, in microseconds; 0: there is none. */
+  get lastTime(): number {
+    return this.links[linkAt(this.links, this.end - 1)]?.file.lastTime ?? 0;
+  }
+
+  /** The erasures below this position are carried out. It is {@link end} if none is pending. */
+  get erasedBelow(): number {
+    let [below, erasuresEnd] = [this.#erased.position, 0];
+    for (const file of this.#files.values()) {
+      below = Math.min(below, this.erasedBelowIn(file));
+      erasuresEnd = Math.max(erasuresEnd, file.erasuresEnd);
+    }
+    return below >= erasuresEnd ? this.end : Math.min(below, this.end);
+  }
+
+  /** The file has no content that an event below this position erases. */
+  erasedBelowIn(file: RecordFile): number {
+    const { position, digests } = this.#erased;
+    return file.erasedBelow < position && digests.has(digestOf(file)) ? position : file.erasedBelow;
+  }
+
+  /** The newest mark of a kind. */
+  mark(kind: Mark['kind']): Mark | undefined {
+    return this.#marks.findLast((mark) => mark.kind === kind);
+  }
+
+  /** Lists the archive. */
+  async refresh(): Promise<void> {
+    let lacking = '';
+    for (let listings = 0; listings < LISTINGS_MAX; listings += 1) {
+      const isWhole = await this.#list();
+      // A listing misses a file that replaces others meanwhile. Real damage looks the same twice.
+      const now = `${this.end} ${this.mark('end')?.name ?? ''}`;
+      if (isWhole || now === lacking) return;
+      lacking = now;
+    }
+  }
+
+  /** Runs `work`, and again on a new listing if a file is gone. */
+  async retrying<T>(work: () => Promise<T>): Promise<T> {
+    for (let missing = ''; ;) {
+      try {
+        return await work();
+      } catch (error) {
+        if (!(error instanceof MissingFile) || error.message === missing) throw error;
+        missing = error.message;
+        await this.refresh();
+      }
+    }
+  }
+
+  /** Writes consecutive items as a file. */
+  async write(items: readonly PageItem[], provenance: Provenance): Promise<RecordFile> {
+    const file = await this.io.writeItems(items, provenance);
+    this.#files.set(file.name, file);
+    for (const written of this.#written) written.push(file);
+    if (this.#links?.at(-1)?.to === file.from) this.#links.push({ file, from: file.from, to: file.to });
+    else this.#links = null;
+    return file;
+  }
+
+  /** Removes a file that higher ones cover. */
+  async remove(file: RecordFile): Promise<void> {
+    await this.io.remove(RECORDS, file);
+    this.#files.delete(file.name);
+  }
+
+  /** Writes a mark that lists these files, and removes the older marks of its kind. */
+  async setMark(facts: Omit<MarkFacts, 'erased'>, files: readonly RecordFile[] = []): Promise<void> {
+    const digests = files.map(digestOf);
+    const mark = await this.io.writeMark({ ...facts, erased: this.#erased.position }, digests);
+    if (mark.kind === 'erased') this.#erased = { position: mark.position, digests: new Set(digests) };
+    const marks = [...this.#marks.filter(({ name }) => name !== mark.name), mark].sort(byAge);
+    const older = marks.filter(({ kind }) => kind === mark.kind).slice(0, -1);
+    this.#marks = marks.filter((one) => !older.includes(one));
+    try {
+      for (const one of older) await this.io.remove(MARKS, one);
+    } catch (error) {
+      // Credentials that cannot delete are enough to append.
+      if (!isBackupError(error, 'PERMISSION_DENIED')) throw error;
+    }
+  }
+
+  /** Resolves with whether the listing has everything that it should. */
+  async #list(): Promise<boolean> {
+    const written: RecordFile[] = [];
+    this.#written.add(written);
+    try {
+      // Marks first: they are written after the files that they speak of.
+      const marks = (await this.io.list(MARKS)).flatMap((one) => parseMark(one) ?? []).sort(byAge);
+      const files = (await this.io.list(RECORDS)).flatMap((one) => parseRecordFile(one) ?? []);
+      this.#marks = marks;
+      this.#files = new Map([...files, ...written].map((file) => [file.name, file]));
+      this.#links = null;
+    } finally {
+      this.#written.delete(written);
+    }
+    const erased = this.mark('erased');
+    try {
+      if (erased !== undefined) this.#erased = { position: erased.position, digests: await this.io.digests(erased) };
+    } catch (error) {
+      // Without the mark, erasures are only carried out again.
+      if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
+    }
+    return this.end >= Math.max(this.mark('end')?.position ?? Infinity, this.links.at(-1)?.to ?? 0);
+  }
+}
+
+function byAge(a: Mark, b: Mark): number {
+  return a.position - b.position || a.time - b.time || a.erased - b.erased || (a.name < b.name ? -1 : 1);
+}

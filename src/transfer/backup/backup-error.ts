@@ -1,0 +1,41 @@
+/**
+ * The error of archives and their targets. It is no StoreError, because it says nothing about the
+ * store: a damaged archive must not quarantine a member.
+ */
+
+/**
+ * The codes are those of the store's errors, and give the same exit codes. Only `UNAVAILABLE` may
+ * pass by itself.
+ */
+export type BackupErrorCode =
+  | 'UNAVAILABLE'
+  | 'PERMISSION_DENIED'
+  | 'INVALID_ARGUMENT'
+  | 'IDENTITY_CONFLICT'
+  | 'BEYOND_END'
+  | 'STORAGE_IO'
+  | 'STORAGE_CORRUPT'
+  | 'STORAGE_FORMAT_TOO_NEW';
+
+/** The message says what failed, why, and what to do. It never has a secret. */
+export class BackupError extends Error {
+  override readonly name = 'BackupError';
+  readonly code: BackupErrorCode;
+
+  constructor(code: BackupErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+/** A listed file is gone. Another process may have replaced it: list again before giving up. */
+export class MissingFile extends BackupError {
+  constructor(message: string) {
+    super('STORAGE_CORRUPT', message);
+  }
+}
+
+/** Whether the error is a BackupError with this code. */
+export function isBackupError(error: unknown, code: BackupErrorCode): error is BackupError {
+  return error instanceof BackupError && error.code === code;
+}

@@ -1,0 +1,121 @@
+/**
+ * The names of an archive's files. A name carries all that planning needs, and ends with a digest
+ * of itself and the content. So a name always stands for the same bytes, and writers cannot
+ * overwrite each other. Layout: docs/internals/archive-format.md. Pure.
+ */
+import { createHash } from 'node:crypto';
+
+/** What a file of records says about itself. Times are in microseconds. */
+export interface FileFacts {
+  /** It has the positions from <= position < to. */
+  readonly from: number;
+  readonly to: number;
+  /** Above that of every file that it replaces. */
+  readonly generation: number;
+  readonly firstTime: number;
+  readonly lastTime: number;
+  /**
+   * It has removed records, so a restore that ends at gapFrom < end < gapTo would be wrong.
+   * `gapTime` is the time of the item at `gapFrom`. All are 0 if nothing is removed.
+   */
+  readonly gapFrom: number;
+  readonly gapTo: number;
+  readonly gapTime: number;
+  /** The position after its last `$erasure` event; 0: it has none. */
+  readonly erasuresEnd: number;
+  /** It has no content that an event below this position erases. */
+  readonly erasedBelow: number;
+  /** The number of entries in its stream index. */
+  readonly streams: number;
+  /** The size of its records before compression. */
+  readonly rawBytes: number;
+}
+
+/** A stored file. */
+export interface Named {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+export type RecordFile = FileFacts & Named;
+
+/**
+ * `end`: the archive had the positions below `position`, and the store no more at `time`.
+ * `erased`: the erasures below `position` are carried out in the files that the mark lists. Its
+ * `time` counts these marks.
+ */
+export interface MarkFacts {
+  readonly kind: 'end' | 'erased';
+  readonly position: number;
+  readonly time: number;
+  /** The position of the newest `erased` mark that its writer knew. */
+  readonly erased: number;
+}
+
+export type Mark = MarkFacts & Named;
+
+export const RECORDS = 'records';
+export const MARKS = 'marks';
+
+const FIELDS = [
+  'from',
+  'to',
+  'generation',
+  'firstTime',
+  'lastTime',
+  'gapFrom',
+  'gapTo',
+  'gapTime',
+  'erasuresEnd',
+  'erasedBelow',
+  'streams',
+  'rawBytes',
+] as const;
+const DIGEST_LENGTH = 32;
+const padded = (position: number): string => String(position).padStart(16, '0');
+
+/** The folder of a lineage, whatever its text. */
+export function folderOf(lineage: string): string {
+  return lineage.replace(/[^\w-]/gu, (character) => `=${Buffer.from(character).toString('hex')}`);
+}
+
+/** The name of a file of records, without its digest. */
+export function stemOf(facts: FileFacts): string {
+  return FIELDS.map((field, i) => (i < 2 ? padded(facts[field]) : facts[field])).join('-');
+}
+
+/** The name of a mark, without its digest. */
+export function markStemOf({ kind, position, time, erased }: MarkFacts): string {
+  return `${kind}-${padded(position)}-${time}-${erased}`;
+}
+
+/** The name of a file with this stem and content. */
+export function nameOf(lineage: string, stem: string, content: Uint8Array): string {
+  const digest = createHash('sha256').update(`${lineage}/${stem}\n`).update(content).digest('hex');
+  return `${stem}.${digest.slice(0, DIGEST_LENGTH)}`;
+}
+
+/** Whether the content is what its name says. */
+export function isIntact(lineage: string, name: string, content: Uint8Array): boolean {
+  return nameOf(lineage, name.slice(0, -DIGEST_LENGTH - 1), content) === name;
+}
+
+/** The digest in a name. */
+export function digestOf({ name }: Named): string {
+  return name.slice(-DIGEST_LENGTH);
+}
+
+/** Null: it is not the name of a file of records. */
+export function parseRecordFile({ name, bytes }: Named): RecordFile | null {
+  const numbers = /^(\d+(?:-\d+){11})\.[\da-f]{32}$/.exec(name)?.[1]?.split('-').map(Number);
+  if (numbers?.every(Number.isSafeInteger) !== true) return null;
+  const facts = Object.fromEntries(FIELDS.map((field, i) => [field, numbers[i]])) as Record<keyof FileFacts, number>;
+  return facts.from < facts.to ? { ...facts, name, bytes } : null;
+}
+
+/** Null: it is not the name of a mark. */
+export function parseMark({ name, bytes }: Named): Mark | null {
+  const [, kind, position, time, erased] = /^(end|erased)-(\d{16})-(\d+)-(\d+)\.[\da-f]{32}$/.exec(name) ?? [];
+  if (kind !== 'end' && kind !== 'erased') return null;
+  return { kind, position: Number(position), time: Number(time), erased: Number(erased), name, bytes };
+}

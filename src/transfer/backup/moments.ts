@@ -1,0 +1,157 @@
+/**
+ * The moments that an archive can reproduce. A moment is a position between two transactions: the
+ * store when it had that many events. Records that were reclaimed before they were archived, or
+ * pruned since, leave gaps between these moments.
+ */
+import { formatEventTime } from '../../lib/text/event-time.ts';
+import { endOf } from '../../ports/record-source.ts';
+import type { PageItem } from '../../storage/record/removed-records.ts';
+import type { Archive } from './archive.ts';
+import { BackupError } from './backup-error.ts';
+import { linkAt } from './chain.ts';
+import { endsTransaction } from './format/record-file.ts';
+
+/** `time`: of the last event below the position, in microseconds. */
+export interface Moment {
+  readonly position: number;
+  readonly time: number;
+}
+
+/** Consecutive restorable moments, by position and by time. All bounds are inclusive. */
+export interface RestorableWindow {
+  readonly from: number;
+  readonly to: number;
+  readonly fromTime: number;
+  readonly toTime: number;
+}
+
+/** No restore can end at from < position < to. `time`: of the item at `from`. */
+export interface Gap {
+  readonly from: number;
+  readonly to: number;
+  readonly time: number;
+}
+
+/** Ascending and disjoint. */
+export function gapsOf({ links }: Archive): readonly Gap[] {
+  const files = links.map(({ file }) => file).filter(({ gapTo }) => gapTo > 0);
+  const gaps: Gap[] = [];
+  for (const { gapFrom: from, gapTo: to, gapTime: time } of files.sort((a, b) => a.gapFrom - b.gapFrom)) {
+    const last = gaps.at(-1);
+    if (last === undefined || from >= last.to) gaps.push({ from, to, time });
+    else gaps[gaps.length - 1] = { ...last, to: Math.max(last.to, to) };
+  }
+  return gaps;
+}
+
+/** Ascending. Reads a file only for a window that begins inside it. */
+export function restorableWindows(archive: Archive): Promise<readonly RestorableWindow[]> {
+  return archive.retrying(async () => {
+    const windows: RestorableWindow[] = [];
+    for (const span of spansOf(archive)) windows.push(await windowOf(archive, span));
+    return windows;
+  });
+}
+
+/**
+ * The moment with all events up to a time, or with the whole transactions below a position. Null:
+ * the newest one. Rejects with BEYOND_END, which names the nearest moments, if the archive cannot
+ * reproduce it, and with STORAGE_CORRUPT if it lies behind a missing file.
+ */
+export function resolveMoment(
+  archive: Archive,
+  wanted: { readonly time: number } | { readonly position: number } | null,
+): Promise<Moment> {
+  return archive.retrying(async () => {
+    const { end } = archive;
+    const spans = spansOf(archive);
+    let position = spans.at(-1)?.to ?? 0;
+    if (wanted !== null) position = 'time' in wanted ? await positionAt(archive, wanted.time) : wanted.position;
+    if ((wanted === null || position > end) && end < (archive.mark('end')?.position ?? 0)) {
+      throw new BackupError(
+        'STORAGE_CORRUPT',
+        `${archive.target.url} lacks the file with position ${end}: put it back, or choose a moment up to that position`,
+      );
+    }
+    const moment = position > end ? null : await momentAt(archive, position);
+    const at = moment?.position ?? position;
+    if (moment !== null && at > 0 && spans.some(({ from, to }) => from <= at && at <= to)) return moment;
+    throw await refusal(archive, spans, at, wanted);
+  });
+}
+
+/** The last restorable position without events after the time; 0: there is none. */
+export async function lastRestorableAt(archive: Archive, time: number): Promise<number> {
+  const { position } = await momentAt(archive, Math.min(archive.end, await positionAt(archive, time)));
+  return Math.min(position, spansOf(archive).findLast(({ from }) => from <= position)?.to ?? 0);
+}
+
+type Span = Omit<RestorableWindow, 'fromTime'>;
+
+function spansOf(archive: Archive): readonly Span[] {
+  const { end } = archive;
+  const spans: Span[] = [];
+  let from = 0;
+  for (const gap of gapsOf(archive).filter((one) => one.from < end)) {
+    if (gap.from > 0) spans.push({ from, to: gap.from, toTime: gap.time - 1 });
+    from = gap.to;
+  }
+  return from > end || end === 0 ? spans : [...spans, { from, to: end, toTime: currentAt(archive) }];
+}
+
+async function windowOf(archive: Archive, span: Span): Promise<RestorableWindow> {
+  const fromTime =
+    span.from === 0 ? (archive.links[0]?.file.firstTime ?? 0) : (await momentAt(archive, span.from)).time;
+  return { ...span, fromTime, toTime: Math.max(fromTime, span.toTime) };
+}
+
+/** Up to this time, the archive is known to have all events. */
+function currentAt(archive: Archive): number {
+  const mark = archive.mark('end');
+  return Math.max(archive.lastTime, mark !== undefined && mark.position <= archive.end ? mark.time : 0);
+}
+
+/** The position of the first event after the time. Infinity: the archive does not reach so far. */
+async function positionAt(archive: Archive, time: number): Promise<number> {
+  const { end } = archive;
+  const file = archive.links.find((link) => link.to <= end && link.file.lastTime > time)?.file;
+  if (file === undefined) return time <= currentAt(archive) ? end : Infinity;
+  if (file.firstTime > time) return file.from;
+  return (await archive.io.items(file)).find(({ createdAt }) => createdAt > time)?.firstPosition ?? file.to;
+}
+
+/** The last end of a transaction at or below a position, which the archive must have. */
+async function momentAt(archive: Archive, position: number): Promise<Moment> {
+  const file = archive.links[linkAt(archive.links, position - 1)]?.file;
+  if (position === 0 || file === undefined) return { position: 0, time: 0 };
+  if (file.to === position) return { position, time: file.lastTime };
+  const isCut = (item: PageItem): boolean => endOf(item) <= position && endsTransaction(item);
+  const items = await archive.io.items(file);
+  // What was removed may have had a transaction end anywhere, so its position must not go down.
+  if (file.gapFrom < position && position < file.gapTo) return { position, time: file.gapTime };
+  const last = items.findLast(isCut);
+  return last === undefined ? momentAt(archive, file.from) : { position: endOf(last), time: last.createdAt };
+}
+
+async function refusal(
+  archive: Archive,
+  spans: readonly Span[],
+  position: number,
+  wanted: Parameters<typeof resolveMoment>[1],
+): Promise<BackupError> {
+  const [before, after] = [spans.findLast(({ to }) => to < position), spans.find(({ to }) => to >= position)];
+  const nearest: string[] = [];
+  if (before !== undefined) nearest.push(`${formatEventTime(before.toTime)} (position ${before.to})`);
+  if (after !== undefined) {
+    const { from, fromTime } = await windowOf(archive, after);
+    nearest.push(from === 0 ? formatEventTime(fromTime) : `${formatEventTime(fromTime)} (position ${from})`);
+  }
+  if (wanted === null || nearest.length === 0) {
+    return new BackupError('BEYOND_END', `${archive.target.url} has no restorable moment yet: complete a backup first`);
+  }
+  const what = 'time' in wanted ? formatEventTime(wanted.time) : `position ${wanted.position}`;
+  const removed = position === 0 ? 'the store had no events yet' : 'events of that moment were reclaimed or pruned';
+  const why = position > archive.end ? 'the archive ends before it' : removed;
+  const choice = `the nearest restorable ${nearest.length === 1 ? 'moment is' : 'moments are'} ${nearest.join(' and ')}`;
+  return new BackupError('BEYOND_END', `${what} cannot be restored: ${why}; ${choice}`);
+}

@@ -1,0 +1,136 @@
+/**
+ * Reads the records of an archive, in order and in bounded memory. Other processes may merge, erase
+ * and prune meanwhile.
+ */
+import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import type { RecordSource } from '../../ports/record-source.ts';
+import { eraseEvents } from '../../storage/record/erase-events.ts';
+import { StoredRecord } from '../../storage/record/record.ts';
+import { recordsIn, RemovedRange } from '../../storage/record/removed-records.ts';
+import type { PageItem, RecordStub } from '../../storage/record/removed-records.ts';
+import { ErasedRevisions } from '../../storage/state/erased-revisions.ts';
+import { erasuresIn } from '../../storage/state/erasures.ts';
+import type { AppliedErasure } from '../../storage/state/erasures.ts';
+import type { Archive } from './archive.ts';
+import { BackupError, MissingFile } from './backup-error.ts';
+import { itemsWithin, linkAt } from './chain.ts';
+import type { Link } from './chain.ts';
+import type { RecordFile } from './format/names.ts';
+import { streamHash } from './format/record-file.ts';
+
+const READS_MAX = 3;
+const CHUNK_BYTES = 256 * 1024;
+
+/** Says whether a file is worth reading. */
+type FileFilter = (file: RecordFile) => boolean | Promise<boolean>;
+
+/**
+ * The records below `end`, without the content that any erasure in the archive covers, even a later
+ * one. `end` is a restorable position. Reading rejects with BEYOND_END if it is pruned meanwhile.
+ */
+export function readArchive(archive: Archive, end = archive.end): RecordSource {
+  const isWrong = ({ gapFrom, gapTo }: RecordFile): boolean => gapFrom < end && end < gapTo;
+  const wasRestorable = !archive.links.some(({ file }) => isWrong(file));
+  const checked = (file: RecordFile): boolean => {
+    if (!wasRestorable || !isWrong(file)) return true;
+    throw new BackupError('BEYOND_END', `the moment at position ${end} was pruned meanwhile: choose a later one`);
+  };
+  return {
+    end,
+    async *records(from) {
+      const erased = await erasedFrom(archive, archive.erasedBelow);
+      for await (const items of storedItems(archive, from, end, checked)) yield* chunksOf(withoutErased(items, erased));
+    },
+  };
+}
+
+/** The records and stubs of some streams, like {@link readArchive}. Skips files without them. */
+export async function* recordsOfStreams(
+  archive: Archive,
+  streamIds: readonly string[],
+  from: number,
+  to: number,
+): AsyncGenerator<readonly (StoredRecord | RecordStub)[]> {
+  const wanted = new Set(streamIds);
+  const erased = await erasedFrom(archive, archive.erasedBelow);
+  for await (const items of storedItems(archive, from, to, hasAnyOf(archive, wanted))) {
+    const found = items.flatMap((item) => (item instanceof RemovedRange || !wanted.has(item.streamId) ? [] : [item]));
+    if (found.length > 0) yield withoutErased(found, erased);
+  }
+}
+
+/** The erasures at or above a position. Reads only the files that have some. */
+export async function* erasuresFrom(archive: Archive, position: number): AsyncGenerator<AppliedErasure> {
+  for await (const items of storedItems(archive, position, archive.end, (file) => file.erasuresEnd > position)) {
+    yield* erasuresIn(recordsIn(items).filter(({ streamId }) => streamId === ERASURES_STREAM));
+  }
+}
+
+/** What the erasures at or above a position cover. */
+export async function erasedFrom(archive: Archive, position: number): Promise<ErasedRevisions> {
+  const erased = new ErasedRevisions();
+  for await (const { streamId, ranges } of erasuresFrom(archive, position)) erased.add(streamId, ranges);
+  return erased;
+}
+
+/** The items without erased content. An item that has none stays the same object. */
+export function withoutErased<T extends PageItem>(
+  items: readonly T[],
+  erased: ErasedRevisions,
+): readonly (T | StoredRecord)[] {
+  if (erased.additions === 0) return items;
+  return items.map((item) => {
+    const isErased = item instanceof StoredRecord ? erased.of(item.streamId) : null;
+    return item instanceof StoredRecord && isErased !== null ? eraseEvents(item, isErased) : item;
+  });
+}
+
+/** Accepts the files that may have records of these streams. */
+export function hasAnyOf(archive: Archive, streamIds: Iterable<string>): (file: RecordFile) => Promise<boolean> {
+  const hashes = new Set([...streamIds].map((streamId) => streamHash(Buffer.from(streamId))));
+  return async (file) => (await archive.io.streams(file)).some((hash) => hashes.has(hash));
+}
+
+/** The items from the one that contains `from` to `to`, as stored: one chunk for each file. */
+export async function* storedItems(
+  archive: Archive,
+  from: number,
+  to: number,
+  isWanted: FileFilter = () => true,
+): AsyncGenerator<readonly PageItem[]> {
+  const read = async (link: Link, start: number): Promise<readonly PageItem[]> =>
+    (await isWanted(link.file)) ? itemsWithin(await archive.io.items(link.file), start, Math.min(link.to, to)) : [];
+  let ahead: { readonly to: number; readonly items: Promise<readonly PageItem[]> }[] = [];
+  for (let next = from; next < to;) {
+    const done = await archive.retrying(async () => {
+      for (let at = ahead.at(-1)?.to ?? next; at < to && ahead.length < READS_MAX;) {
+        const link = archive.links[linkAt(archive.links, at)];
+        if (link === undefined || link.from > at) break;
+        const items = read(link, at);
+        // It is awaited later.
+        items.catch(() => undefined);
+        ahead.push({ to: link.to, items });
+        at = link.to;
+      }
+      const [first, ...rest] = ahead;
+      if (first === undefined) throw new MissingFile(`${archive.target.url} lacks the file with position ${next}`);
+      // After a failure, the reads ahead may be of replaced files too.
+      ahead = [];
+      const items = await first.items;
+      ahead = rest;
+      return { to: first.to, items };
+    });
+    next = done.to;
+    if (done.items.length > 0) yield done.items;
+  }
+}
+
+function* chunksOf(items: readonly PageItem[]): Generator<readonly PageItem[]> {
+  let [start, bytes] = [0, 0];
+  for (const [i, item] of items.entries()) {
+    bytes += item.bytes.length;
+    if (bytes < CHUNK_BYTES && i < items.length - 1) continue;
+    yield items.slice(start, i + 1);
+    [start, bytes] = [i + 1, 0];
+  }
+}

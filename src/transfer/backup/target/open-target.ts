@@ -1,0 +1,55 @@
+/**
+ * Opens the target that a path or a URL names.
+ */
+import { fileURLToPath } from 'node:url';
+import { BackupError } from '../backup-error.ts';
+import { directoryTarget } from './directory-target.ts';
+import type { BackupTarget, S3Place, TargetOptions, TargetPlace } from './target.ts';
+
+const PARAMETERS = ['endpoint', 'region', 'path-style'];
+
+/** Sends no request. Rejects as {@link parseTarget} throws. */
+export async function openTarget(url: string, options: TargetOptions): Promise<BackupTarget> {
+  const place = parseTarget(url);
+  if (place.kind === 'directory') return directoryTarget(place.path, options);
+  // The SDK takes 32 MiB of memory.
+  const { s3Target } = await import('./s3-target.ts');
+  return s3Target(place, options);
+}
+
+/** Pure. Throws INVALID_ARGUMENT, without the text, which may have a password. */
+export function parseTarget(url: string): TargetPlace {
+  if (/^s3:\/\//i.test(url)) return s3Place(url.slice('s3://'.length));
+  if (/^file:\/\/\//i.test(url) && !/[?#]|%(?![\da-f]{2})|%2f/i.test(url)) {
+    return { kind: 'directory', path: fileURLToPath(url) };
+  }
+  if (url.trim() !== '' && !/^[^/]*:/.test(url)) return { kind: 'directory', path: url };
+  throw invalid('must be a directory or s3://bucket/prefix; for other providers, add ?endpoint=https://host');
+}
+
+function s3Place(text: string): S3Place {
+  const [, bucket = '', path = '', query = ''] = /^([^/?]*)([^?]*)\??(.*)$/s.exec(text) ?? [];
+  if (bucket.includes('@')) throw invalid('must not have credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
+  if (!/^[\w.-]+$/.test(bucket)) {
+    throw invalid('must begin with a bucket, as in s3://bucket/prefix; for a host, add ?endpoint=https://host:port');
+  }
+  const parts = path.split('/').filter((part) => part !== '');
+  if (parts.some((part) => /^\.\.?$/.test(part))) throw invalid('must not have "." or ".." in its prefix');
+  const parameters = new URLSearchParams(query);
+  for (const [name, value] of parameters) {
+    if (!PARAMETERS.includes(name)) throw invalid(`has no parameter "${name}", only ${PARAMETERS.join(', ')}`);
+    if (value === '' || parameters.getAll(name).length > 1) throw invalid(`needs one value for "${name}"`);
+  }
+  const [endpoint, style] = [parameters.get('endpoint'), parameters.get('path-style')];
+  if (endpoint !== null && !(/^https?:\/\/[^@]+$/i.test(endpoint) && URL.canParse(endpoint))) {
+    throw invalid('needs an endpoint like https://host:port, without credentials');
+  }
+  if (style !== null && style !== 'true' && style !== 'false') throw invalid('needs true or false for "path-style"');
+  const prefix = parts.map((part) => `${part}/`).join('');
+  const pathStyle = style === null ? null : style === 'true';
+  return { kind: 's3', bucket, prefix, endpoint, region: parameters.get('region'), pathStyle };
+}
+
+function invalid(why: string): BackupError {
+  return new BackupError('INVALID_ARGUMENT', `the backup target ${why}`);
+}

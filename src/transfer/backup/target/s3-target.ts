@@ -1,0 +1,120 @@
+/**
+ * A prefix in an S3 bucket as a target. It uses only what all providers support: whole buffers with
+ * `Content-MD5`, single deletes, and no checksum headers of the SDK.
+ */
+import { createHash } from 'node:crypto';
+import {
+  DeleteObjectCommand,
+  GetBucketVersioningCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
+import { BackupError } from '../backup-error.ts';
+import { s3Requests } from './s3-requests.ts';
+import type { Ask } from './s3-requests.ts';
+import type { BackupTarget, Listing, S3Place, TargetOptions } from './target.ts';
+
+/** What a read of a whole file gets time for. */
+const READ_BYTES = 16 * 1024 * 1024;
+
+/** Sends no request yet. */
+export function s3Target(place: S3Place, options: TargetOptions): BackupTarget {
+  const { bucket: Bucket, prefix } = place;
+  const url = `s3://${Bucket}/${prefix}`.slice(0, -1);
+  const client = connect(place, options.environment);
+  const ask = s3Requests(url, Bucket, options);
+  return {
+    url,
+    signal: options.signal,
+    list: (folder) => list(client, ask, Bucket, folder === '' ? prefix : `${prefix}${folder}/`),
+    read: (path, length) =>
+      ask(`read ${path} in`, length ?? READ_BYTES, async (abortSignal) => {
+        const range = length === undefined ? {} : { Range: `bytes=0-${length - 1}` };
+        try {
+          const command = new GetObjectCommand({ Bucket, Key: prefix + path, ...range });
+          const { Body } = await client.send(command, { abortSignal });
+          const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array(0);
+          return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+        } catch (error) {
+          if ((error as Error).name === 'NoSuchKey') return null;
+          // The file is empty.
+          if ((error as Error).name === 'InvalidRange') return Buffer.alloc(0);
+          throw error;
+        }
+      }),
+    prepare: () => Promise.resolve(),
+    write: async (path, Body) => {
+      const input = { Bucket, Key: prefix + path, Body, ContentMD5: createHash('md5').update(Body).digest('base64') };
+      await ask(`write ${path} to`, Body.length, (abortSignal) =>
+        client.send(new PutObjectCommand(input), { abortSignal }),
+      );
+    },
+    remove: async (path) => {
+      await ask(`remove ${path} from`, 0, (abortSignal) =>
+        client.send(new DeleteObjectCommand({ Bucket, Key: prefix + path }), { abortSignal }),
+      );
+    },
+    sweep: () => Promise.resolve(),
+    oldVersions: () => oldVersions(client, ask, Bucket),
+    close: () => {
+      client.destroy();
+    },
+  };
+}
+
+function connect(place: S3Place, variables: TargetOptions['environment']): S3Client {
+  const variable = (name: string): string | undefined => (variables[name] === '' ? undefined : variables[name]);
+  const endpoint = place.endpoint ?? variable('AWS_ENDPOINT_URL_S3') ?? variable('AWS_ENDPOINT_URL');
+  const named = place.region ?? variable('AWS_REGION') ?? variable('AWS_DEFAULT_REGION');
+  // Other providers mostly ignore the region, but a signature needs one.
+  const region = named ?? (endpoint === undefined ? undefined : 'us-east-1');
+  // A Secret that was made from a file often ends with a line end.
+  const [accessKeyId, secretAccessKey, sessionToken] = ['ACCESS_KEY_ID', 'SECRET_ACCESS_KEY', 'SESSION_TOKEN'].map(
+    (name) => variable(`AWS_${name}`)?.trim(),
+  );
+  const hasKeys = accessKeyId !== undefined && secretAccessKey !== undefined;
+  const session = sessionToken === undefined ? {} : { sessionToken };
+  return new S3Client({
+    ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint }),
+    ...(region === undefined ? {} : { region }),
+    ...(hasKeys ? { credentials: { accessKeyId, secretAccessKey, ...session } } : {}),
+    forcePathStyle: place.pathStyle ?? endpoint !== undefined,
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    // The SDK does not repeat a download that is cut.
+    maxAttempts: 1,
+  });
+}
+
+async function list(client: S3Client, ask: Ask, Bucket: string, Prefix: string): Promise<Listing> {
+  const files: Listing['files'][number][] = [];
+  const folders: string[] = [];
+  let ContinuationToken: string | undefined;
+  do {
+    const input = { Bucket, Prefix, Delimiter: '/', ContinuationToken };
+    const page = await ask('list', 0, (abortSignal) => client.send(new ListObjectsV2Command(input), { abortSignal }));
+    for (const { Key = '', Size = 0 } of page.Contents ?? []) {
+      // Consoles create an empty object for a folder.
+      if (Key !== Prefix) files.push({ name: Key.slice(Prefix.length), bytes: Size });
+    }
+    for (const { Prefix: folder = '' } of page.CommonPrefixes ?? []) folders.push(folder.slice(Prefix.length, -1));
+    ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
+  } while (ContinuationToken !== undefined);
+  return { files, folders };
+}
+
+/** Object lock requires versioning, so one request covers both. */
+async function oldVersions(client: S3Client, ask: Ask, Bucket: string): Promise<string | null> {
+  const effect = 'replaced files, with erased and pruned events, stay readable until their old versions expire';
+  try {
+    const { Status } = await ask('read the versioning of', 0, (abortSignal) =>
+      client.send(new GetBucketVersioningCommand({ Bucket }), { abortSignal }),
+    );
+    return Status === undefined ? null : `the bucket ${Bucket} has versioning or object lock: ${effect}`;
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    return `cannot tell whether the bucket ${Bucket} has versioning (s3:GetBucketVersioning failed); if so, ${effect}`;
+  }
+}

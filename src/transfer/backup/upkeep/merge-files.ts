@@ -1,0 +1,76 @@
+/**
+ * Merges the small files of an archiver, so that the number of files follows the size of the store,
+ * not its age. There are two steps, so that a record is rewritten only a few times.
+ *
+ * Invariant: a merge loses no restorable moment.
+ */
+import { partitionPoint } from '../../../lib/collections/partition-point.ts';
+import type { PageItem } from '../../../storage/record/removed-records.ts';
+import { FILE_BYTES } from '../append-records.ts';
+import type { Archive } from '../archive.ts';
+import { itemsWithin } from '../chain.ts';
+import type { Link } from '../chain.ts';
+import { gapsOf } from '../moments.ts';
+import { provenanceOf, removeCovered, replace } from './replace-files.ts';
+
+/** So many tiny files are merged. A tiny file has less than this share of a full one. */
+const TINY_FILES = 32;
+const READS_MAX = 8;
+
+/** Resolves with the number of files that it has written. Does no I/O if nothing is due. */
+export function mergeFiles(archive: Archive, fileBytes = FILE_BYTES): Promise<number> {
+  let merges = 0;
+  return archive.retrying(async () => {
+    await removeCovered(archive);
+    for (let run = nextRun(archive, fileBytes); run !== null; run = nextRun(archive, fileBytes)) {
+      const read = async ({ file, from, to }: Link): Promise<PageItem[]> =>
+        itemsWithin(await archive.io.items(file), from, to);
+      const parts: PageItem[][] = [];
+      for (let at = 0; at < run.length; at += READS_MAX) {
+        parts.push(...(await Promise.all(run.slice(at, at + READS_MAX).map(read))));
+      }
+      await replace(
+        archive,
+        parts.flat(),
+        provenanceOf(
+          archive,
+          run.map(({ file }) => file),
+        ),
+      );
+      merges += 1;
+    }
+    return merges;
+  });
+}
+
+function nextRun(archive: Archive, fileBytes: number): readonly Link[] | null {
+  return (
+    runOf(archive, fileBytes / TINY_FILES, (run) => run.length >= TINY_FILES) ??
+    runOf(archive, fileBytes / 2, (_, bytes) => bytes >= fileBytes)
+  );
+}
+
+/**
+ * The first run of files smaller than `bytesMax` that is full, or that can no longer grow. A name
+ * has one gap, so a run does not have files of two.
+ */
+function runOf(archive: Archive, bytesMax: number, isFull: (run: Link[], bytes: number) => boolean): Link[] | null {
+  const { end } = archive;
+  const gaps = gapsOf(archive);
+  let run: Link[] = [];
+  let [bytes, runGap] = [0, 0];
+  for (const link of archive.links) {
+    if (link.to > end) break;
+    const { rawBytes, gapFrom, gapTo } = link.file;
+    const gap = gapTo === 0 ? 0 : partitionPoint(gaps.length, (i) => (gaps[i]?.from ?? 0) <= gapFrom);
+    if (rawBytes >= bytesMax || (gap > 0 && runGap > 0 && gap !== runGap)) {
+      if (run.length > 1) return run;
+      [run, bytes, runGap] = [[], 0, 0];
+    }
+    if (rawBytes >= bytesMax) continue;
+    run.push(link);
+    [bytes, runGap] = [bytes + rawBytes, Math.max(runGap, gap)];
+    if (isFull(run, bytes)) return run;
+  }
+  return null;
+}

@@ -1,0 +1,80 @@
+/**
+ * Gives up the moments before a time, and frees what only they need: the events that were deleted,
+ * truncated or expired by then. Every position stays in the chain.
+ *
+ * Invariant: a file that loses records names the moments that it can no longer serve. So an
+ * interrupted run offers no wrong moment, and every later one stays restorable.
+ */
+import type { Archive } from '../archive.ts';
+import { MissingFile } from '../backup-error.ts';
+import { itemsWithin, linkAt } from '../chain.ts';
+import type { RecordFile } from '../format/names.ts';
+import { gapsOf, lastRestorableAt } from '../moments.ts';
+import { hasAnyOf } from '../read-archive.ts';
+import { carryOutErasures } from './erase-content.ts';
+import { mergeFiles } from './merge-files.ts';
+import { removalRules } from './removal-rules.ts';
+import type { RemovalRules } from './removal-rules.ts';
+import { provenanceOf, removeCovered } from './replace-files.ts';
+
+/** Each takes about 1 kB of memory. */
+const STREAMS_MAX = 100_000;
+
+export interface PruneOptions {
+  /** Moments from this time on stay restorable. In microseconds. */
+  readonly before: number;
+  readonly streamsMax?: number;
+}
+
+export interface PruneReport {
+  /** What was removed at this moment is freed; 0: the archive has no moment that old. */
+  readonly position: number;
+  /** The number of files. */
+  readonly rewritten: number;
+  readonly freedBytes: number;
+  readonly warnings: readonly string[];
+}
+
+/** Reads everything that is older than the time. Also erases and merges what is due. */
+export async function pruneArchive(archive: Archive, options: PruneOptions): Promise<PruneReport> {
+  const { before, streamsMax = STREAMS_MAX } = options;
+  await archive.refresh();
+  const { end } = archive;
+  const size = (): number => archive.files.reduce((sum, { from, bytes }) => sum + (from < end ? bytes : 0), 0);
+  const bytesBefore = size();
+  const warnings = new Set((await carryOutErasures(archive)).warnings);
+  const position = await archive.retrying(() => lastRestorableAt(archive, before));
+  let rewritten = 0;
+  for await (const rules of removalRules(archive, position, streamsMax)) {
+    // Another process prunes up to a later moment. Rules from its files would remove too much.
+    if (gapsOf(archive).some(({ from, to }) => from < position && position < to)) break;
+    const mayHave = hasAnyOf(archive, rules.streamIds);
+    for (let next = 0; next < position;) {
+      next = await archive.retrying(async () => {
+        const link = archive.links[linkAt(archive.links, next)];
+        if (link === undefined) throw new MissingFile(`${archive.target.url} lacks the file with position ${next}`);
+        if ((await mayHave(link.file)) && (await pruneFile(archive, link.file, rules, position))) rewritten += 1;
+        return link.to;
+      });
+    }
+  }
+  await mergeFiles(archive);
+  await archive.io.sweep();
+  const versions = rewritten === 0 ? null : await archive.target.oldVersions();
+  if (versions !== null) warnings.add(versions);
+  return { position, rewritten, freedBytes: Math.max(0, bytesBefore - size()), warnings: [...warnings] };
+}
+
+/** Resolves with whether it has replaced the file. */
+async function pruneFile(archive: Archive, file: RecordFile, rules: RemovalRules, position: number): Promise<boolean> {
+  const items = await archive.io.items(file);
+  const older = rules.apply(itemsWithin(items, 0, position));
+  if (older === null) return false;
+  const provenance = provenanceOf(archive, [file]);
+  // A file of its own, because it may have a later gap.
+  const newer = file.to > position ? [await archive.write(itemsWithin(items, position, file.to), provenance)] : [];
+  const consistentFrom = Math.max(position, file.gapFrom < position ? file.gapTo : 0);
+  const written = [...newer, await archive.write(older, { ...provenance, consistentFrom })];
+  await removeCovered(archive, written);
+  return true;
+}

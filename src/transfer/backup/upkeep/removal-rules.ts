@@ -1,0 +1,121 @@
+/**
+ * What a member would have reclaimed at a moment: the heads and retentions of that moment, read
+ * from the archive, and given to the reclaimer's own rule.
+ */
+import type { StreamHead } from '../../../domain/append.ts';
+import { metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
+import { defined } from '../../../lib/assert.ts';
+import { endOf } from '../../../ports/record-source.ts';
+import { remainsOf } from '../../../storage/reclaim/remains.ts';
+import type { StreamState } from '../../../storage/reclaim/remains.ts';
+import { recordsIn, RemovedRange, stubOf } from '../../../storage/record/removed-records.ts';
+import type { PageItem } from '../../../storage/record/removed-records.ts';
+import { keyText, retentionKey } from '../../../storage/state/keys.ts';
+import { Retentions, retentionsIn } from '../../../storage/state/retentions.ts';
+import type { Archive } from '../archive.ts';
+import { hasAnyOf, storedItems } from '../read-archive.ts';
+
+/** The rules for some of the streams that have metadata. */
+export interface RemovalRules {
+  /** With their metadata streams. */
+  readonly streamIds: readonly string[];
+  /** What is left of consecutive items below the moment. Null: all of them. */
+  apply(items: readonly PageItem[]): readonly PageItem[] | null;
+}
+
+/**
+ * The rules at a restorable position, for at most `streamsMax` streams at a time. Each part reads
+ * the archive again.
+ */
+export async function* removalRules(archive: Archive, end: number, streamsMax: number): AsyncGenerator<RemovalRules> {
+  for (let after: string | null = ''; after !== null;) {
+    const { retentions, last, now } = await retentionsAfter(archive, end, after, streamsMax);
+    after = last;
+    if (retentions.size === 0) return;
+    const streams = await streamStates(archive, end, retentions);
+    const leftOf = (item: PageItem): PageItem => {
+      const stream = item instanceof RemovedRange ? undefined : streams.get(item.streamId);
+      if (item instanceof RemovedRange || stream === undefined) return item;
+      const remains = remainsOf(item, stream, now);
+      if (remains === 'nothing') return RemovedRange.of(item.firstPosition, item.count, item.createdAt);
+      return remains === 'everything' ? item : stubOf(item, remains === 'ids');
+    };
+    yield {
+      streamIds: [...streams.keys()],
+      apply(items) {
+        const left = items.map(leftOf);
+        return left.every((item, i) => item === items[i]) ? null : joinRanges(left);
+      },
+    };
+  }
+}
+
+/** The states of the streams with these encoded retentions, and of their metadata streams. */
+async function streamStates(
+  archive: Archive,
+  end: number,
+  encoded: ReadonlyMap<string, Uint8Array>,
+): Promise<ReadonlyMap<string, StreamState>> {
+  const wanted = new Set([...encoded.keys()].flatMap((streamId) => [streamId, metadataStreamOf(streamId)]));
+  const heads = new Map<string, StreamHead>();
+  for await (const items of storedItems(archive, 0, end, hasAnyOf(archive, wanted))) {
+    for (const item of items) {
+      if (item instanceof RemovedRange || !wanted.has(item.streamId)) continue;
+      const { streamId, streamNumber, firstRevision, count } = item;
+      heads.set(streamId, { streamNumber, lastRevision: firstRevision + count - 1, lastPosition: endOf(item) - 1 });
+    }
+  }
+  const values = new Map([...encoded].map(([streamId, value]) => [keyText(retentionKey(streamId)), value]));
+  const retentions = await Retentions.open({
+    scan: () => Promise.resolve([]),
+    getMany: (keys) => Promise.resolve(keys.map((key) => values.get(keyText(key)) ?? null)),
+  });
+  retentions.take(encoded);
+  const streamIds = [...heads.keys()];
+  const [found, forgotten] = [await retentions.of(streamIds), await retentions.forgottenBelow(streamIds)];
+  return new Map(
+    [...heads].map(([streamId, head], i) => [
+      streamId,
+      { head, retention: defined(found[i], 'one each'), forgottenBelow: defined(forgotten[i], 'one each') },
+    ]),
+  );
+}
+
+/** The retentions of the first streams whose ids follow `after`. `last`: null if those are all. */
+async function retentionsAfter(
+  archive: Archive,
+  end: number,
+  after: string,
+  streamsMax: number,
+): Promise<{
+  readonly retentions: ReadonlyMap<string, Uint8Array>;
+  readonly last: string | null;
+  readonly now: number;
+}> {
+  const retentions = new Map<string, Uint8Array>();
+  let last: string | null = null;
+  let now = 0;
+  for await (const items of storedItems(archive, 0, end)) {
+    now = Math.max(now, items.at(-1)?.createdAt ?? 0);
+    for (const [streamId, value] of retentionsIn(recordsIn(items))) {
+      // A copy, because the value is a view of the whole file.
+      if (streamId > after && (last === null || streamId <= last)) retentions.set(streamId, Uint8Array.from(value));
+    }
+    if (retentions.size <= streamsMax) continue;
+    const sorted = [...retentions.keys()].sort();
+    for (const streamId of sorted.splice(Math.ceil(streamsMax / 2))) retentions.delete(streamId);
+    last = sorted.at(-1) ?? null;
+  }
+  return { retentions, last, now };
+}
+
+function joinRanges(items: readonly PageItem[]): readonly PageItem[] {
+  const joined: PageItem[] = [];
+  for (const item of items) {
+    const last = joined.at(-1);
+    if (last instanceof RemovedRange && item instanceof RemovedRange) {
+      joined[joined.length - 1] = RemovedRange.of(last.firstPosition, last.count + item.count, last.createdAt);
+    } else joined.push(item);
+  }
+  return joined;
+}

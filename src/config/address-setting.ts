@@ -43,6 +43,17 @@ export function addressListSetting(description: string, port: number): Setting<r
   return { description, placeholder: '<list>', fallback: null, schema, print: (value) => value?.join(',') ?? '' };
 }
 
+/** An optional comma-separated list of host names. */
+export function hostListSetting(description: string): Setting<readonly string[] | null> {
+  const rule = 'must be host names without scheme and port, like "store.example.com,store"';
+  const schema = z
+    .string({ error: rule })
+    .transform((text) => text.split(',').map((part) => part.trim()))
+    .refine((names) => names.every((name) => /^[\w.-]+$/.test(name)), rule)
+    .nullable();
+  return { description, placeholder: '<list>', fallback: null, schema, print: (value) => value?.join(',') ?? '' };
+}
+
 /** An optional comma-separated list of `name=host:port`, with unique names and addresses. */
 export function memberListSetting(description: string): Setting<readonly NamedAddress[] | null> {
   const rule = `must be members like "a=10.0.0.1:4002,b=10.0.0.2:4002", at most ${MEMBERS_MAX}, with unique names and addresses`;

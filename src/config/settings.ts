@@ -2,7 +2,7 @@
  * Every setting of a server, in one table. `--help`, the environment variables, the configuration
  * file and `--print-config` are derived from it.
  */
-import { addressListSetting, memberListSetting, optionalAddressSetting } from './address-setting.ts';
+import { addressListSetting, hostListSetting, memberListSetting, optionalAddressSetting } from './address-setting.ts';
 import { roleMapSetting } from './role-map-setting.ts';
 import {
   durationSetting,
@@ -127,9 +127,8 @@ export const settings = {
     ['auto', 'on', 'loopback', 'off'],
     'auto',
   ),
-  webHosts: optionalTextSetting(
+  webHosts: hostListSetting(
     'further host names under which browsers may open the page, behind a proxy or without authentication: name,name,…',
-    '<list>',
   ),
   logLevel: wordSetting('lowest level to log; audit lines are always logged', LOG_LEVELS, 'info'),
   logFormat: wordSetting('json, pretty, or auto: pretty on a terminal', ['auto', 'json', 'pretty'], 'auto'),

@@ -106,9 +106,10 @@ export interface GrpcServer {
    * Stops the server. Health checks return NOT_SERVING, and new connections and calls are rejected.
    * Sessions and subscriptions end with UNAVAILABLE, sessions after they have answered the appends
    * that were read. Other calls finish. Connections are closed at most a second after the
-   * last call has ended, or after `graceMillis`. Idempotent.
+   * last call has ended, or after `graceMillis`. Calls of other transports are forwarded until
+   * `otherCalls` resolves. Idempotent.
    */
-  stop(graceMillis: number): Promise<void>;
+  stop(graceMillis: number, otherCalls?: Promise<void>): Promise<void>;
 }
 
 const EVENT_STORE_NAME = 'graveyar.v1.EventStore';
@@ -146,7 +147,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     },
   });
   let stopped: Promise<void> | null = null;
-  const stop = async (graceMillis: number): Promise<void> => {
+  const stop = async (graceMillis: number, otherCalls?: Promise<void>): Promise<void> => {
     health.setServing(false);
     const closed = gate.close();
     context.drain();
@@ -155,7 +156,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     const cancels = [clock.setTimer(graceMillis, cut), afterLastCall(context, cut)];
     await closed;
     for (const cancel of cancels) cancel();
-    await front.stop();
+    await Promise.all([front.stop(), otherCalls]);
     cluster?.forwarder.close();
   };
   return {
@@ -172,7 +173,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     get liveCalls() {
       return context.liveCalls;
     },
-    stop: (graceMillis) => (stopped ??= stop(graceMillis)),
+    stop: (graceMillis, otherCalls) => (stopped ??= stop(graceMillis, otherCalls)),
   };
 }
 

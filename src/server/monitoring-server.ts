@@ -1,38 +1,143 @@
 /**
- * What the metrics port of a server serves.
+ * What the metrics port of a server serves: metrics and probes, the page and the HTTP API.
  */
-import type { Risk } from '../config/exposure.ts';
+import { hostname } from 'node:os';
+import { clientAddressOf } from '../config/advertised.ts';
+import { risksOf } from '../config/exposure.ts';
 import type { Settings } from '../config/settings.ts';
+import type { CallHandlers } from '../grpc/calls/start-call.ts';
 import { BUILD } from '../lib/build-info.ts';
+import type { Clock } from '../lib/clock.ts';
+import { isEverywhere, parseHostPort, printHostPort } from '../net/host-port.ts';
+import type { BoundAddress } from '../net/listen.ts';
+import { optionalTls } from '../net/tls/optional-tls.ts';
+import type { ClusterAdmin } from '../ports/cluster-admin.ts';
+import type { AccessControl } from '../security/access-control.ts';
 import { createHttpServer } from '../telemetry/http-server.ts';
 import type { HttpServer } from '../telemetry/http-server.ts';
 import type { Logger } from '../telemetry/logger.ts';
+import { createMemberMetrics } from '../telemetry/metrics/member-metrics.ts';
 import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
+import { History } from '../web/history.ts';
+import type { WebPolicy } from '../web/request-guard.ts';
+import { WebHandler } from '../web/web-handler.ts';
+import type { ServerTls } from './access/open-tls.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { Readiness } from './readiness.ts';
-import { statusPage } from './status-page.ts';
 
 interface MonitoringParts {
   readonly logger: Logger;
+  readonly clock: Clock;
   readonly registry: MetricsRegistry;
   readonly readiness: Readiness;
   readonly descriptors: DescriptorPlan;
-  readonly risks: readonly Risk[];
+  readonly tls: ServerTls;
+}
+
+/** What exists only once the member is open. */
+interface OpenMember {
+  readonly handlers: CallHandlers;
+  readonly admin: ClusterAdmin;
+  readonly access: AccessControl;
+  readonly memory: { readonly requestBytesMax: number };
+  /** The port of gRPC. */
+  readonly port: number;
+}
+
+export interface MonitoringServer extends HttpServer {
+  /** Begins to serve the HTTP API. */
+  serveApi(member: OpenMember): void;
+  /** Refuses new requests of the HTTP API, and resolves when the others have ended. */
+  stopApi(graceMillis: number): Promise<void>;
 }
 
 /** Creates the server, which does not listen yet. */
-export function monitoringServer(settings: Settings, parts: MonitoringParts): HttpServer {
-  const { logger, registry, readiness, descriptors, risks } = parts;
+export function monitoringServer(settings: Settings, parts: MonitoringParts): MonitoringServer {
+  const { logger, clock, registry, readiness, descriptors, tls } = parts;
   const build = registry.fastNumber('gauge', 'build_info', 'Always 1. The labels are the version and the commit.');
   build.add({ ...BUILD }).value = 1;
-  return createHttpServer({
+  const notReady = (): string | null => readiness.notReady;
+  const startedAt = clock.nowMicros();
+  const web = new WebHandler({ policy: webPolicy(settings), connectionsMax: descriptors.metrics, clock });
+  let open: { readonly access: AccessControl; readonly history: History } | null = null;
+  const refused = (address: string, target: string): void => {
+    open?.access.audit.refused({
+      caller: null,
+      address,
+      method: 'TLS handshake',
+      target,
+      forwarded: false,
+      client: null,
+    });
+  };
+  const upgrade = tls.clients === null ? {} : { upgrade: optionalTls(tls.clients.forClients, clock, refused) };
+  const server = createHttpServer({
     host: settings.metricsHost,
     port: settings.metricsPort,
     metrics: { contentType: registry.contentType, print: () => registry.print() },
-    notReady: () => readiness.notReady,
+    notReady,
     limitation: () => readiness.limitation,
-    page: () => statusPage(readiness, risks),
+    ...(settings.web === 'off' ? {} : { others: web.answer, ...upgrade }),
     logger,
     connectionsMax: descriptors.metrics,
   });
+  const certificates = (['clients', 'members'] as const).flatMap((name) => {
+    const files = tls[name];
+    return files === null ? [] : [() => ({ for: name, expiresAt: files.expiresAt * 1e6, usable: files.usable })];
+  });
+  return {
+    ...server,
+    serveApi: ({ admin, port, memory: { requestBytesMax }, ...member }) => {
+      createMemberMetrics(registry, () => admin.status());
+      open = { access: member.access, history: new History(registry, () => admin.status(), clock) };
+      const { name, storage, auditRetention: auditRetentionMillis } = settings;
+      const facts = { name, storage, auditRetentionMillis, startedAt, notReady, tls: tls.clients !== null };
+      const endpoint = clientAddressOf({ ...settings, port });
+      web.serve({
+        ...member,
+        ...open,
+        ...facts,
+        requestBytesMax,
+        endpoint,
+        certificates: () => certificates.map((read) => read()),
+      });
+    },
+    stopApi: (graceMillis) => {
+      open?.history.stop();
+      return web.stop(graceMillis);
+    },
+  };
+}
+
+/** The address of the page, for the log. Undefined: there is no page. */
+export function pageAddress({ web, tlsCertificate }: Settings, { host, port }: BoundAddress): string | undefined {
+  const address = printHostPort({ host: isEverywhere(host) ? '127.0.0.1' : host, port });
+  return web === 'off' ? undefined : `${tlsCertificate === null ? 'http' : 'https'}://${address}/`;
+}
+
+/** Who gets the page and the HTTP API with these settings. */
+export function webPolicy(settings: Settings): WebPolicy {
+  const { web, webHosts, insecure, authentication, kubernetesPod, kubernetesPodIp } = settings;
+  // Network policies admit scrapers to this port, who need not be clients of the store.
+  const isInPod = kubernetesPod !== null || kubernetesPodIp !== null;
+  const isProtected = risksOf({ ...settings, host: '::' }).every((risk) => risk === 'no-member-tls');
+  const only = 'the page and the HTTP API answer only on loopback';
+  let whyOnlyLoopback =
+    isProtected || insecure
+      ? null
+      : `${only}; for other machines, set up TLS and --authentication, or accept the risk with --insecure`;
+  if (web === 'loopback' || (web === 'auto' && isInPod)) whyOnlyLoopback = `${only}; forward the port, or set --web on`;
+  const names = [
+    hostname(),
+    settings.metricsHost,
+    parseHostPort(clientAddressOf(settings))?.host ?? '',
+    ...(webHosts ?? []),
+  ];
+  const hosts = new Set(names.filter((name) => name !== '' && !isEverywhere(name)).map((name) => name.toLowerCase()));
+  return {
+    whyOnlyLoopback,
+    needsTls: settings.tlsCertificate !== null && !settings.tlsOptional,
+    authentication,
+    hosts,
+  };
 }

@@ -28,7 +28,6 @@ import { meterReads } from '../storage/metered-store.ts';
 import { createCallMetrics } from '../telemetry/metrics/call-metrics.ts';
 import { createClusterMetrics } from '../telemetry/metrics/cluster-metrics.ts';
 import { createGroupMetrics } from '../telemetry/metrics/consumer-group-metrics.ts';
-import type { HttpServer } from '../telemetry/http-server.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { createPipelineMetrics } from '../telemetry/metrics/pipeline-metrics.ts';
@@ -47,7 +46,8 @@ import { openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import { availableMemory, planMemory } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
-import { monitoringServer } from './monitoring-server.ts';
+import { monitoringServer, pageAddress } from './monitoring-server.ts';
+import type { MonitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './access/admin-password.ts';
 import { openOperatorToken } from './access/operator-token-file.ts';
 import { untilCompacted } from './resources/compaction-wait.ts';
@@ -105,7 +105,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const stopCollecting = collectBuffers(memory.garbage, clock);
   const started: (() => Promise<void> | void)[] = [stopCollecting];
   try {
-    const http = monitoringServer(settings, { logger, registry, readiness, descriptors, risks });
+    const http = monitoringServer(settings, { logger, clock, registry, readiness, descriptors, tls });
     const metrics = await listen(http, 'metrics', settings.metricsHost, settings.metricsPort);
     started.push(() => http.stop());
 
@@ -130,6 +130,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
+    http.serveApi({ port: bound.port, memory, handlers: grpc.handlers, admin: node.admin, access });
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, metrics, node, memory), startMillis });
@@ -159,12 +160,13 @@ export async function startServer(settings: Settings, context: ServerContext): P
 
 /** What the log says about a server that has started, besides its address. */
 function describeServing(
-  { tlsCertificate, dataDirectory }: Settings,
+  settings: Settings,
   { host, port }: BoundAddress,
   { store }: ReplicatedNode,
   { workers }: MemoryPlan,
 ): LogFields {
-  const metrics = { metricsHost: host, metricsPort: port };
+  const { tlsCertificate, dataDirectory } = settings;
+  const metrics = { page: pageAddress(settings, { host, port }), metricsHost: host, metricsPort: port };
   return { tls: tlsCertificate !== null, ...metrics, dataDirectory, events: store.appliedEnd, workers };
 }
 
@@ -304,7 +306,7 @@ interface Parts {
   readonly pipeline: EventPipeline;
   readonly groups: ConsumerGroups;
   readonly node: ReplicatedNode;
-  readonly http: HttpServer;
+  readonly http: MonitoringServer;
   readonly label: LeaderLabel | null;
   readonly clock: Clock;
   readonly tls: ServerTls;
@@ -332,7 +334,8 @@ async function stopServer(
     if (label !== null) await Promise.all([label.stop(), delay(clock, Math.min(ENDPOINT_LAG_MILLIS, graceMillis / 4))]);
   }
   await label?.stop();
-  await grpc.stop(Math.max(0, end - clock.monotonicMillis()));
+  const left = Math.max(0, end - clock.monotonicMillis());
+  await grpc.stop(left, http.stopApi(left));
   access.audit.stop();
   await access.trail.flush();
   access.stop();

@@ -1,6 +1,6 @@
 /**
  * The HTTP server for monitoring: /metrics (Prometheus), /livez (the process is alive), /readyz (it
- * serves) and a status page. Connections, request durations and sizes are limited. Must not
+ * serves). It passes other paths on. Connections, request durations and sizes are limited. Must not
  * know what is measured.
  *
  * A connection that pipelines requests is closed, because one packet could ask for the metrics a
@@ -10,12 +10,16 @@
  * connections are open. At the limit, the longest idle connection is closed.
  */
 import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer as createListener } from 'node:net';
+import type { Server, Socket } from 'node:net';
+import { defined } from '../lib/assert.ts';
 import { systemClock } from '../lib/clock.ts';
+import type { CancelTimer } from '../lib/clock.ts';
 import { ConnectionSlots } from '../net/connection-slots.ts';
 import { listen } from '../net/listen.ts';
 import type { BoundAddress } from '../net/listen.ts';
+import type { Upgrade } from '../net/tls/optional-tls.ts';
 import type { Logger } from './logger.ts';
 
 export interface HttpServerOptions {
@@ -28,8 +32,10 @@ export interface HttpServerOptions {
   readonly notReady: () => string | null;
   /** A short remark for the answer of a store that serves, such as a full disk. Default: none. */
   readonly limitation?: () => string | null;
-  /** The HTML of `/`. Default: there is no such page. */
-  readonly page?: () => string;
+  /** Answers requests for all other paths, and limits their time. Default: there are none. */
+  readonly others?: (request: IncomingMessage, response: ServerResponse) => Promise<void>;
+  /** Default: no connection has TLS. */
+  readonly upgrade?: Upgrade;
   readonly logger: Logger;
   /** The maximum number of connections at once, default {@link DEFAULT_CONNECTIONS}. */
   readonly connectionsMax?: number;
@@ -45,46 +51,59 @@ export interface HttpServer {
   stop(): Promise<void>;
 }
 
+interface HttpConnection {
+  /** The socket below TLS, if there is any. */
+  readonly accepted: Socket;
+  /** Null: a request is being answered. */
+  stopWaiting: CancelTimer | null;
+}
+
 const DEFAULT_CONNECTIONS = 256;
-const TIMEOUT_MILLIS = 10_000;
-/** How often the library checks for connections that have timed out. */
-const CHECK_MILLIS = 1_000;
+const OWN_PATHS = new Set(['/metrics', '/livez', '/readyz']);
+const KEEP_ALIVE_MILLIS = 10_000;
+/** How long a connection may take to send the headers of its next request. */
+const IDLE_MILLIS = KEEP_ALIVE_MILLIS + 1_000;
 const STOP_MILLIS = 1000;
 
 /** Creates the server, which does not listen yet. */
 export function createHttpServer(options: HttpServerOptions): HttpServer {
+  const { upgrade = (socket, serve) => serve(socket) } = options;
   const slots = new ConnectionSlots(options.connectionsMax ?? DEFAULT_CONNECTIONS);
-  const answering = new WeakSet<Socket>();
+  const connections = new WeakMap<Socket, HttpConnection>();
   const metrics = { ...options.metrics, print: shared(options.metrics.print) };
-  const server = createServer(
-    {
-      headersTimeout: TIMEOUT_MILLIS,
-      requestTimeout: TIMEOUT_MILLIS,
-      keepAliveTimeout: TIMEOUT_MILLIS,
-      connectionsCheckingInterval: CHECK_MILLIS,
-    },
-    (request, response) => {
-      // With pipelining, one packet could ask for the metrics a thousand times.
-      if (answering.has(request.socket)) {
-        request.socket.destroy();
-        return;
-      }
-      answering.add(request.socket);
-      slots.busy(request.socket);
-      response.once('close', () => {
-        answering.delete(request.socket);
-        slots.idle(request.socket);
-      });
-      answer(request, response, { ...options, metrics }).catch((error: unknown) => {
-        options.logger.error('an HTTP request failed', { path: request.url, error });
-        response.destroy();
-      });
-    },
-  );
-  server.on('connection', (socket: Socket) => {
-    slots.take(socket);
+  const wait = (connection: HttpConnection): void => {
+    if (connection.accepted.destroyed) return;
+    slots.idle(connection.accepted);
+    connection.stopWaiting = systemClock.setTimer(IDLE_MILLIS, () => connection.accepted.destroy());
+  };
+  const http = createServer({ keepAliveTimeout: KEEP_ALIVE_MILLIS }, (request, response) => {
+    const connection = defined(connections.get(request.socket), 'the connection of a request');
+    // With pipelining, one packet could ask for the metrics a thousand times.
+    if (connection.stopWaiting === null) {
+      request.socket.destroy();
+      return;
+    }
+    connection.stopWaiting();
+    connection.stopWaiting = null;
+    slots.busy(connection.accepted);
+    response.once('close', () => wait(connection));
+    answer(request, response, { ...options, metrics }).catch((error: unknown) => {
+      options.logger.error('an HTTP request failed', { path: request.url, error });
+      response.destroy();
+    });
   });
-  return { start: () => listen(server, options.host, options.port), stop: () => close(server) };
+  // The library's server cannot listen itself, because a connection may begin with TLS.
+  const server = createListener({ allowHalfOpen: true, noDelay: true }, (accepted) => {
+    if (!slots.take(accepted.on('error', () => undefined))) return;
+    const connection: HttpConnection = { accepted, stopWaiting: null };
+    wait(connection);
+    accepted.once('close', () => connection.stopWaiting?.());
+    upgrade(accepted, (socket) => {
+      connections.set(socket, connection);
+      http.emit('connection', socket);
+    });
+  });
+  return { start: () => listen(server, options.host, options.port), stop: () => close(server, slots) };
 }
 
 /** Callers that arrive while `print` runs get its result. */
@@ -97,12 +116,13 @@ function shared(print: () => Promise<string>): () => Promise<string> {
 }
 
 async function answer(request: IncomingMessage, response: ServerResponse, options: HttpServerOptions): Promise<void> {
+  const path = (request.url ?? '/').split('?', 1)[0] ?? '';
+  if (options.others !== undefined && !OWN_PATHS.has(path)) return options.others(request, response);
   // Closing the connection avoids reading the body.
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     respond(response.setHeader('allow', 'GET, HEAD').setHeader('connection', 'close'), 405, 'only GET and HEAD\n');
     return;
   }
-  const path = (request.url ?? '/').split('?', 1)[0];
   if (path === '/livez') {
     respond(response, 200, 'ok\n');
   } else if (path === '/readyz') {
@@ -113,9 +133,6 @@ async function answer(request: IncomingMessage, response: ServerResponse, option
   } else if (path === '/metrics') {
     const text = await options.metrics.print();
     respond(response, 200, text, options.metrics.contentType);
-  } else if (path === '/' && options.page !== undefined) {
-    response.setHeader('content-security-policy', "default-src 'none'; style-src 'unsafe-inline'");
-    respond(response, 200, options.page(), 'text/html; charset=utf-8');
   } else {
     respond(response, 404, 'not found: use /metrics, /livez or /readyz\n');
   }
@@ -125,15 +142,15 @@ function respond(response: ServerResponse, status: number, body: string, type = 
   response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) }).end(body);
 }
 
-function close(server: Server): Promise<void> {
+function close(server: Server, slots: ConnectionSlots): Promise<void> {
   return new Promise((resolve) => {
     const cancel = systemClock.setTimer(STOP_MILLIS, () => {
-      server.closeAllConnections();
+      for (const socket of [...slots.sockets]) socket.destroy();
     });
     server.close(() => {
       cancel();
       resolve();
     });
-    server.closeIdleConnections();
+    slots.closeIdle(() => true);
   });
 }

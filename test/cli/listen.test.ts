@@ -77,14 +77,14 @@ describe('a server that other machines can reach', () => {
     expect(stderr).toMatch(/--host: other machines could reach this server at 0\.0\.0\.0, .* --insecure$/m);
   });
 
-  it('says what it lacks: in its log, its metrics, its page and the status of the cluster', async () => {
+  it('says what it lacks: in its log, its metrics, its HTTP API and the status of the cluster', async () => {
     const { address, metricsUrl, log } = await start();
     const risks = ['no-client-tls', 'no-authentication', 'no-member-tls'];
     expect(log.find(({ level }) => level === 'warn')).toMatchObject({ risks });
     const metrics = await (await fetch(`http://127.0.0.1:${new URL(metricsUrl).port}/metrics`)).text();
     for (const risk of risks) expect(metrics).toContain(`graveyar_insecure{risk="${risk}"} 1`);
-    const page = await (await fetch(`http://127.0.0.1:${new URL(metricsUrl).port}/`)).text();
-    expect(page).toMatch(/Insecure:.*no TLS for clients, no authentication of clients/s);
+    const seen = await (await fetch(`http://127.0.0.1:${new URL(metricsUrl).port}/api/v1/cluster`)).json();
+    expect(seen).toMatchObject({ state: { risks } });
     const local = `127.0.0.1:${parseHostPort(address)?.port ?? 0}`;
     const { stdout } = await runGraveyar(['cluster', 'status', '--address', local]);
     expect(stdout).toMatch(/^insecure no TLS for clients, no authentication of clients, no TLS between members$/m);

@@ -51,10 +51,12 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'net',
     'lib',
   ],
+  web: ['grpc', 'wire', 'security', 'ports', 'domain', 'net', 'lib', 'telemetry'],
   client: ['wire', 'domain', 'net', 'lib'],
   exit: ['config', 'domain', 'net'],
   // The composition roots.
   server: [
+    'web',
     'exit',
     'config',
     'grpc',

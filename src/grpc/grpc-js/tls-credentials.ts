@@ -2,11 +2,9 @@
  * Provides the certificates of a {@link TlsSource} as credentials of grpc-js. New connections use
  * the latest certificates.
  */
-import type { SecureContextOptions } from 'node:tls';
 import { ServerCredentials } from '@grpc/grpc-js';
-import { CLIENT_TLS_PARAMETERS } from '../../net/tls/tls-parameters.ts';
+import { serverContext } from '../../net/tls/optional-tls.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
-import { trustAnchors } from '../../net/tls/trust-anchors.ts';
 
 /**
  * Credentials for a server; null: not encrypted. If `tls` has authorities, clients must present a
@@ -23,17 +21,13 @@ export function serverCredentials(tls: TlsSource | null): ServerCredentials {
 class SourceCredentials extends ServerCredentials {
   constructor(tls: TlsSource) {
     const asksClients = tls.current.ca !== null;
-    super({ requestCert: asksClients, rejectUnauthorized: asksClients }, contextOf(tls));
+    super({ requestCert: asksClients, rejectUnauthorized: asksClients }, serverContext(tls));
     tls.onChange(() => {
-      this.updateSecureContextOptions(contextOf(tls));
+      this.updateSecureContextOptions(serverContext(tls));
     });
   }
 
   override _equals(other: ServerCredentials): boolean {
     return this === other;
   }
-}
-
-function contextOf({ current: { cert, key, ca } }: TlsSource): SecureContextOptions {
-  return { ...CLIENT_TLS_PARAMETERS, cert, key, ...(ca === null ? {} : { ca: trustAnchors(ca) }) };
 }

@@ -1,0 +1,72 @@
+/**
+ * Turns the failure of a call into an HTTP status and a body. Code, message and details are those
+ * of gRPC, with fields under their names in JSON.
+ */
+import { fromBinary } from '@bufbuild/protobuf';
+import type { Message } from '@bufbuild/protobuf';
+import { status as Code } from '@grpc/grpc-js';
+import { ErrorInfo } from '../../wire/gen/graveyar/v1/errors.ts';
+import { readErrorInfo } from '../../wire/status.ts';
+import type { EncodedFailure } from '../../wire/status.ts';
+import { messageType } from '../json/descriptors.ts';
+import { WHOLE_PAYLOADS, writeMessage } from '../json/write-message.ts';
+import type { Refusal } from '../refusal.ts';
+import { TOO_LARGE } from './read-body.ts';
+
+const BY_CANONICAL_CODE: Partial<Record<Code, number>> = {
+  [Code.INVALID_ARGUMENT]: 400,
+  [Code.UNAUTHENTICATED]: 401,
+  [Code.PERMISSION_DENIED]: 403,
+  [Code.NOT_FOUND]: 404,
+  [Code.ALREADY_EXISTS]: 409,
+  [Code.FAILED_PRECONDITION]: 409,
+  [Code.OUT_OF_RANGE]: 409,
+  [Code.RESOURCE_EXHAUSTED]: 429,
+  [Code.UNIMPLEMENTED]: 501,
+  [Code.UNAVAILABLE]: 503,
+  [Code.CANCELLED]: 503,
+  [Code.DEADLINE_EXCEEDED]: 504,
+};
+const BY_CODE: Partial<Record<string, number>> = { STREAM_TOMBSTONED: 410, DISK_FULL: 507 };
+/** After these, the events may have been appended. */
+const UNCERTAIN = new Set(['OUTCOME_UNKNOWN', 'DEADLINE_EXCEEDED', 'CANCELLED']);
+const WITHOUT_IDS = '; the events had no ids, so sending them again may append them twice';
+
+/** `madeIds`: whether the server has chosen the ids of the request's events. */
+export function refusalOf({ code: canonical, message, status }: EncodedFailure, madeIds = false): Refusal {
+  const info = readErrorInfo(status) ?? { code: Code[canonical], retryable: false, details: undefined };
+  const { code, details } = info;
+  const isUnsafe = madeIds && UNCERTAIN.has(code);
+  const waitMillis = details?.$case === 'overloaded' ? details.overloaded.retryAfterMillis : 0;
+  return {
+    status: message.startsWith(TOO_LARGE) ? 413 : (BY_CODE[code] ?? BY_CANONICAL_CODE[canonical] ?? 500),
+    code,
+    message: message + (isUnsafe ? WITHOUT_IDS : ''),
+    retryable: info.retryable && !isUnsafe,
+    details: detailsOf(info),
+    headers: {
+      // Not Basic: a browser would ask for a password, and then send it for every site.
+      ...(code === 'UNAUTHENTICATED' && { 'www-authenticate': 'Bearer' }),
+      ...(waitMillis > 0 && { 'retry-after': String(Math.ceil(waitMillis / 1000)) }),
+    },
+  };
+}
+
+/** The refusal with the name in JSON for a field that a method has found invalid. */
+export function withJsonName(refusal: Refusal): Refusal {
+  const { code, message, details } = refusal;
+  const field = details?.['field'];
+  // An unknown name is the client's own.
+  if (code !== 'INVALID_ARGUMENT' || typeof field !== 'string' || /: is (unknown|not a par)/.test(message))
+    return refusal;
+  const name = field.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+  return { ...refusal, message: message.replace(field, () => name), details: { ...details, field: name } };
+}
+
+function detailsOf(info: ErrorInfo): Refusal['details'] {
+  const type = messageType('ErrorInfo');
+  const inner = type.fields.find(({ localName }) => localName === info.details?.$case)?.message;
+  if (inner === undefined) return undefined;
+  const { details } = fromBinary(type, ErrorInfo.encode(info).finish()) as unknown as { details: { value: Message } };
+  return JSON.parse(writeMessage(inner, details.value, WHOLE_PAYLOADS)) as Refusal['details'];
+}

@@ -1,0 +1,65 @@
+/**
+ * Finds places in a stream with reads of single events, which the caller must be allowed to make.
+ */
+import { status as Code } from '@grpc/grpc-js';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import {
+  Direction,
+  EventStoreService,
+  ReadResponse,
+  ReadStreamRequest,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
+import type { RecordedEvent } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { PassedOnFailure } from '../../wire/status.ts';
+import { readText, readTime } from '../json/scalars.ts';
+import { sendJson } from '../refusal.ts';
+import type { ServedRequest } from './served-request.ts';
+
+/** Answers with the revision of the first event at or after `time`. Times never decrease. */
+export async function answerRevision(served: ServedRequest): Promise<void> {
+  const given = served.parameters.get('time');
+  if (given === undefined) throw invalidArgument('time', 'is missing');
+  const time = readTime(given, 'time');
+  const last = await readOne(served, null);
+  let found = last !== undefined && last.createdAt >= time ? last.revision : undefined;
+  for (let [low, high] = [0, found ?? 0]; low < high;) {
+    const middle = Math.floor((low + high) / 2);
+    // It has a later revision if the one asked for was removed.
+    const event = await readOne(served, middle);
+    if (event !== undefined && event.createdAt < time) low = event.revision + 1;
+    else [found, high] = [event?.revision, middle];
+  }
+  sendJson(served.response, JSON.stringify({ revision: found }));
+}
+
+/** The revision of the last event of the request's stream; -1 if it has none. */
+export async function lastRevision(served: ServedRequest): Promise<number> {
+  try {
+    return (await readOne(served, null))?.revision ?? -1;
+  } catch (error) {
+    if (error instanceof PassedOnFailure && error.failure.code === Code.NOT_FOUND) return -1;
+    throw error;
+  }
+}
+
+/** `from` null: the last event. */
+async function readOne(served: ServedRequest, from: number | null): Promise<RecordedEvent | undefined> {
+  const request: ReadStreamRequest = {
+    streamId: readText(served.parameters.get('streamId') ?? '', 'streamId'),
+    direction: from === null ? Direction.DIRECTION_BACKWARDS : Direction.DIRECTION_FORWARDS,
+    fromRevision: from ?? undefined,
+    limit: 1,
+    // The read of the last event has brought this member up to date.
+    consistency: from === null ? undefined : { kind: { $case: 'local', local: {} } },
+    store: undefined,
+  };
+  let event: RecordedEvent | undefined;
+  await served.call(EventStoreService.readStream.path, {
+    send: () => ReadStreamRequest.encode(request).finish(),
+    receive: (message, flushed) => {
+      [event] = ReadResponse.decode(message).events;
+      flushed();
+    },
+  });
+  return event;
+}

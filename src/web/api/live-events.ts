@@ -1,0 +1,102 @@
+/**
+ * Answers a subscription with Server-Sent Events (HTML Standard, section 9.2). The subscription
+ * goes on only when the socket has taken its last message.
+ *
+ * Invariant: a client that sends the last id it has got as `Last-Event-ID`, to any member, gets
+ * every later event once. An id is `place:cluster:lineage`, and the place before all events is -1.
+ */
+import { fromBinary } from '@bufbuild/protobuf';
+import type { Message } from '@bufbuild/protobuf';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
+import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { SubscribeRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
+import type { StoreIdentity } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { messageType } from '../json/descriptors.ts';
+import { readMessage } from '../json/read-message.ts';
+import { writeMessage } from '../json/write-message.ts';
+import type { StoredEvent } from './event-page.ts';
+import { lastRevision } from './find-revision.ts';
+import { withParameters } from './parameters.ts';
+import type { ServedRequest } from './served-request.ts';
+
+/** What is used of the kinds of SubscribeResponse. */
+interface Kind {
+  readonly case: string;
+  readonly value: Message & { events?: StoredEvent[]; store?: StoreIdentity; position?: bigint; nextPosition?: bigint };
+}
+
+/** Proxies close connections that are silent for long. */
+const HEARTBEAT_MILLIS = 15_000;
+const HEADERS = { 'content-type': 'text/event-stream', 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
+const EVENT_ID = /^(-1|\d{1,15})(?::([\w-]+):([\w-]*))?$/;
+const [RESPONSE, EVENT] = [messageType('SubscribeResponse'), messageType('RecordedEvent')];
+
+/** Rejects with the failure that ends the subscription. */
+export async function answerLive(served: ServedRequest, clock: Clock): Promise<void> {
+  const { response } = served;
+  const { request, after } = await subscription(served);
+  const isStream = request.target?.$case === 'stream';
+  let store = '';
+  const idOf = (place: number | bigint | undefined): string => (place === undefined ? '' : `id: ${place}:${store}\n`);
+  const textOf = ({ case: name, value }: Kind): string => {
+    const write = (event: StoredEvent): string =>
+      `${idOf(isStream ? event.revision : event.position)}data: ${writeMessage(EVENT, event, served).replaceAll('\n', '\ndata: ')}\n\n`;
+    if (value.events !== undefined) return value.events.map(write).join('');
+    let place: number | bigint | undefined = name === 'checkpoint' && !isStream ? value.position : undefined;
+    if (name === 'confirmed') {
+      store = `${value.store?.clusterId ?? ''}:${value.store?.lineage ?? ''}`;
+      place = after ?? (value.nextPosition === undefined ? undefined : value.nextPosition - 1n);
+    }
+    const type = defined(RESPONSE.field[name]?.message, 'a kind of message');
+    return `event: ${name}\n${idOf(place)}data: ${writeMessage(type, value, served)}\n\n`;
+  };
+  let cancel: CancelTimer = () => undefined;
+  const beat = (): void => {
+    if (!response.writableNeedDrain) response.write(':\n\n');
+    cancel = clock.setTimer(HEARTBEAT_MILLIS, beat);
+  };
+  const receive = (message: Uint8Array, flushed: () => void): void => {
+    if (!response.headersSent) {
+      response.writeHead(200, HEADERS);
+      served.keepOpen();
+      cancel = clock.setTimer(HEARTBEAT_MILLIS, beat);
+    }
+    response.write(textOf((fromBinary(RESPONSE, message) as Message & { kind: Kind }).kind), flushed);
+  };
+  try {
+    await served.call(served.route.method, { send: () => SubscribeRequest.encode(request).finish(), receive });
+  } finally {
+    cancel();
+  }
+}
+
+/** The request, and the place after which it starts; undefined: at the end of all events. */
+async function subscription(served: ServedRequest): Promise<{ request: SubscribeRequest; after: number | undefined }> {
+  const input = withParameters(served.route, served.parameters);
+  if (!input.has('stream') && !input.has('all')) input.set('all', new Map());
+  const request = SubscribeRequest.decode(readMessage(messageType('SubscribeRequest'), input).bytes);
+  const target = defined(request.target, 'a target');
+  let after = resumption(served, request);
+  if (target.$case === 'stream') {
+    const { start } = target.stream;
+    // The first id needs a revision, which a subscription from the end does not tell.
+    after ??= start?.$case === 'end' ? await lastRevision(served) : (start?.afterRevision ?? -1);
+    target.stream.start = after < 0 ? undefined : { $case: 'afterRevision', afterRevision: after };
+    return { request, after };
+  }
+  const { start } = target.all;
+  after ??= start?.$case === 'end' ? undefined : (start?.afterPosition ?? -1);
+  if (after !== undefined) target.all.start = after < 0 ? undefined : { $case: 'afterPosition', afterPosition: after };
+  return { request, after };
+}
+
+/** The place in `Last-Event-ID`. Puts its store into the request. */
+function resumption({ request: { headers } }: ServedRequest, request: SubscribeRequest): number | undefined {
+  const id = String(headers['last-event-id'] ?? '');
+  if (id === '') return undefined;
+  const [, place, clusterId, lineage = ''] = EVENT_ID.exec(id) ?? [];
+  if (place === undefined) throw invalidArgument('Last-Event-ID', 'is not an id that this route has sent');
+  if (clusterId !== undefined) request.store = { clusterId, lineage };
+  return Number(place);
+}

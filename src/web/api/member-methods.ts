@@ -1,0 +1,109 @@
+/**
+ * The methods that only the HTTP API has: the caller, this member, and its last hour. They are
+ * bound like those of gRPC, so the same gate admits their calls. Their messages are JSON.
+ */
+import { z } from 'zod';
+import { METHOD_RULES } from '../../grpc/access/method-rules.ts';
+import { bindMethods } from '../../grpc/calls/bind-methods.ts';
+import type { CallContext } from '../../grpc/calls/call-context.ts';
+import type { MethodShape } from '../../grpc/calls/call.ts';
+import type { ServedCall } from '../../grpc/calls/identified-call.ts';
+import type { DirectMethod } from '../../grpc/calls/start-call.ts';
+import { unary } from '../../grpc/calls/unary-call.ts';
+import type { CallFactory } from '../../grpc/calls/unary-call.ts';
+import { BUILD } from '../../lib/build-info.ts';
+import type { AccessControl } from '../../security/access-control.ts';
+import { isAdministrator } from '../../security/decide.ts';
+import { ACTIONS, ALL_STREAMS } from '../../security/role.ts';
+import { SERIES, STEP_SECONDS } from '../history.ts';
+import type { History } from '../history.ts';
+import { writeTime } from '../json/scalars.ts';
+
+/** What the methods report. Times are in microseconds since the epoch. */
+export interface MemberFacts {
+  readonly access: AccessControl;
+  readonly history: History;
+  readonly name: string;
+  readonly storage: string;
+  /** The `host:port` of gRPC, and whether it has TLS. */
+  readonly endpoint: string;
+  readonly tls: boolean;
+  readonly startedAt: number;
+  readonly auditRetentionMillis: number;
+  readonly notReady: () => string | null;
+  readonly certificates: () => readonly {
+    readonly for: string;
+    readonly expiresAt: number;
+    readonly usable: boolean;
+  }[];
+}
+
+const shape = (name: string): MethodShape => ({ path: `/web/${name}`, requestStream: false, responseStream: false });
+export const MEMBER_SERVICE = { me: shape('Me'), server: shape('Server'), history: shape('History') };
+
+const [text, time] = [z.string(), z.string().meta({ format: 'date-time' })];
+const me = z.object({
+  authentication: z.boolean(),
+  user: text.optional(),
+  by: text.optional(),
+  administrator: z.boolean(),
+  roles: z.array(text),
+  grants: z.array(z.object({ actions: z.array(text).readonly(), streams: text })).readonly(),
+  endpoint: text,
+  tls: z.boolean(),
+  storage: text,
+});
+const server = z.object({
+  ...{ name: text, version: text, commit: text, storage: text, startedAt: time, now: time },
+  notReady: text.nullable(),
+  auditRetentionMillis: z.number(),
+  certificates: z.array(z.object({ for: text, expiresAt: time, usable: z.boolean() })),
+});
+const history = z.object({
+  stepSeconds: z.number(),
+  ...Object.fromEntries(['time', ...SERIES].map((name) => [name, z.array(z.number().nullable())])),
+});
+
+/** The responses, by the path of the method. */
+export const MEMBER_RESPONSES: Readonly<Record<string, z.ZodType>> = {
+  [MEMBER_SERVICE.me.path]: me,
+  [MEMBER_SERVICE.server.path]: server,
+  [MEMBER_SERVICE.history.path]: history,
+};
+
+/** The methods. A request is the text of a number, which only the history uses: its `after`. */
+export function memberMethods(facts: MemberFacts, context: CallContext): DirectMethod[] {
+  const method = (answer: (call: ServedCall, after: number) => unknown): CallFactory =>
+    unary({
+      read: (message) => Number(Buffer.from(message).toString()),
+      run: (after, _, call) => Promise.resolve(answer(call, after)),
+      encode: (value) => Buffer.from(JSON.stringify(value)),
+    });
+  const factories = {
+    me: method((call) => describeCaller(facts, call)),
+    server: method(() => describeServer(facts, context.clock.nowMicros())),
+    history: method((_, after) => ({ stepSeconds: STEP_SECONDS, ...facts.history.columns(after) })),
+  };
+  const { listMembers: anyUser, status } = METHOD_RULES.cluster;
+  return bindMethods(MEMBER_SERVICE, factories, { me: anyUser, server: status, history: status }, context);
+}
+
+function describeCaller({ access, endpoint, tls, storage }: MemberFacts, { admitted }: ServedCall): z.infer<typeof me> {
+  const caller = admitted?.caller ?? null;
+  const member = { endpoint, tls, storage };
+  if (caller === null) {
+    const grants = [{ actions: ACTIONS, streams: ALL_STREAMS }];
+    return { authentication: false, administrator: true, roles: [], grants, ...member };
+  }
+  const rights = access.rightsOf(caller);
+  const { user, roles, grants } = rights;
+  const administrator = isAdministrator(rights);
+  return { authentication: true, user, by: caller.by, administrator, roles: [...roles], grants, ...member };
+}
+
+function describeServer(facts: MemberFacts, now: number): z.infer<typeof server> {
+  const { name, storage, auditRetentionMillis } = facts;
+  const certificates = facts.certificates().map((one) => ({ ...one, expiresAt: writeTime(one.expiresAt) }));
+  const times = { startedAt: writeTime(facts.startedAt), now: writeTime(now) };
+  return { name, ...BUILD, storage, ...times, notReady: facts.notReady(), auditRetentionMillis, certificates };
+}

@@ -1,0 +1,125 @@
+/**
+ * The parameters in the URL of a route: which there are, and how they join the body. The server and
+ * the OpenAPI description use the same list.
+ */
+import type { DescField, DescMessage } from '@bufbuild/protobuf';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { methodAt } from '../json/descriptors.ts';
+import { formOf } from '../json/field-forms.ts';
+import type { Schema } from '../json/field-forms.ts';
+import { Parameter } from '../json/parse-body.ts';
+import type { InputObject } from '../json/parse-body.ts';
+import { PAYLOAD_STYLES } from '../json/payload.ts';
+import { MEMBER_SERVICE } from './member-methods.ts';
+import { hasBody, pathNames } from './routes.ts';
+import type { Route } from './routes.ts';
+
+export const TIMEOUT = { minimum: 1, maximum: 60_000, default: 30_000 };
+export const PAGE_EVENTS = { minimum: 1, maximum: 1000, default: 100 };
+/** Stands in a path for a name that is in the query, because clients drop `.` and `..` there. */
+const IN_QUERY = '-';
+
+/** A parameter of a route. */
+export interface Accepted {
+  readonly schema: Schema;
+  /** The fields that lead to it in the request. None: it is for the HTTP API itself. */
+  readonly fields: readonly DescField[];
+}
+
+export type Parameters = ReadonlyMap<string, Parameter>;
+
+const accepted = new WeakMap<Route, ReadonlyMap<string, Accepted>>();
+
+/** The parameters of the route by name, with those of its path. */
+export function parametersOf(route: Route): ReadonlyMap<string, Accepted> {
+  const found = accepted.get(route) ?? new Map([...fieldParameters(route), ...ownParameters(route)]);
+  accepted.set(route, found);
+  return found;
+}
+
+/** Decodes the query, and the values in the path. Throws INVALID_ARGUMENT. */
+export function readParameters(route: Route, inPath: readonly string[], query: string): Parameters {
+  const known = parametersOf(route);
+  const given = new Map<string, Parameter>();
+  const add = (name: string, value: string): void => {
+    const parameter = given.get(name) ?? new Parameter();
+    parameter.values.push(value);
+    given.set(name, parameter);
+  };
+  for (const pair of query.replaceAll('+', ' ').split('&')) {
+    if (pair === '') continue;
+    const [encoded = '', ...value] = pair.split('=');
+    const name = decode(encoded, 'query');
+    if (!known.has(name) || name in route.fixed) {
+      const names = [...known.keys()].filter((one) => !(one in route.fixed) && !pathNames(route).includes(one));
+      throw invalidArgument(name, 'is not a parameter of this route', names.join(', '));
+    }
+    add(name, decode(value.join('='), name));
+  }
+  pathNames(route).forEach((name, at) => {
+    if (inPath[at] !== IN_QUERY || !given.has(name)) add(name, decode(inPath[at] ?? '', name));
+  });
+  for (const [name, value] of Object.entries(route.fixed)) add(name, value);
+  return given;
+}
+
+/** Puts the parameters that are fields into `body`, and returns it. Throws INVALID_ARGUMENT. */
+export function withParameters(route: Route, given: Parameters, body: InputObject = new Map()): InputObject {
+  for (const [name, parameter] of given) {
+    const { fields = [] } = parametersOf(route).get(name) ?? {};
+    const last = fields.at(-1);
+    if (last === undefined) continue;
+    // Only routes without a body have nested parameters, so all objects on the way are made here.
+    const parent = fields.slice(0, -1).reduce((object, { jsonName, fieldKind }) => {
+      if (!object.has(jsonName)) object.set(jsonName, fieldKind === 'list' ? [new Map()] : new Map());
+      return [object.get(jsonName)].flat()[0] as InputObject;
+    }, body);
+    if (parent.has(last.jsonName)) throw invalidArgument(name, 'is given in the URL and in the body');
+    parent.set(last.jsonName, parameter);
+  }
+  return body;
+}
+
+function decode(text: string, name: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw invalidArgument(name, 'is not percent-encoded UTF-8');
+  }
+}
+
+function fieldParameters(route: Route): [string, Accepted][] {
+  if (route.answer === 'member') return [];
+  const shortNames = new Map(Object.entries(route.short).map(([name, path]) => [path, name]));
+  const onlyPath = hasBody(route) || route.answer === 'revision';
+  return leaves(methodAt(route.method).input).flatMap((leaf): [string, Accepted][] => {
+    const path = leaf.fields.map(({ jsonName }) => jsonName).join('.');
+    const name = shortNames.get(path) ?? path;
+    // A subscription has two targets, and its route stands for one of them.
+    const isOtherTarget = route.answer === 'live' && name === path && !name.startsWith('store.');
+    return isOtherTarget || (onlyPath && !pathNames(route).includes(name)) ? [] : [[name, leaf]];
+  });
+}
+
+function leaves(type: DescMessage, above: readonly DescField[] = []): Accepted[] {
+  return type.fields.flatMap((field) => {
+    if (field.message?.name === 'Event') return [];
+    const form = formOf(field);
+    const fields = [...above, field];
+    if (!('schema' in form)) return leaves(form, fields);
+    return [{ fields, schema: field.fieldKind === 'list' ? { type: 'array', items: form.schema } : form.schema }];
+  });
+}
+
+function ownParameters({ answer, method }: Route): [string, Accepted][] {
+  const count = { type: 'integer', minimum: 0 };
+  const hasEvents = answer === 'page' || answer === 'live' || method.endsWith('/ListParked');
+  const schemas: Record<string, Schema> = {
+    ...(answer === 'page' && { limit: { ...count, ...PAGE_EVENTS } }),
+    ...(answer === 'revision' && { time: { type: 'string', format: 'date-time' } }),
+    ...(method === MEMBER_SERVICE.history.path && { after: count }),
+    ...(hasEvents && { payloads: { type: 'string', enum: PAYLOAD_STYLES, default: 'json' }, payloadBytesMax: count }),
+    timeoutMillis: { ...count, ...TIMEOUT },
+  };
+  return Object.entries(schemas).map(([name, schema]) => [name, { schema, fields: [] }]);
+}

@@ -1,0 +1,101 @@
+/**
+ * The table of routes. A route names a method of the gRPC table, whose request is made of the
+ * path's parameters, the query and the body. Rules and validation are the method's.
+ */
+import { AUDIT_STREAM } from '../../security/audit/audit-trail.ts';
+import { AccessService as Access } from '../../wire/gen/graveyar/v1/access.ts';
+import { ClusterService as Cluster } from '../../wire/gen/graveyar/v1/cluster.ts';
+import { ConsumerGroupsService as Groups } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { EventStoreService as Store } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { MEMBER_SERVICE as Member } from './member-methods.ts';
+
+export const API_PREFIX = '/api/v1';
+
+export interface Route {
+  readonly verb: string;
+  /** Below {@link API_PREFIX}. `{name}` is a parameter. */
+  readonly path: string;
+  /** The path of the method in the table. */
+  readonly method: string;
+  readonly summary: string;
+  /**
+   * The response: the method's own message, a page of events, Server-Sent Events, a revision that
+   * is searched for, or the JSON of `member-methods.ts`.
+   */
+  readonly answer: 'message' | 'page' | 'live' | 'revision' | 'member';
+  /** Parameters that stand for nested fields, with the paths of these. */
+  readonly short: Readonly<Record<string, string>>;
+  /** Parameters that the route sets itself. */
+  readonly fixed: Readonly<Record<string, string>>;
+}
+
+function route(line: string, { path: method }: { path: string }, summary: string, more: Partial<Route> = {}): Route {
+  const [verb = '', path = ''] = line.split(' ');
+  return { verb, path, method, summary, answer: 'message', short: {}, fixed: {}, ...more };
+}
+
+function within(parent: string, ...names: readonly string[]): Route['short'] {
+  return Object.fromEntries(names.map((name) => [name, `${parent}.${name}`]));
+}
+
+function filterAt(path: string): Route['short'] {
+  const kinds = within(path, 'streamPrefix', 'typePrefix', 'streamRegex', 'typeRegex');
+  return { ...kinds, type: `${path}.query.items.types`, tag: `${path}.query.items.tags` };
+}
+
+const liveStream = within('stream', 'streamId', 'afterRevision', 'end');
+const liveAll = { ...within('all', 'afterPosition', 'end', 'includeSystem'), ...filterAt('all.filter') };
+
+export const ROUTES: readonly Route[] = [
+  route('GET /streams', Store.listStreams, 'List streams'),
+  route('DELETE /streams/{streamId}', Store.deleteStream, 'Delete a stream'),
+  route('GET /streams/{streamId}/events', Store.readStream, 'Read a stream', { answer: 'page' }),
+  route('POST /streams/{streamId}/events', Store.appendEvent, 'Append events'),
+  route('GET /streams/{streamId}/live', Store.subscribe, 'Follow a stream', { answer: 'live', short: liveStream }),
+  route('GET /streams/{streamId}/revision', Store.readStream, 'Find the revision at a time', { answer: 'revision' }),
+  route('GET /streams/{streamId}/metadata', Store.getStreamMetadata, 'Get stream metadata'),
+  route('PUT /streams/{streamId}/metadata', Store.setStreamMetadata, 'Replace stream metadata'),
+  route('POST /streams/{streamId}/erase-events', Store.eraseEvents, 'Erase events'),
+  route('POST /streams/{streamId}/erase', Store.eraseStream, 'Erase a stream'),
+  route('GET /erasures/{position}', Cluster.getErasure, 'Get the progress of an erasure'),
+  route('GET /events', Store.readAll, 'Read all events', { answer: 'page', short: filterAt('filter') }),
+  route('GET /events/live', Store.subscribe, 'Follow all events', { answer: 'live', short: liveAll }),
+  route('POST /transactions', Store.appendTransaction, 'Append to several streams'),
+
+  route('GET /groups', Groups.listGroups, 'List consumer groups'),
+  route('POST /groups', Groups.createGroup, 'Create a consumer group'),
+  route('GET /groups/{name}', Groups.getGroup, 'Get a consumer group'),
+  route('PATCH /groups/{name}', Groups.updateGroup, 'Change a consumer group'),
+  route('DELETE /groups/{name}', Groups.deleteGroup, 'Delete a consumer group'),
+  route('GET /groups/{group}/parked', Groups.listParked, 'List parked events'),
+  route('POST /groups/{group}/parked/replay', Groups.replayParked, 'Replay parked events'),
+  route('POST /groups/{group}/parked/discard', Groups.discardParked, 'Discard parked events'),
+
+  route('GET /me', Member.me, 'Get the caller', { answer: 'member' }),
+  route('POST /password', Access.changePassword, 'Change a password'),
+  route('GET /users', Access.listUsers, 'List users'),
+  route('PUT /users/{name}', Access.setUser, 'Create or change a user'),
+  route('DELETE /users/{name}', Access.removeUser, 'Remove a user'),
+  route('GET /roles', Access.listRoles, 'List roles'),
+  route('PUT /roles/{name}', Access.setRole, 'Create or replace a role'),
+  route('DELETE /roles/{name}', Access.removeRole, 'Remove a role'),
+  route('GET /tokens', Access.listTokens, 'List tokens'),
+  route('POST /tokens', Access.createToken, 'Create a token'),
+  route('DELETE /tokens/{id}', Access.revokeToken, 'Revoke a token'),
+  route('GET /audit', Store.readStream, 'Read the audit trail', { answer: 'page', fixed: { streamId: AUDIT_STREAM } }),
+
+  route('GET /cluster', Cluster.status, 'Get the cluster as this member sees it'),
+  route('GET /cluster/members', Cluster.listMembers, 'List the members as the leader sees them'),
+  route('GET /server', Member.server, 'Describe this member', { answer: 'member' }),
+  route('GET /history', Member.history, 'Get the last hour of this member', { answer: 'member' }),
+];
+
+/** Whether requests of the route have a body. */
+export function hasBody({ verb }: Route): boolean {
+  return verb !== 'GET' && verb !== 'DELETE';
+}
+
+/** The names of the parameters in the route's path. */
+export function pathNames({ path }: Route): string[] {
+  return [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
+}

@@ -1,0 +1,79 @@
+/**
+ * Turns the input of a request into a protobuf message, by its descriptor. It checks names and
+ * types only: the method validates the message, as it does for gRPC.
+ */
+import { randomUUID } from 'node:crypto';
+import { create, toBinary } from '@bufbuild/protobuf';
+import type { DescField, DescMessage } from '@bufbuild/protobuf';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { formOf, isPayload, readList } from './field-forms.ts';
+import type { Input, InputObject } from './parse-body.ts';
+import { PAYLOAD_FORMS, readPayload } from './payload.ts';
+
+export interface ReadMessage {
+  readonly bytes: Uint8Array;
+  /** Whether an event had no id, so that a repetition of the request would append it again. */
+  readonly madeIds: boolean;
+}
+
+type Values = Record<string, unknown>;
+
+/** The field that a name in JSON stands for, with the suffix of a payload's form. */
+interface Named {
+  readonly field: DescField;
+  readonly suffix: keyof typeof PAYLOAD_FORMS;
+}
+
+const SUFFIXES = Object.keys(PAYLOAD_FORMS) as readonly Named['suffix'][];
+const known = new WeakMap<DescMessage, ReadonlyMap<string, Named>>();
+
+/** Throws INVALID_ARGUMENT. */
+export function readMessage(type: DescMessage, input: InputObject): ReadMessage {
+  const notes = { madeIds: false };
+  return { bytes: toBinary(type, create(type, readObject(type, input, '', notes))), ...notes };
+}
+
+/** The names that an object of this type may have. */
+export function namesOf(type: DescMessage): ReadonlyMap<string, Named> {
+  let names = known.get(type);
+  if (names === undefined) {
+    const all = type.fields.flatMap((field) =>
+      SUFFIXES.slice(0, isPayload(field) ? undefined : 1).map((suffix) => ({ field, suffix })),
+    );
+    names = new Map(all.map((named) => [named.field.jsonName + named.suffix, named]));
+    known.set(type, names);
+  }
+  return names;
+}
+
+function readObject(type: DescMessage, input: Input, path: string, notes: { madeIds: boolean }): Values {
+  if (!(input instanceof Map)) throw invalidArgument(path, 'is not an object');
+  const names = namesOf(type);
+  const values: Values = {};
+  const givenAs = new Map<string, string>();
+  for (const [name, member] of input) {
+    const inner = path === '' ? name : `${path}.${name}`;
+    const named = names.get(name);
+    if (named === undefined) throw invalidArgument(inner, 'is unknown', [...names.keys()].join(', ') || 'no fields');
+    const { field, suffix } = named;
+    if (member === null) continue;
+    const value = isPayload(field) ? readPayload(member, suffix, inner) : readField(field, member, inner, notes);
+    if (value === undefined) continue;
+    const key = (field.oneof ?? field).localName;
+    const other = givenAs.get(key);
+    if (other !== undefined) throw invalidArgument(inner, `cannot be combined with ${other}`);
+    givenAs.set(key, name);
+    values[key] = field.oneof === undefined ? value : { case: field.localName, value };
+  }
+  if (type.typeName !== 'graveyar.v1.Event') return values;
+  const form = names.get(givenAs.get('data') ?? '')?.suffix;
+  notes.madeIds ||= values['id'] === undefined;
+  return { id: randomUUID(), contentType: form === undefined ? '' : PAYLOAD_FORMS[form], ...values };
+}
+
+function readField(field: DescField, input: Input, path: string, notes: { madeIds: boolean }): unknown {
+  const form = formOf(field);
+  const read = (item: Input, at: string): unknown =>
+    'schema' in form ? form.read(item, at) : readObject(form, item, at, notes);
+  return field.fieldKind === 'list' ? readList(input, path, read) : read(input, path);
+}

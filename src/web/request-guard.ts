@@ -1,0 +1,61 @@
+/**
+ * Decides whether a request may reach the page or the API at all, before any credentials count.
+ *
+ * Invariants: other machines get no more than gRPC gives them; a port with TLS serves nothing
+ * without it; another site can neither call the API nor read it through a name of its own (DNS
+ * rebinding).
+ */
+import type { IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
+import { isLoopback, parseHostPort } from '../net/host-port.ts';
+import type { Refusal } from './refusal.ts';
+
+/** Who may use the page and the API. */
+export interface WebPolicy {
+  /** Why other machines may not, and what to do. Null: they may. */
+  readonly whyOnlyLoopback: string | null;
+  readonly needsTls: boolean;
+  /** Whether callers must authenticate. A name that is not ours gains nothing then. */
+  readonly authentication: boolean;
+  /** Further host names of this server, in lower case. */
+  readonly hosts: ReadonlySet<string>;
+}
+
+/** Null: the request may pass. */
+export function guardRequest(request: IncomingMessage, isApi: boolean, policy: WebPolicy): Refusal | null {
+  const { socket, headers } = request;
+  const { host = '', origin, 'sec-fetch-site': site = 'none' } = headers;
+  const forbidden = (message: string): Refusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
+  // Both ends count: a sidecar connects from a loopback address on behalf of other machines.
+  const ends = [socket.localAddress, socket.remoteAddress];
+  const isLocal = ends.every((address = '') => isLoopback(address.replace(/^::ffff:/, '')));
+  if (!isLocal && policy.whyOnlyLoopback !== null) return forbidden(policy.whyOnlyLoopback);
+  const name = parseHostPort(host.toLowerCase(), 80)?.host ?? '';
+  const isOurs =
+    isLoopback(name) || name.endsWith('.localhost') || policy.hosts.has(name) || (!isLocal && isIP(name) !== 0);
+  // With TLS, a browser has checked the name against the certificate.
+  const isEncrypted = 'encrypted' in socket;
+  if (!isOurs && !policy.authentication && !isEncrypted && !policy.needsTls) {
+    return forbidden(
+      `the host ${JSON.stringify(host)} is not a name of this server; use localhost, or add it to --web-hosts`,
+    );
+  }
+  if (policy.needsTls && !isEncrypted) {
+    const refusal = forbidden('this server has TLS: use https:// on the same port');
+    return isApi || name === '' ? refusal : { ...refusal, status: 307, headers: { location: `https://${host}/` } };
+  }
+  // A link from another site may open the page, which holds no data.
+  const isForeign =
+    origin === undefined ? isApi && site !== 'same-origin' && site !== 'none' : !isOwnOrigin(origin, host, policy);
+  return isForeign
+    ? forbidden('requests from other web sites are refused; behind a proxy, add its name to --web-hosts')
+    : null;
+}
+
+function isOwnOrigin(origin: string, host: string, { hosts }: WebPolicy): boolean {
+  const url = URL.parse(origin);
+  if (url === null) return false;
+  if (url.host === URL.parse(`${url.protocol}//${host}`)?.host) return true;
+  // A proxy has replaced the header Host. Another port of the same name is another site.
+  return hosts.has(url.hostname) && url.hostname !== parseHostPort(host.toLowerCase(), 80)?.host;
+}

@@ -3,6 +3,8 @@
  * of the wire format.
  */
 import type { StoreIdentity } from '../domain/store-identity.ts';
+import { decodeEvents } from './read/recorded-event.ts';
+import type { RecordedEvent } from './read/recorded-event.ts';
 
 /**
  * Base class of all errors of the store. `code` is stable. `retryable` means that repeating the
@@ -48,16 +50,28 @@ export class WrongExpectedVersionError extends GraveyarError {
   readonly expected: string;
   /** The stream's last revision; null when it does not exist. */
   readonly actualRevision: number | null;
+  /** Private, so that logs of the error have no content of events. */
+  readonly #missed: Uint8Array | undefined;
 
   constructor(
     message: string,
-    details: { streamId: string; expected: string; actualRevision: number | null },
+    details: { streamId: string; expected: string; actualRevision: number | null; missed?: Uint8Array },
     options?: ErrorOptions,
   ) {
     super('WRONG_EXPECTED_VERSION', message, false, options);
     this.streamId = details.streamId;
     this.expected = details.expected;
     this.actualRevision = details.actualRevision;
+    this.#missed = details.missed;
+  }
+
+  /**
+   * All events after the expected version, if the append asked for `missedEvents`. Undefined when
+   * they are many, when the caller may not read them, when the stream was deleted or truncated
+   * since, and with an older server: read the stream then.
+   */
+  get missedEvents(): RecordedEvent[] | undefined {
+    return this.#missed === undefined ? undefined : decodeEvents(this.#missed);
   }
 }
 

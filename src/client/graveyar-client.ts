@@ -39,7 +39,7 @@ import type { ConsumeOptions, Handler } from './consumer-groups/worker.ts';
 import { encodeAppend } from './append/encode-append.ts';
 import { appendMessage } from './new-event.ts';
 import type { Expected, NewEvent } from './new-event.ts';
-import { consistencyMessage, readAllRequests, readStreamRequests } from './read/read-requests.ts';
+import { consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
 import { decodeMetadataState, encodeDeleteStream, encodeSetMetadata } from './stream-metadata.ts';
 import type { StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
@@ -59,7 +59,11 @@ import type { DomainEvent, JsonEvent, TypedOptions } from './typed/typed-event.t
 export interface AppendOptions extends CallOptions {
   /** The state the stream must be in. Default: any. */
   readonly expectedVersion?: Expected;
+  /** Asks that a {@link WrongExpectedVersionError} have the `missedEvents`. Default: false. */
+  readonly missedEvents?: boolean;
 }
+
+type ChangeOptions = Omit<AppendOptions, 'missedEvents'>;
 
 /** Options of {@link GraveyarClient.listStreams}. */
 export interface ListStreamsOptions extends CallOptions {
@@ -77,13 +81,13 @@ export interface MetadataOptions extends CallOptions {
 }
 
 /** Options of {@link GraveyarClient.setStreamMetadata}. */
-export interface SetMetadataOptions extends AppendOptions {
+export interface SetMetadataOptions extends ChangeOptions {
   /** A UUID that makes a repeated call set the metadata once. Default: a new one for each call. */
   readonly id?: string;
 }
 
 /** Options of {@link GraveyarClient.deleteStream}. */
-export interface DeleteOptions extends AppendOptions {
+export interface DeleteOptions extends ChangeOptions {
   /** Deletes the stream permanently: it can never be read or appended to again. Default: false. */
   readonly tombstone?: boolean;
 }
@@ -161,7 +165,8 @@ export class GraveyarClient {
     const request = (): Uint8Array => {
       const message = appendMessage(streamId, events, options.expectedVersion);
       span?.stamp([message], [{ events }]);
-      return encodeAppend(message);
+      const missedEvents = checkBoolean(options.missedEvents ?? false, 'missedEvents');
+      return encodeAppend(missedEvents ? { ...message, missedEvents } : message);
     };
     const result = this.#caller.append(request, options);
     return span?.endWith(result) ?? result;
@@ -187,16 +192,15 @@ export class GraveyarClient {
 
   /**
    * Reads one stream. The iteration rejects with {@link StreamNotFoundError} when the stream has no
-   * events.
+   * events. Concurrent reads are independent of each other, although short ones share a call.
    */
   readStream(streamId: string, options: ReadStreamOptions = {}): EventStream {
-    const { path } = EventStoreService.readStream;
-    return new EventStream(this.#caller, path, readStreamRequests(streamId, options), options);
+    return new EventStream(this.#caller, streamRead(streamId, options), options);
   }
 
   /** Reads the whole store, with an optional filter. */
   readAll(options: ReadAllOptions = {}): EventStream {
-    return new EventStream(this.#caller, EventStoreService.readAll.path, readAllRequests(options), options);
+    return new EventStream(this.#caller, allRead(options), options);
   }
 
   /**

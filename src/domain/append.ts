@@ -23,6 +23,8 @@ export interface StreamAppend {
    * store may take a later or an earlier time, because event times never go back.
    */
   readonly createdAt?: number | undefined;
+  /** Whether the caller asks that a conflict bring the events after the expected version. */
+  readonly missedEvents?: boolean;
   /** Set for a metadata stream (`$$<stream>`): what its single event does. */
   readonly change?: MetadataChange;
   /** For `set`: the caller's API shows a deletion in the document, so it may be an outdated one. */

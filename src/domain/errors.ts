@@ -16,8 +16,11 @@ import { MiB } from '../lib/sizes.ts';
 export interface ErrorDetails {
   /** The request violates a rule. `field` is the path of the invalid field, `limit` the rule. */
   INVALID_ARGUMENT: { field: string; limit?: string };
-  /** The stream is not at the expected version. {@link describeVersion} formats `expected`. */
-  WRONG_EXPECTED_VERSION: { streamId: string; expected: string; actualRevision: number | null };
+  /**
+   * The stream is not at the expected version. {@link describeVersion} formats `expected`. `missed`
+   * has the encoded events after it, if the caller asked for them.
+   */
+  WRONG_EXPECTED_VERSION: { streamId: string; expected: string; actualRevision: number | null; missed?: Uint8Array };
   /**
    * Some, but not all, of the append's event ids are in the stream, or they are in another order.
    */

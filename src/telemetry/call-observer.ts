@@ -18,6 +18,8 @@ export interface CallObserver {
   callFinished(method: string, code: number, millis: number): void;
   /** An append of a session was answered. A session is one call with many appends. */
   sessionAppendFinished(code: number, millis: number): void;
+  /** A load of a LoadUnordered call was answered with its events or its error. */
+  sharedLoadFinished(code: number, millis: number): void;
   /** A connection was refused because the connection limit was reached. */
   connectionRefused(): void;
 }
@@ -27,5 +29,6 @@ export const noCallObserver: CallObserver = {
   callStarted: () => undefined,
   callFinished: () => undefined,
   sessionAppendFinished: () => undefined,
+  sharedLoadFinished: () => undefined,
   connectionRefused: () => undefined,
 };

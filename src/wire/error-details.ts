@@ -11,6 +11,7 @@
 import { status as Code } from '@grpc/grpc-js';
 import type { ErrorCode, ErrorDetails, StoreError } from '../domain/errors.ts';
 import type { ErrorInfo } from './gen/graveyar/v1/errors.ts';
+import { asBuffer } from './request-reader.ts';
 
 type Details = ErrorInfo['details'];
 type Case = NonNullable<Details>['$case'];
@@ -83,11 +84,15 @@ const TABLE: { readonly [C in ErrorCode]: Mapping<C> } = {
   WRONG_EXPECTED_VERSION: typed(
     Code.FAILED_PRECONDITION,
     'wrongExpectedVersion',
-    ({ actualRevision, ...rest }) => ({
+    ({ actualRevision, missed = new Uint8Array(0), ...rest }) => ({
       $case: 'wrongExpectedVersion',
-      wrongExpectedVersion: { ...rest, actualRevision: actualRevision ?? undefined },
+      wrongExpectedVersion: { ...rest, actualRevision: actualRevision ?? undefined, missedEvents: asBuffer(missed) },
     }),
-    ({ wrongExpectedVersion: { actualRevision = null, ...rest } }) => ({ ...rest, actualRevision }),
+    ({ wrongExpectedVersion: { actualRevision = null, missedEvents: missed, ...rest } }) => ({
+      ...rest,
+      actualRevision,
+      ...(missed.length > 0 ? { missed } : {}),
+    }),
   ),
   EVENT_ID_CONFLICT: typed(
     Code.ALREADY_EXISTS,

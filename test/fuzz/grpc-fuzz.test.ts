@@ -11,6 +11,7 @@ import {
   AppendSessionRequest,
   AppendTransactionRequest,
   ListStreamsRequest,
+  LoadRequest,
   ReadAllRequest,
   ReadStreamRequest,
   SubscribeRequest,
@@ -54,6 +55,12 @@ const samples: Record<string, Uint8Array> = {
     correlationId: 0,
     append: undefined,
     appends: [1, 2].map((correlationId) => ({ correlationId, append: { ...append, events: [event] } })),
+  }).finish(),
+  LoadUnordered: LoadRequest.encode({
+    loads: [1, 2].map((correlationId) => ({
+      correlationId,
+      read: { $case: 'stream', stream: { ...ReadStreamRequest.decode(Buffer.alloc(0)), streamId: 'fuzz', limit: 3 } },
+    })),
   }).finish(),
   ReadStream: ReadStreamRequest.encode({
     streamId: 'fuzz',

@@ -7,14 +7,15 @@
  * one window of them is in flight, and the queue of waiting appends is bounded.
  */
 import type { AppendResult } from '../../domain/append.ts';
-import { decodeAnswers, encodeSingleAppend } from '../../wire/append-lists.ts';
-import type { ListedAppend, ReceivedAnswers } from '../../wire/append-lists.ts';
+import { decodeAnswers } from '../../wire/lists/append-answers.ts';
+import type { ReceivedAnswers } from '../../wire/lists/append-answers.ts';
+import { encodeSingleAppend, messagesOf } from '../../wire/lists/requests.ts';
+import type { ListedRequest } from '../../wire/lists/requests.ts';
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import type { SessionAnswer } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import { oncePerTurn } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
-import { messagesOf } from './append-messages.ts';
 import { checkOptions, checkWhole } from '../arguments.ts';
 import type { Caller, DuplexCall, OpenedCall } from '../connection/caller.ts';
 import { errorFromFailure } from '../error-from-status.ts';
@@ -53,7 +54,7 @@ const SWEEP_MILLIS = 500;
 const WINDOW_BYTES = 32 * 1024 * 1024;
 
 /** An append without an answer. */
-interface PendingAppend extends ListedAppend {
+interface PendingAppend extends ListedRequest {
   readonly expiresAt: number;
   readonly resolve: (result: AppendResult) => void;
   readonly reject: (error: Error) => void;
@@ -93,7 +94,7 @@ export class AppendSession {
     checkOptions(options, 'options');
     const [window, queue] = [options.window ?? 256, options.queue ?? 10_000];
     const requests = window === Infinity ? window : checkWhole(window, 'window', 1);
-    this.#queue = new RequestWindow({ requests, bytes: WINDOW_BYTES }, ({ append }) => append.length);
+    this.#queue = new RequestWindow({ requests, bytes: WINDOW_BYTES }, ({ request }) => request.length);
     this.#capacity = requests + (queue === Infinity ? queue : checkWhole(queue, 'queue'));
   }
 
@@ -113,9 +114,9 @@ export class AppendSession {
       checkOptions(options, 'options');
       const { expectedVersion, createdAt } = options;
       if (createdAt !== undefined) checkWhole(createdAt, 'createdAt');
-      const append = encodeAppend({ ...appendMessage(streamId, events, expectedVersion), createdAt });
+      const request = encodeAppend({ ...appendMessage(streamId, events, expectedVersion), createdAt });
       const expiresAt = this.#now() + this.#caller.settings.deadlineMillis;
-      this.#queue.add({ correlationId: this.#queue.nextId, append, expiresAt, resolve, reject, expired: false });
+      this.#queue.add({ correlationId: this.#queue.nextId, request, expiresAt, resolve, reject, expired: false });
       this.#cancelSweep ??= this.#sweepLater();
       this.#sendSoon();
     });

@@ -15,14 +15,16 @@ export interface StreamAppendMessage {
   readonly expectedVersion: ExpectedVersion | undefined;
   /** Microseconds since the epoch. Undefined: the store uses the current time. */
   readonly createdAt?: number | undefined;
+  readonly missedEvents?: boolean;
 }
 
 /** Tag bytes: field number << 3 | 2. */
 const STREAM_ID = 0x0a;
 const EVENTS = 0x12;
 const EXPECTED_VERSION = 0x1a;
-/** Field number 4, as a varint. */
+/** Field numbers 4 and 5, as varints. */
 const CREATED_AT = 0x20;
+const MISSED_EVENTS = 0x28;
 const ID = 0x0a;
 const TYPE = 0x12;
 const DATA = 0x1a;
@@ -35,12 +37,14 @@ const SHORT = 64;
 const nothing = new Uint8Array(0);
 
 /** The serialized AppendEventRequest, in a buffer of its own. */
-export function encodeAppend({ streamId, events, expectedVersion, createdAt }: StreamAppendMessage): Uint8Array {
+export function encodeAppend(append: StreamAppendMessage): Uint8Array {
+  const { streamId, events, expectedVersion, createdAt, missedEvents = false } = append;
   const expected = expectedVersion === undefined ? null : ExpectedVersionMessage.encode(expectedVersion).finish();
   const lengths = events.map(eventLength);
   let length = textLength(streamId) + (expected === null ? 0 : fieldLength(expected.length));
   for (const eventBytes of lengths) length += fieldLength(eventBytes);
   if (createdAt !== undefined) length += 1 + varintLength(createdAt);
+  if (missedEvents) length += 2;
   const target = Buffer.allocUnsafe(length);
   let at = writeText(target, 0, STREAM_ID, streamId);
   for (const [i, event] of events.entries()) {
@@ -48,7 +52,8 @@ export function encodeAppend({ streamId, events, expectedVersion, createdAt }: S
     at = writeEvent(target, at, event);
   }
   if (expected !== null) at = writeBytes(target, writeHead(target, at, EXPECTED_VERSION, expected.length), expected);
-  if (createdAt !== undefined) writeHead(target, at, CREATED_AT, createdAt);
+  if (createdAt !== undefined) at = writeHead(target, at, CREATED_AT, createdAt);
+  if (missedEvents) writeHead(target, at, MISSED_EVENTS, 1);
   return target;
 }
 

@@ -13,9 +13,11 @@ import type { Clock } from '../../lib/clock.ts';
 import { deadlineForGrpc } from '../../wire/call-deadline.ts';
 import { AppendEventResponse, EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { callOnce, identity } from '../../wire/unary-call.ts';
-import { MESSAGE_BYTES_MAX } from './append-messages.ts';
+import { decodeAnswers } from '../../wire/lists/append-answers.ts';
+import { MESSAGE_BYTES_MAX } from '../../wire/lists/requests.ts';
 import { callMetadata } from '../connection/call-metadata.ts';
-import { IDLE_MILLIS, SILENCE_MILLIS, UnorderedCall } from './unordered-call.ts';
+import { IDLE_MILLIS, SILENCE_MILLIS, SharedCall } from '../connection/shared-call.ts';
+import type { SharedMethod } from '../connection/shared-call.ts';
 
 /** How long appends are unary calls after the shared call did not work. */
 const UNARY_MILLIS = 60_000;
@@ -23,6 +25,7 @@ const UNARY_MILLIS = 60_000;
 const REFUSED_MILLIS = 1_000;
 /** Appends that got no answer in the time that their callers allowed end with these codes. */
 const GIVEN_UP: ReadonlySet<unknown> = new Set([Code.DEADLINE_EXCEEDED, Code.CANCELLED]);
+const APPENDS: SharedMethod<AppendResult> = { read: (message) => decodeAnswers(message).answers };
 
 /** One attempt to append. */
 export interface AppendAttempt {
@@ -41,7 +44,7 @@ export interface AppendAttempt {
 interface Line {
   usedAt: number;
   unaryUntil: number;
-  shared: UnorderedCall | null;
+  shared: SharedCall<AppendResult> | null;
   /** When the first shared call began that, like all later ones, was not answered. */
   silentSince: number;
   /** See {@link AppendAttempt}. The same for all appends of a call. */
@@ -69,7 +72,7 @@ export class SharedAppends {
     if (isSingle || now < line.unaryUntil || request.length > MESSAGE_BYTES_MAX) return this.#unary(client, attempt);
     const shared = this.#shared(client, line, attempt);
     try {
-      return await shared.append(request, deadline, signal);
+      return await shared.send(request, deadline, signal);
     } catch (error) {
       const isUnknown = codeOf(error) === Code.UNIMPLEMENTED;
       const failedAt = this.#clock.monotonicMillis();
@@ -102,7 +105,7 @@ export class SharedAppends {
     return line;
   }
 
-  #shared(client: Client, line: Line, { requiresLeader, authorization }: AppendAttempt): UnorderedCall {
+  #shared(client: Client, line: Line, { requiresLeader, authorization }: AppendAttempt): SharedCall<AppendResult> {
     const isAlike = line.requiresLeader === requiresLeader && line.authorization === authorization;
     if (line.shared?.isOpen === true && isAlike) return line.shared;
     if (line.shared?.isAnswered !== false) line.silentSince = this.#clock.monotonicMillis();
@@ -114,7 +117,7 @@ export class SharedAppends {
       callMetadata(requiresLeader, authorization),
       {},
     );
-    line.shared = new UnorderedCall(call, this.#clock);
+    line.shared = new SharedCall(call, this.#clock, APPENDS);
     line.requiresLeader = requiresLeader;
     line.authorization = authorization;
     return line.shared;

@@ -23,6 +23,9 @@ import type { Connection } from '../../wire/connection.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
 import { callOnce, identity } from '../../wire/unary-call.ts';
 import { SharedAppends } from '../append/shared-appends.ts';
+import { SharedLoads } from '../read/shared-loads.ts';
+import type { LoadAttempt } from '../read/shared-loads.ts';
+import type { Loaded } from '../../wire/lists/loads.ts';
 
 /** Timeout of the call that lists the members. */
 const LEARN_MILLIS = 5_000;
@@ -49,11 +52,13 @@ export class Caller {
   readonly settings: ClientSettings;
   readonly #endpoints: Endpoints;
   readonly #appends: SharedAppends;
+  readonly #loads: SharedLoads;
 
   constructor(endpoints: Endpoints, settings: ClientSettings) {
     this.#endpoints = endpoints;
     this.settings = settings;
     this.#appends = new SharedAppends(settings.clock);
+    this.#loads = new SharedLoads(settings.clock);
   }
 
   /**
@@ -117,6 +122,31 @@ export class Caller {
         if (purpose === 'append' && connectFailure(error) === null) retries.reached(failure);
         await retries.after(failure, this.mayTryAgain(failure), signal);
       }
+    }
+  }
+
+  /**
+   * Tries once to read in one piece, on a call that concurrent reads share. Null: use
+   * {@link stream}, which also connects. Rejects like that.
+   */
+  async load(attempt: LoadAttempt): Promise<Loaded> {
+    const { signal } = attempt;
+    signal?.throwIfAborted();
+    const connection = this.#endpoints.next('read');
+    const client = connection.ready;
+    if (client === null || !this.#loads.isShared(client, attempt)) return null;
+    const given = this.#authorizationFor(connection, Infinity, signal);
+    const authorization = given instanceof Promise ? await given : given;
+    signal?.throwIfAborted();
+    if (connection.ready !== client) return null;
+    try {
+      const loaded = await this.#loads.load(client, attempt, authorization);
+      if (loaded !== null) this.#answered(connection, client);
+      return loaded;
+    } catch (error) {
+      this.#blame(connection, signal);
+      signal?.throwIfAborted();
+      throw this.#failed(connection, error);
     }
   }
 

@@ -22,17 +22,23 @@ export interface ReadProgress {
 /** Builds the request that continues a read from `progress`; null when the read is complete. */
 export type ReadRequest = (progress: ReadProgress) => Uint8Array | null;
 
+/** How a read asks the server. */
+export interface ReadMethod {
+  readonly path: string;
+  readonly request: ReadRequest;
+  /** The field of a Load for the request. Null: the read is hardly short, and shares no call. */
+  readonly tag: () => number | null;
+}
+
 /** The events of a read. Iterate it once; ending the iteration ends the read. */
 export class EventStream implements AsyncIterable<RecordedEvent> {
   readonly #caller: Caller;
-  readonly #path: string;
-  readonly #request: ReadRequest;
+  readonly #method: ReadMethod;
   readonly #limits: ReadLimits;
 
-  constructor(caller: Caller, path: string, request: ReadRequest, limits: ReadLimits) {
+  constructor(caller: Caller, method: ReadMethod, limits: ReadLimits) {
     this.#caller = caller;
-    this.#path = path;
-    this.#request = request;
+    this.#method = method;
     this.#limits = limits;
   }
 
@@ -49,16 +55,24 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     checkOptions(this.#limits, 'options');
     checkMillis(this.#limits.silenceMillis, 'silenceMillis');
     const time = new ReadTimer(settings, this.#limits);
-    const { signal } = time;
+    const signal = time.isLimited ? time.signal : undefined;
     const backoff = new Backoff(settings.backoff);
     let last: RecordedEvent | null = null;
     let count = 0;
     try {
       for (;;) {
-        const request = this.#request({ last, count });
+        const request = this.#method.request({ last, count });
         if (request === null) return;
         try {
-          for await (const message of this.#caller.stream(this.#path, request, { signal })) {
+          const tag = count === 0 ? this.#method.tag() : null;
+          const loaded = tag === null ? null : await this.#caller.load({ request, tag, signal });
+          if (loaded !== null) {
+            time.answered();
+            if (loaded.length > 0) yield decodeEvents(loaded);
+            return;
+          }
+          const options = signal === undefined ? {} : { signal };
+          for await (const message of this.#caller.stream(this.#method.path, request, options)) {
             time.answered();
             const events = decodeEvents(message);
             last = events.at(-1) ?? last;

@@ -57,6 +57,12 @@ export class ReadTimer {
     return this.#controller.signal;
   }
 
+  /** False: `signal` is never aborted, and following it would cost more than a short read. */
+  get isLimited(): boolean {
+    const { signal, deadlineMillis, silenceMillis } = this.#limits;
+    return (signal ?? deadlineMillis ?? silenceMillis) !== undefined;
+  }
+
   /** An answer arrived. Stops the timer while the reader processes it. */
   answered(): void {
     this.#cancel?.();

@@ -3,7 +3,13 @@
  */
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { Direction, ReadAllRequest, ReadStreamRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { LIST } from '../../wire/lists/requests.ts';
+import {
+  Direction,
+  EventStoreService,
+  ReadAllRequest,
+  ReadStreamRequest,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
 import type {
   Filter as FilterMessage,
   ReadConsistency as ConsistencyMessage,
@@ -21,7 +27,7 @@ import {
   checkWord,
   invalid,
 } from '../arguments.ts';
-import type { ReadProgress, ReadRequest } from './event-stream.ts';
+import type { ReadMethod, ReadProgress, ReadRequest } from './event-stream.ts';
 import type { ReadLimits } from './read-limits.ts';
 
 /**
@@ -71,8 +77,20 @@ export interface ReadAllOptions extends ReadOptions {
   readonly includeSystem?: boolean;
 }
 
+/** A read of one stream. */
+export function streamRead(streamId: string, options: ReadStreamOptions): ReadMethod {
+  const { path } = EventStoreService.readStream;
+  return { path, request: readStreamRequests(streamId, options), tag: () => LIST.request };
+}
+
+/** A read of the whole store. Only those with a query are often short. */
+export function allRead(options: ReadAllOptions): ReadMethod {
+  const tag = (): number | null => (options.filter?.kind === 'query' ? LIST.otherRequest : null);
+  return { path: EventStoreService.readAll.path, request: readAllRequests(options), tag };
+}
+
 /** Builds the ReadStreamRequest messages of a read. */
-export function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequest {
+function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
     const first = asNumber(options.from ?? undefined);
@@ -92,7 +110,7 @@ export function readStreamRequests(streamId: string, options: ReadStreamOptions)
 }
 
 /** Builds the ReadAllRequest messages of a read. */
-export function readAllRequests(options: ReadAllOptions): ReadRequest {
+function readAllRequests(options: ReadAllOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
     const first = options.from ?? undefined;

@@ -67,7 +67,9 @@ export class Span {
   /** Undefined: the application has no context manager. */
   readonly #context: Context | undefined;
 
-  /** The span in `from`, if there is one, is its parent and a link. Otherwise the active span is. */
+  /**
+   * The span in `from`, if there is one, is its parent and a link. Otherwise the active span is.
+   */
   constructor(api: OpenTelemetry, name: string, kind: number, attributes: Attributes, from: Carrier | null = null) {
     const active = api.context?.active();
     const sent = active && from && api.propagation?.extract(active.deleteValue(ACTIVE_SPAN), from, ACCESS);

@@ -82,8 +82,9 @@ export function validateTransaction(append: Append, checked = NONE_CHECKED): App
     }
     streamIds.add(subject);
     if (part.change !== undefined) return part;
-    if (part.createdAt !== undefined) {
-      throw invalidArgument(`appends[${index}].created_at`, 'is set', 'only outside of a transaction');
+    if (part.createdAt !== undefined || part.missedEvents === true) {
+      const field = part.createdAt === undefined ? 'missed_events' : 'created_at';
+      throw invalidArgument(`appends[${index}].${field}`, 'is set', 'only outside of a transaction');
     }
     const place: Place = { prefix: `appends[${index}].`, events, bytes };
     const validated = validatePart(part, place, checked);

@@ -41,6 +41,7 @@ const eventStore: Rules<typeof EventStoreService> = {
   appendTransaction: onStreams,
   readStream: onStreams,
   readAll: onStreams,
+  loadUnordered: onStreams,
   subscribe: onStreams,
   listStreams: onStreams,
   getStreamMetadata: onStreams,

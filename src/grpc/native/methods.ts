@@ -41,6 +41,8 @@ import {
   readGetMetadata,
   readSetMetadata,
 } from './metadata-request.ts';
+import { LoadCall } from './load-call.ts';
+import { MISSED_BYTES_MAX, withMissedEvents } from './append/missed-events.ts';
 import { EVENT_PATHS, prepareEvents } from './append/prepared-events.ts';
 import { readAllRequest, readStreamRequest } from './read-request.ts';
 import { DescriptorIndex } from '../reflection/descriptor-index.ts';
@@ -80,8 +82,18 @@ type Appends = Pick<
 
 /** Without a forwarder, this server decides all appends itself. */
 function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
-  const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
-    pipelineOf(call).append(append, signal);
+  const runWith =
+    (bytesMax: number) =>
+    (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> => {
+      const pipeline = pipelineOf(call);
+      const results = pipeline.append(append, signal);
+      const part = append.streams[0];
+      if (part?.missedEvents !== true) return results;
+      return results.catch(async (error: unknown) => {
+        throw await withMissedEvents(error, part, pipeline, { bytesMax, signal });
+      });
+    };
+  const run = runWith(MISSED_BYTES_MAX.inTrailers);
   const appendEvent = {
     read: readAppendEvent,
     readLarge: readLargeAppendEvent,
@@ -99,7 +111,7 @@ function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
     encode: encodeTransactionResponse,
   };
   const session = (ordered: boolean, path: string): CallFactory => {
-    const definition = { run, bounds: sessionBounds, ordered };
+    const definition = { run: runWith(MISSED_BYTES_MAX.inAnswer), bounds: sessionBounds, ordered };
     return (base, context, name) =>
       forwarder === null || forwarder.leads
         ? new SessionCall(base, context, name, definition)
@@ -164,6 +176,7 @@ function eventStore(
       encode: (batch) => batch.wire,
       endless: false,
     }),
+    loadUnordered: (base, context, name) => new LoadCall(base, context, name, pipelineOf),
     subscribe: streaming({
       read: readSubscribeRequest,
       filter: (target) => (target.kind === 'all' ? target.filter : null),

@@ -2,13 +2,56 @@
  * Decodes read requests for the pipeline. Requests are validated completely, except that the
  * pipeline compiles regular expressions.
  */
-import { validateStreamId } from '../../domain/validate/validate-text.ts';
-import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { invalidArgument, validateCount, validateStreamId } from '../../domain/validate/validate-text.ts';
 import type { AllRead, StreamRead } from '../../pipeline/event-pipeline.ts';
 import { toConsistency, toFilter } from './filter-request.ts';
 import { toStoreIdentity } from './store-identity.ts';
 import { Direction, ReadAllRequest, ReadStreamRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
+import { LIST, LIST_ITEMS_MAX } from '../../wire/lists/requests.ts';
+import { decodeRequest, skip } from '../../wire/request-reader.ts';
+import type { RequestReader } from '../../wire/request-reader.ts';
+
+/** Smaller requests need no place in the memory budget. */
+export const LOAD_REQUEST_BYTES_MAX = 64 * 1024;
+
+/** A load whose request is not decoded yet, so that an invalid one fails alone. */
+export interface ListedLoad {
+  correlationId: number;
+  stream: Uint8Array | null;
+  all: Uint8Array | null;
+}
+
+/** Reads a LoadRequest message. Throws INVALID_ARGUMENT. */
+export function readLoads(message: Uint8Array): ListedLoad[] {
+  if (message.length > LOAD_REQUEST_BYTES_MAX) {
+    throw invalidArgument('request', `has ${message.length} bytes`, `at most ${LOAD_REQUEST_BYTES_MAX} bytes`);
+  }
+  const decode = (reader: RequestReader): ListedLoad[] => {
+    const loads: ListedLoad[] = [];
+    while (reader.pos < reader.len) {
+      const tag = reader.uint32();
+      if (tag === LIST.items) loads.push(readLoad(reader, reader.nestedEnd(reader.len)));
+      else skip(reader, tag);
+    }
+    return loads;
+  };
+  const loads = decodeRequest({ decode }, message);
+  validateCount(loads.length, 0, LIST_ITEMS_MAX, 'loads', () => 'loads');
+  return loads;
+}
+
+function readLoad(reader: RequestReader, end: number): ListedLoad {
+  const load: ListedLoad = { correlationId: 0, stream: null, all: null };
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === LIST.correlationId) load.correlationId = reader.safeInteger();
+    else if (tag === LIST.request) [load.stream, load.all] = [reader.bytes(), null];
+    else if (tag === LIST.otherRequest) [load.stream, load.all] = [null, reader.bytes()];
+    else skip(reader, tag);
+  }
+  reader.expectEnd(end);
+  return load;
+}
 
 /** Reads a ReadStreamRequest message. Throws INVALID_ARGUMENT. */
 export function readStreamRequest(message: Uint8Array): StreamRead {

@@ -60,6 +60,7 @@ export function createCallMetrics(metrics: MetricsRegistry): CallObserver {
       finish(method, code, millis).inFlight.value -= 1;
     },
     sessionAppendFinished: (code, millis) => void finish('session append', code, millis),
+    sharedLoadFinished: (code, millis) => void finish('shared load', code, millis),
     connectionRefused: () => refused.inc(),
   };
 }

@@ -41,6 +41,7 @@ const OF_STREAMS: Record<keyof typeof EventStoreService, string> = {
   appendUnordered: /*  */ 'ddi ddi ddi ddi aai adi ddi aai',
   appendTransaction: /**/ 'ddi ddi ddi ddi aai adi ddi aai',
   readStream: /*       */ 'ddd ddd ddd aad aad add aad aaa',
+  loadUnordered: /*    */ 'ddd ddd ddd aad aad add aad aaa',
   // These show only what the caller may read: see visibility.test.ts.
   readAll: /*          */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
   subscribe: /*        */ 'ddd ddd ddd aad aad add aad aaa',
@@ -118,6 +119,10 @@ const REQUESTS: Record<keyof typeof EventStoreService, (streamId: string) => Uin
   },
   readStream: (streamId) =>
     store.ReadStreamRequest.encode({ ...store.ReadStreamRequest.decode(NONE), streamId }).finish(),
+  loadUnordered: (streamId) => {
+    const read = { $case: 'stream', stream: { ...store.ReadStreamRequest.decode(NONE), streamId } } as const;
+    return store.LoadRequest.encode({ loads: [{ correlationId: 1, read }] }).finish();
+  },
   readAll: () => store.ReadAllRequest.encode({ ...store.ReadAllRequest.decode(NONE), includeSystem: true }).finish(),
   subscribe: (streamId) => {
     const target = { $case: 'stream', stream: { streamId, start: undefined } } as const;
@@ -186,7 +191,12 @@ function codeOf(client: Client, { path }: Shape, user: string | null, request: U
       resolve(code);
       call.cancel();
     };
-    call.on('data', (message: Buffer) => end(SESSIONS.has(path) ? outcomeOf(message) : Code.OK));
+    call.on('data', (message: Buffer) => {
+      if (path !== EventStoreService.loadUnordered.path) end(SESSIONS.has(path) ? outcomeOf(message) : Code.OK);
+      else
+        for (const { result } of store.LoadResponse.decode(message).answers)
+          end(result?.$case === 'failure' ? result.failure.code : Code.OK);
+    });
     call.on('error', (error: ServiceError) => end(error.code));
     call.on('end', () => end(Code.OK));
     call.write(Buffer.from(request));

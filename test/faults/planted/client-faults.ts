@@ -8,8 +8,8 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
   {
     name: 'answers-taken-in-order',
     mistake: 'an answer of a shared call settles the oldest append, not the one with its correlation id',
-    find: 'const append = this.#appends.sent(correlationId);',
-    replace: 'const append = this.#appends.oldest;',
+    find: 'const request = this.#requests.sent(correlationId);',
+    replace: 'const request = this.#requests.oldest;',
     caughtBy: { scenario: 'appends that share a call are independent' },
   },
   {
@@ -24,9 +24,9 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
   {
     name: 'failure-shared-with-neighbours',
     mistake: 'a rejected append ends the call that it shares with others',
-    find: 'append.reject(serviceError(code, message, status));',
+    find: 'request.reject(serviceError(code, message, status));',
     replace: `const error = serviceError(code, message, status);
-      append.reject(error);
+      request.reject(error);
       this.#ended(error);`,
     caughtBy: { scenario: 'appends that share a call are independent' },
   },

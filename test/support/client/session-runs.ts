@@ -12,7 +12,8 @@ import { appendMessage } from '../../../src/client/new-event.ts';
 import { Traces } from '../../../src/client/traces/traces.ts';
 import type { AppendResult } from '../../../src/domain/append.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
-import { decodeAnswers, encodeAppends } from '../../../src/wire/append-lists.ts';
+import { decodeAnswers } from '../../../src/wire/lists/append-answers.ts';
+import { encodeList } from '../../../src/wire/lists/requests.ts';
 import { AppendEventResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { ensure } from '../../simulation/virtual/violation.ts';
 import { eventId } from '../events.ts';
@@ -75,7 +76,7 @@ function clientOf(model: SessionModel): Client {
         settle(Object.assign(new Error(details), { code, details, metadata: new Metadata() }));
       }
     });
-    call.write(encodeAppends([{ correlationId: 1, append }]));
+    call.write(encodeList([{ correlationId: 1, request: append }]));
     return call;
   };
   return { makeBidiStreamRequest: () => model.open(), makeUnaryRequest: unary } as unknown as Client;

@@ -35,6 +35,7 @@ function requestsWith(unit: 'grapheme' | 'grapheme-ascii', eventsMax: number) {
     streamId: clean.filter((id) => !id.startsWith('$')),
     events: fc.uniqueArray(event, { minLength: 1, maxLength: eventsMax, size: 'max', selector: ({ id }) => id }),
     expectedVersion: version,
+    missedEvents: fc.constantFrom(undefined, undefined, true),
   });
 }
 
@@ -54,6 +55,7 @@ export function expectedAppend(message: AppendEventRequest): object {
     streamId: message.streamId,
     events: message.events.map((each) => ({ ...each, data: hex(each.data), metadata: hex(each.metadata) })),
     expectedVersion,
+    ...(message.missedEvents === true ? { missedEvents: true } : {}),
   };
 }
 

@@ -1,7 +1,8 @@
 // The lists of sessions, written by hand, agree with the generated code.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeAnswers, encodeAnswers, encodeAppends } from '../../../src/wire/append-lists.ts';
+import { decodeAnswers, encodeAnswers } from '../../../src/wire/lists/append-answers.ts';
+import { encodeList } from '../../../src/wire/lists/requests.ts';
 import {
   AppendEventRequest,
   AppendSessionRequest,
@@ -34,9 +35,9 @@ describe('the lists of a session', () => {
     fc.assert(
       fc.property(fc.array(fc.record({ correlationId: number, append: appendRequest })), (appends) => {
         const listed = appends.map(({ correlationId, append }) => {
-          return { correlationId, append: AppendEventRequest.encode(append).finish() };
+          return { correlationId, request: AppendEventRequest.encode(append).finish() };
         });
-        const decoded = AppendSessionRequest.decode(encodeAppends(listed));
+        const decoded = AppendSessionRequest.decode(encodeList(listed));
         expect(decoded).toMatchObject({ correlationId: 0, append: undefined });
         expect(JSON.stringify(decoded.appends)).toBe(JSON.stringify(appends));
       }),

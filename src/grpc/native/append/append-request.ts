@@ -65,6 +65,7 @@ export function readStreamAppend(
   let streamId = '';
   let expectedVersion: ExpectedVersion = any;
   let createdAt: number | undefined;
+  let missedEvents = false;
   const events: ProposedEvent[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
@@ -72,10 +73,12 @@ export function readStreamAppend(
     else if (tag === 18) events.push(prepared.take(reader) ?? readEvent(reader, reader.nestedEnd(end)));
     else if (tag === 26) expectedVersion = readExpectedVersion(reader, reader.nestedEnd(end), prefix);
     else if (tag === 32) createdAt = reader.safeInteger();
+    else if (tag === 40) missedEvents = reader.bool();
     else skip(reader, tag);
   }
   reader.expectEnd(end);
-  return { streamId, events, expectedVersion, ...(createdAt === undefined ? {} : { createdAt }) };
+  const append = { streamId, events, expectedVersion, ...(createdAt === undefined ? {} : { createdAt }) };
+  return missedEvents ? { ...append, missedEvents } : append;
 }
 
 function readExpectedVersion(reader: RequestReader, end: number, prefix: string): ExpectedVersion {

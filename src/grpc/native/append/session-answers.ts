@@ -3,7 +3,7 @@
  * message. Knows no calls.
  */
 import { defined } from '../../../lib/assert.ts';
-import { encodeAnswers } from '../../../wire/append-lists.ts';
+import { encodeAnswers } from '../../../wire/lists/append-answers.ts';
 import type { SessionAnswer } from '../../../wire/gen/graveyar/v1/event_store.ts';
 import { encodeAnswer } from './append-response.ts';
 

@@ -15,7 +15,7 @@ import { readVarint } from '../../../../lib/varint.ts';
 export const CANONICAL_BYTES_MAX = 256 * 1024;
 
 /** Tag bytes of AppendEventRequest, of ExpectedVersion and of Event. */
-export const REQUEST = { streamId: 0x0a, events: 0x12, expectedVersion: 0x1a } as const;
+export const REQUEST = { streamId: 0x0a, events: 0x12, expectedVersion: 0x1a, missedEvents: 0x28 } as const;
 export const VERSION = { any: 0x0a, noStream: 0x12, streamExists: 0x1a, revision: 0x20 } as const;
 export const EVENT = { id: 0x0a, type: 0x12, data: 0x1a, contentType: 0x22, metadata: 0x2a, tag: 0x32 } as const;
 
@@ -59,6 +59,7 @@ export function isCanonicalAppend(bytes: Uint8Array, start: number, end: number)
   if (has(bytes, REQUEST.expectedVersion, end)) {
     passVersion(bytes, enter(bytes, REQUEST.expectedVersion, 1 + NUMBER_BYTES_MAX, end));
   }
+  if (has(bytes, REQUEST.missedEvents, end) && bytes[at + 1] === 1) at += 2;
   return at === end && count > 0 && areDistinct(idHashes, count);
 }
 

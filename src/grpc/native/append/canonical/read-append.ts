@@ -33,7 +33,10 @@ export function readCanonicalAppend(message: Buffer, start: number, end: number)
     offsets.tagsAt = after(message, offsets.metadataAt, at, EVENT.metadata);
     events.push(new CanonicalEvent(message, offsets));
   }
-  const expectedVersion = at < end ? readVersion(message, varintEnd(message, at + 1)) : VERSIONS.any;
+  const versionEnd = after(message, at, end, REQUEST.expectedVersion);
+  const expectedVersion = at < versionEnd ? readVersion(message, varintEnd(message, at + 1)) : VERSIONS.any;
+  if (versionEnd < end)
+    return { streams: [{ streamId, events, expectedVersion, missedEvents: true }], condition: null };
   return { streams: [{ streamId, events, expectedVersion }], condition: null };
 }
 
@@ -43,7 +46,7 @@ function readVersion(message: Buffer, at: number): ExpectedVersion {
   return message[at] === VERSION.streamExists ? VERSIONS.streamExists : VERSIONS.any;
 }
 
-/** The offset after a field that an event may leave out. The event ends at `end`. */
+/** The offset after a field that a message may leave out. The message ends at `end`. */
 function after(message: Buffer, at: number, end: number, tag: number): number {
   return at < end && message[at] === tag ? fieldEnd(message, at) : at;
 }

@@ -88,7 +88,15 @@ export interface WrongExpectedVersion {
   /** The expected version: "no stream", "stream exists" or a revision. */
   expected: string;
   /** The stream's last revision. Not set when the stream does not exist. */
-  actualRevision?: number | undefined;
+  actualRevision?:
+    | number
+    | undefined;
+  /**
+   * If the append asked for it, a serialized ReadResponse with all events after the expected revision
+   * (or all events, for no_stream). Empty when the caller may not read them, when any event from the
+   * expected revision on was removed, or beyond 16 KiB (1.5 KiB for AppendEvent): then read them.
+   */
+  missedEvents: Buffer;
 }
 
 /**
@@ -518,7 +526,7 @@ export const InvalidArgument: MessageFns<InvalidArgument> = {
 };
 
 function createBaseWrongExpectedVersion(): WrongExpectedVersion {
-  return { streamId: "", expected: "", actualRevision: undefined };
+  return { streamId: "", expected: "", actualRevision: undefined, missedEvents: Buffer.alloc(0) };
 }
 
 export const WrongExpectedVersion: MessageFns<WrongExpectedVersion> = {
@@ -531,6 +539,9 @@ export const WrongExpectedVersion: MessageFns<WrongExpectedVersion> = {
     }
     if (message.actualRevision !== undefined) {
       writer.uint32(24).uint64(message.actualRevision);
+    }
+    if (message.missedEvents.length !== 0) {
+      writer.uint32(34).bytes(message.missedEvents);
     }
     return writer;
   },
@@ -570,6 +581,14 @@ export const WrongExpectedVersion: MessageFns<WrongExpectedVersion> = {
             }
 
             message.actualRevision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.missedEvents = Buffer.from(reader.bytes());
             continue;
           }
         }

@@ -150,7 +150,14 @@ export interface AppendEventRequest {
    * time unless it is before that of the newest event, or in the future: then it takes the nearest
    * possible one. Not set: now. Not possible in a transaction.
    */
-  createdAt?: number | undefined;
+  createdAt?:
+    | number
+    | undefined;
+  /**
+   * Asks that a conflict bring the events that the caller has missed: see WrongExpectedVersion. A
+   * deleted stream then no longer matches its last revision. Not possible in a transaction.
+   */
+  missedEvents?: boolean | undefined;
 }
 
 /** The place of the appended events. */
@@ -430,6 +437,55 @@ export interface ReadAllRequest {
 export interface ReadResponse {
   /** At least one event. */
   events: RecordedEvent[];
+}
+
+/** Reads that begin together. */
+export interface LoadRequest {
+  /** Up to 256, in a message of up to 64 KiB. */
+  loads: Load[];
+}
+
+/** One read of a LoadUnordered call. */
+export interface Load {
+  /** Chosen by the client, returned with the answer. */
+  correlationId: number;
+  /** The read. */
+  read:
+    | //
+    /** As for ReadStream. */
+    { $case: "stream"; stream: ReadStreamRequest }
+    | //
+    /** As for ReadAll. Only a query by tags can be short. */
+    { $case: "all"; all: ReadAllRequest }
+    | undefined;
+}
+
+/** The outcomes of reads. */
+export interface LoadResponse {
+  /** In any order. */
+  answers: LoadAnswer[];
+}
+
+/** The outcome of one read. */
+export interface LoadAnswer {
+  /** The correlation_id of the load. */
+  correlationId: number;
+  /** The outcome. */
+  result:
+    | //
+    /** All events of the read, if any. */
+    { $case: "events"; events: ReadResponse }
+    | //
+    /** The error that ReadStream or ReadAll would have returned. */
+    { $case: "failure"; failure: AppendFailure }
+    | //
+    /** The events do not fit into one answer. Use ReadStream or ReadAll. */
+    { $case: "tooLong"; tooLong: LoadAnswer_TooLong }
+    | undefined;
+}
+
+/** See too_long. */
+export interface LoadAnswer_TooLong {
 }
 
 /** Subscribes to one stream, or to the whole store with an optional filter. */
@@ -1254,7 +1310,7 @@ export const ExpectedVersion_StreamExists: MessageFns<ExpectedVersion_StreamExis
 };
 
 function createBaseAppendEventRequest(): AppendEventRequest {
-  return { streamId: "", events: [], expectedVersion: undefined, createdAt: undefined };
+  return { streamId: "", events: [], expectedVersion: undefined, createdAt: undefined, missedEvents: undefined };
 }
 
 export const AppendEventRequest: MessageFns<AppendEventRequest> = {
@@ -1270,6 +1326,9 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
     }
     if (message.createdAt !== undefined) {
       writer.uint32(32).uint64(message.createdAt);
+    }
+    if (message.missedEvents !== undefined) {
+      writer.uint32(40).bool(message.missedEvents);
     }
     return writer;
   },
@@ -1317,6 +1376,14 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
             }
 
             message.createdAt = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.missedEvents = reader.bool();
             continue;
           }
         }
@@ -2621,6 +2688,284 @@ export const ReadResponse: MessageFns<ReadResponse> = {
             message.events.push(RecordedEvent.decode(reader, reader.uint32()));
             continue;
           }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLoadRequest(): LoadRequest {
+  return { loads: [] };
+}
+
+export const LoadRequest: MessageFns<LoadRequest> = {
+  encode(message: LoadRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.loads) {
+      Load.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.loads.push(Load.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLoad(): Load {
+  return { correlationId: 0, read: undefined };
+}
+
+export const Load: MessageFns<Load> = {
+  encode(message: Load, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.correlationId !== 0) {
+      writer.uint32(8).uint64(message.correlationId);
+    }
+    switch (message.read?.$case) {
+      case "stream":
+        ReadStreamRequest.encode(message.read.stream, writer.uint32(18).fork()).join();
+        break;
+      case "all":
+        ReadAllRequest.encode(message.read.all, writer.uint32(34).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Load {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoad();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.correlationId = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.read = { $case: "stream", stream: ReadStreamRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.read = { $case: "all", all: ReadAllRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLoadResponse(): LoadResponse {
+  return { answers: [] };
+}
+
+export const LoadResponse: MessageFns<LoadResponse> = {
+  encode(message: LoadResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.answers) {
+      LoadAnswer.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.answers.push(LoadAnswer.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLoadAnswer(): LoadAnswer {
+  return { correlationId: 0, result: undefined };
+}
+
+export const LoadAnswer: MessageFns<LoadAnswer> = {
+  encode(message: LoadAnswer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.correlationId !== 0) {
+      writer.uint32(8).uint64(message.correlationId);
+    }
+    switch (message.result?.$case) {
+      case "events":
+        ReadResponse.encode(message.result.events, writer.uint32(18).fork()).join();
+        break;
+      case "failure":
+        AppendFailure.encode(message.result.failure, writer.uint32(26).fork()).join();
+        break;
+      case "tooLong":
+        LoadAnswer_TooLong.encode(message.result.tooLong, writer.uint32(34).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadAnswer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadAnswer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.correlationId = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.result = { $case: "events", events: ReadResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.result = { $case: "failure", failure: AppendFailure.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.result = { $case: "tooLong", tooLong: LoadAnswer_TooLong.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLoadAnswer_TooLong(): LoadAnswer_TooLong {
+  return {};
+}
+
+export const LoadAnswer_TooLong: MessageFns<LoadAnswer_TooLong> = {
+  encode(_: LoadAnswer_TooLong, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadAnswer_TooLong {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadAnswer_TooLong();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4492,6 +4837,20 @@ export const EventStoreService = {
     responseDeserialize: (value: Buffer): ReadResponse => ReadResponse.decode(value),
   },
   /**
+   * Carries many short reads on one call, at a fraction of the cost of a call for each. Answers each
+   * in one piece, in any order. The first response has no answers, and comes at once. After a failure
+   * with the code UNAVAILABLE, open a new call for further reads.
+   */
+  loadUnordered: {
+    path: "/graveyar.v1.EventStore/LoadUnordered" as const,
+    requestStream: true as const,
+    responseStream: true as const,
+    requestSerialize: (value: LoadRequest): Buffer => Buffer.from(LoadRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): LoadRequest => LoadRequest.decode(value),
+    responseSerialize: (value: LoadResponse): Buffer => Buffer.from(LoadResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): LoadResponse => LoadResponse.decode(value),
+  },
+  /**
    * Sends existing events, then new ones as they are appended, without gap or duplicate. Runs until
    * it is cancelled. Ends with UNAVAILABLE when the member stops or loses its cluster: resume on
    * another member, after the last event received.
@@ -4598,6 +4957,12 @@ export interface EventStoreServer extends UntypedServiceImplementation {
   /** Reads the whole store in the order of positions, with an optional filter. */
   readAll: handleServerStreamingCall<ReadAllRequest, ReadResponse>;
   /**
+   * Carries many short reads on one call, at a fraction of the cost of a call for each. Answers each
+   * in one piece, in any order. The first response has no answers, and comes at once. After a failure
+   * with the code UNAVAILABLE, open a new call for further reads.
+   */
+  loadUnordered: handleBidiStreamingCall<LoadRequest, LoadResponse>;
+  /**
    * Sends existing events, then new ones as they are appended, without gap or duplicate. Runs until
    * it is cancelled. Ends with UNAVAILABLE when the member stops or loses its cluster: resume on
    * another member, after the last event received.
@@ -4690,6 +5055,14 @@ export interface EventStoreClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ReadResponse>;
+  /**
+   * Carries many short reads on one call, at a fraction of the cost of a call for each. Answers each
+   * in one piece, in any order. The first response has no answers, and comes at once. After a failure
+   * with the code UNAVAILABLE, open a new call for further reads.
+   */
+  loadUnordered(): ClientDuplexStream<LoadRequest, LoadResponse>;
+  loadUnordered(options: Partial<CallOptions>): ClientDuplexStream<LoadRequest, LoadResponse>;
+  loadUnordered(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<LoadRequest, LoadResponse>;
   /**
    * Sends existing events, then new ones as they are appended, without gap or duplicate. Runs until
    * it is cancelled. Ends with UNAVAILABLE when the member stops or loses its cluster: resume on

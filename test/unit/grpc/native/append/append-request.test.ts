@@ -52,7 +52,8 @@ describe('append requests', () => {
 
   it('are decoded the same way in a transaction', () => {
     fc.assert(
-      fc.property(appendRequest, (message) => {
+      fc.property(appendRequest, (single) => {
+        const message = { ...single, missedEvents: undefined };
         const other = { ...message, streamId: `${message.streamId}2` };
         const both = AppendTransactionRequest.encode({
           appends: [message, other],

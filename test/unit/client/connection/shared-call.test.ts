@@ -2,9 +2,10 @@
 import { EventEmitter } from 'node:events';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import { UnorderedCall } from '../../../../src/client/append/unordered-call.ts';
+import { SharedCall } from '../../../../src/client/connection/shared-call.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
-import { encodeAnswers } from '../../../../src/wire/append-lists.ts';
+import { decodeAnswers, encodeAnswers } from '../../../../src/wire/lists/append-answers.ts';
+import type { AppendEventResponse } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { resultAt } from '../../../support/pipeline/scripted-pipeline.ts';
 
@@ -12,7 +13,7 @@ const nothing = (): void => undefined;
 
 interface Started {
   readonly clock: ManualClock;
-  readonly shared: UnorderedCall;
+  readonly shared: SharedCall<AppendEventResponse>;
   /** The answer to the append that was made as number `id`, from 1. */
   readonly answer: (id: number) => void;
   /** The server ends the call with this status. */
@@ -24,7 +25,9 @@ function start(): Started {
   const call = Object.assign(new EventEmitter(), { write: nothing, end: nothing, cancel: nothing });
   return {
     clock,
-    shared: new UnorderedCall(call as unknown as ClientDuplexStream<Buffer, Buffer>, clock),
+    shared: new SharedCall(call as unknown as ClientDuplexStream<Buffer, Buffer>, clock, {
+      read: (message) => decodeAnswers(message).answers,
+    }),
     answer: (correlationId) => {
       const result = { $case: 'success', success: resultAt(0) } as const;
       call.emit('data', encodeAnswers([{ correlationId, result }]));
@@ -40,7 +43,7 @@ it.each([
   ['after an answer does not mean that the others were refused', true, 14],
 ])('a status %s', async (_name, isAnswered, code) => {
   const { shared, answer, end } = start();
-  const appends = [1, 2].map(() => shared.append(new Uint8Array(8), 60_000, undefined));
+  const appends = [1, 2].map(() => shared.send(new Uint8Array(8), 60_000, undefined));
   const outcomes = Promise.allSettled(appends);
   await yieldToEventLoop();
   if (isAnswered) answer(1);
@@ -53,7 +56,7 @@ it.each([
 it('gets no further appends once an abort finds that the server was silent for 10 s', async () => {
   const { clock, shared, answer } = start();
   const callers = [1, 2, 3, 4].map(() => new AbortController());
-  const appends = callers.map(({ signal }) => shared.append(new Uint8Array(8), 60_000, signal));
+  const appends = callers.map(({ signal }) => shared.send(new Uint8Array(8), 60_000, signal));
   const outcomes = Promise.allSettled(appends);
   await yieldToEventLoop();
   clock.advance(1);

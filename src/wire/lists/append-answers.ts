@@ -1,23 +1,16 @@
 /**
- * The lists of a session: several appends in one message, and several answers. Written by hand,
+ * The answers of a session, several in one message. Written by hand,
  * because these messages carry most of what a busy store does, and the generated code converts each
- * number through bigint and text. Knows the field numbers of AppendSessionRequest and
+ * number through bigint and text. Knows the field numbers of
  * AppendSessionResponse (event_store.proto); a test compares the results with the generated code. A
  * client sends lists only after an answer with `accepts_lists`, and a server only to a client that
  * has sent one. So all versions work together, even through a follower, which relays messages but
  * might drop a header.
  */
-import type { AppendResult } from '../domain/append.ts';
-import { varintLength, writeVarint } from '../lib/varint.ts';
-import { AppendFailure, AppendSessionResponse, SessionAnswer } from './gen/graveyar/v1/event_store.ts';
-import { RequestReader, skip } from './request-reader.ts';
-
-/** An append to send. */
-export interface ListedAppend {
-  readonly correlationId: number;
-  /** A serialized AppendEventRequest. */
-  readonly append: Uint8Array;
-}
+import type { AppendResult } from '../../domain/append.ts';
+import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { AppendFailure, AppendSessionResponse, SessionAnswer } from '../gen/graveyar/v1/event_store.ts';
+import { RequestReader, skip } from '../request-reader.ts';
 
 /** The answers in one message of the server. */
 export interface ReceivedAnswers {
@@ -27,11 +20,9 @@ export interface ReceivedAnswers {
 }
 
 /** Tag bytes: field number << 3 | wire type. */
-const APPENDS = 0x1a;
 const ANSWERS = 0x22;
 const CORRELATION_ID = 0x08;
-/** Field 2 of an append in a list is the append, of an answer its success. */
-const CONTENT = 0x12;
+const SUCCESS = 0x12;
 const FAILURE = 0x1a;
 /** Fields 1 to 5 of AppendEventResponse, as varints. */
 const FIRST_REVISION = 0x08;
@@ -43,43 +34,6 @@ const DUPLICATE = 0x28;
 /** The most bytes of a successful answer: each number has at most 8 bytes and a tag. */
 const SUCCESS_BYTES_MAX = 2 + 9 + 2 + 4 * 9 + 2;
 const NO_BYTES = new Uint8Array(0);
-
-/** The AppendSessionRequest message with these appends, in a buffer of its own. */
-export function encodeAppends(appends: readonly ListedAppend[]): Buffer {
-  let length = 0;
-  for (const append of appends) {
-    const inner = appendLength(append);
-    length += 1 + varintLength(inner) + inner;
-  }
-  const target = Buffer.allocUnsafe(length);
-  let at = 0;
-  for (const append of appends) {
-    target[at] = APPENDS;
-    at = writeAppend(target, writeVarint(target, at + 1, appendLength(append)), append);
-  }
-  return target;
-}
-
-/** The AppendSessionRequest message with one append, as servers without lists need it. */
-export function encodeSingleAppend(append: ListedAppend): Buffer {
-  const target = Buffer.allocUnsafe(appendLength(append));
-  writeAppend(target, 0, append);
-  return target;
-}
-
-/** An append in a list has the same fields as a message with one append. */
-function writeAppend(target: Buffer, start: number, { correlationId, append }: ListedAppend): number {
-  target[start] = CORRELATION_ID;
-  let at = writeVarint(target, start + 1, correlationId);
-  target[at] = CONTENT;
-  at = writeVarint(target, at + 1, append.length);
-  target.set(append, at);
-  return at + append.length;
-}
-
-function appendLength({ correlationId, append }: ListedAppend): number {
-  return 1 + varintLength(correlationId) + 1 + varintLength(append.length) + append.length;
-}
 
 /** The AppendSessionResponse message with these answers. */
 export function encodeAnswers(answers: readonly SessionAnswer[]): Buffer {
@@ -110,7 +64,7 @@ export function encodeAnswers(answers: readonly SessionAnswer[]): Buffer {
 /** Both lengths are below 128, so each has one byte, written once it is known. */
 function writeSuccess(target: Buffer, start: number, correlationId: number, result: AppendResult): number {
   const content = writeNumber(target, start + 1, CORRELATION_ID, correlationId);
-  target[content] = CONTENT;
+  target[content] = SUCCESS;
   let at = content + 2;
   at = writeNumber(target, at, FIRST_REVISION, result.firstRevision);
   at = writeNumber(target, at, LAST_REVISION, result.lastRevision);
@@ -151,7 +105,7 @@ function readAnswer(reader: RequestReader, end: number): SessionAnswer {
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === CORRELATION_ID) correlationId = reader.safeInteger();
-    else if (tag === CONTENT) result = { $case: 'success', success: readSuccess(reader, reader.nestedEnd(end)) };
+    else if (tag === SUCCESS) result = { $case: 'success', success: readSuccess(reader, reader.nestedEnd(end)) };
     else if (tag === FAILURE) {
       result = { $case: 'failure', failure: AppendFailure.decode(reader, reader.uint32()) };
     } else skip(reader, tag);

@@ -1,0 +1,99 @@
+/**
+ * The answers of LoadUnordered, several in one message. Written by hand, so that events are copied
+ * once and decoded only by their reader. Knows the field numbers of LoadResponse
+ * (event_store.proto); a test compares the results with the generated code.
+ */
+import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { AppendFailure } from '../gen/graveyar/v1/event_store.ts';
+import { RequestReader, skip } from '../request-reader.ts';
+
+/** A serialized ReadResponse with all events of a read. Null: the read needs a call of its own. */
+export type Loaded = Uint8Array | null;
+
+/** The outcome of a request in a list. */
+export interface ListedAnswer<Result> {
+  readonly correlationId: number;
+  /** Undefined: the answer is invalid. */
+  readonly result:
+    | { readonly $case: 'success'; readonly success: Result }
+    | { readonly $case: 'failure'; readonly failure: AppendFailure }
+    | undefined;
+}
+
+/** Tag bytes: field number << 3 | wire type. */
+const ANSWERS = 0x0a;
+const CORRELATION_ID = 0x08;
+const EVENTS = 0x12;
+const FAILURE = 0x1a;
+const TOO_LONG = 0x22;
+const NO_BYTES = new Uint8Array(0);
+
+/** An answer whose result is encoded. */
+export interface EncodedAnswer {
+  readonly correlationId: number;
+  readonly tag: number;
+  readonly content: Uint8Array;
+}
+
+/** The answer with these events, or the advice to use another call. */
+export function loadedAnswer(correlationId: number, loaded: Loaded): EncodedAnswer {
+  return { correlationId, tag: loaded === null ? TOO_LONG : EVENTS, content: loaded ?? NO_BYTES };
+}
+
+/** The answer to a load that failed. */
+export function failedAnswer(correlationId: number, failure: AppendFailure): EncodedAnswer {
+  return { correlationId, tag: FAILURE, content: AppendFailure.encode(failure).finish() };
+}
+
+/** The LoadResponse message with these answers. */
+export function encodeLoadAnswers(answers: readonly EncodedAnswer[]): Buffer {
+  let length = 0;
+  for (const answer of answers) {
+    const inner = answerLength(answer);
+    length += 1 + varintLength(inner) + inner;
+  }
+  const target = Buffer.allocUnsafe(length);
+  let at = 0;
+  for (const answer of answers) {
+    target[at] = ANSWERS;
+    at = writeVarint(target, at + 1, answerLength(answer));
+    target[at] = CORRELATION_ID;
+    at = writeVarint(target, at + 1, answer.correlationId);
+    target[at] = answer.tag;
+    at = writeVarint(target, at + 1, answer.content.length);
+    target.set(answer.content, at);
+    at += answer.content.length;
+  }
+  return target;
+}
+
+function answerLength({ correlationId, content }: EncodedAnswer): number {
+  return 1 + varintLength(correlationId) + 1 + varintLength(content.length) + content.length;
+}
+
+/** The answers of a LoadResponse message, with views into it. Throws when it is invalid. */
+export function decodeLoadAnswers(message: Uint8Array): ListedAnswer<Loaded>[] {
+  const reader = new RequestReader(message);
+  const answers: ListedAnswer<Loaded>[] = [];
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag === ANSWERS) answers.push(readAnswer(reader, reader.nestedEnd(reader.len)));
+    else skip(reader, tag);
+  }
+  return answers;
+}
+
+function readAnswer(reader: RequestReader, end: number): ListedAnswer<Loaded> {
+  let correlationId = 0;
+  // A result of a later version sends the read to a call of its own, too.
+  let result: ListedAnswer<Loaded>['result'] = { $case: 'success', success: null };
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === CORRELATION_ID) correlationId = reader.safeInteger();
+    else if (tag === EVENTS) result = { $case: 'success', success: reader.bytes() };
+    else if (tag === FAILURE) result = { $case: 'failure', failure: AppendFailure.decode(reader, reader.uint32()) };
+    else skip(reader, tag);
+  }
+  reader.expectEnd(end);
+  return { correlationId, result };
+}

@@ -1,0 +1,79 @@
+/**
+ * The requests of a call that carries many: puts those that are ready into as few messages as
+ * possible. They never wait for more. AppendSessionRequest and LoadRequest (event_store.proto) have
+ * the same field numbers; a test compares the results with the generated code.
+ */
+import { varintLength, writeVarint } from '../../lib/varint.ts';
+
+/** Tag bytes (field number << 3 | wire type) of the list, and of its items. */
+export const LIST = { items: 0x1a, correlationId: 0x08, request: 0x12, otherRequest: 0x22 } as const;
+
+/** A request to send. */
+export interface ListedRequest {
+  readonly correlationId: number;
+  /** Serialized. */
+  readonly request: Uint8Array;
+  /** The field of the item that has it. Default: `request`. */
+  readonly tag?: number;
+}
+
+/** The server may pause after this many appends of a message, and takes no more loads in one. */
+export const LIST_ITEMS_MAX = 256;
+/**
+ * A message gets no further request beyond this size. Servers read messages of less than 64 KiB at
+ * once. A larger request has a message of its own.
+ */
+export const MESSAGE_BYTES_MAX = 60 * 1024;
+
+/** The messages, in order. */
+export function* messagesOf(requests: Iterable<ListedRequest>): Generator<Buffer, void, undefined> {
+  let list: ListedRequest[] = [];
+  let bytes = 0;
+  for (const item of requests) {
+    bytes += item.request.length;
+    if (list.length === LIST_ITEMS_MAX || (bytes > MESSAGE_BYTES_MAX && list.length > 0)) {
+      yield encodeList(list);
+      list = [];
+      bytes = item.request.length;
+    }
+    list.push(item);
+  }
+  if (list.length > 0) yield encodeList(list);
+}
+
+/** The message with these requests, in a buffer of its own. */
+export function encodeList(items: readonly ListedRequest[]): Buffer {
+  let length = 0;
+  for (const item of items) {
+    const inner = itemLength(item);
+    length += 1 + varintLength(inner) + inner;
+  }
+  const target = Buffer.allocUnsafe(length);
+  let at = 0;
+  for (const item of items) {
+    target[at] = LIST.items;
+    at = writeItem(target, writeVarint(target, at + 1, itemLength(item)), item);
+  }
+  return target;
+}
+
+/** The AppendSessionRequest message with one append, as servers without lists need it. */
+export function encodeSingleAppend(append: ListedRequest): Buffer {
+  const target = Buffer.allocUnsafe(itemLength(append));
+  writeItem(target, 0, append);
+  return target;
+}
+
+/** An append in a list has the same fields as a message with one append. */
+function writeItem(target: Buffer, start: number, { correlationId, request, tag }: ListedRequest): number {
+  target[start] = LIST.correlationId;
+  let at = writeVarint(target, start + 1, correlationId);
+  target[at] = tag ?? LIST.request;
+  at = writeVarint(target, at + 1, request.length);
+  target.set(request, at);
+  return at + request.length;
+}
+
+function itemLength({ correlationId, request }: ListedRequest): number {
+  return 1 + varintLength(correlationId) + 1 + varintLength(request.length) + request.length;
+}

@@ -4,13 +4,13 @@
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { chownSync, readdirSync } from 'node:fs';
+import { chownSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import pg from 'pg';
 import { eventually } from '../../support/eventually.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
-import { repeatCall } from './loads.ts';
+import { repeatCall } from './clients.ts';
 import type { Load } from './measure.ts';
 import { PeerProcess } from './peer-process.ts';
 import type { RunningPeer } from './peer-process.ts';
@@ -19,7 +19,7 @@ import { PAYLOAD } from './prepared-requests.ts';
 /** Where Debian's packages put their programs, by major version. */
 export const POSTGRES_VERSIONS = '/usr/lib/postgresql';
 
-const TABLE = `create table events (position bigserial primary key, stream text, revision bigint, id uuid unique,
+const TABLE = `create table if not exists events (position bigserial primary key, stream text, revision bigint, id uuid unique,
   type text, data bytea, created timestamptz default now(), unique (stream, revision))`;
 
 /** Starts the server with its data in the directory, which its user must be able to reach. */
@@ -30,7 +30,8 @@ export async function startPostgres(directory: string): Promise<RunningPeer> {
   if (user !== null) chownSync(directory, user.uid, user.gid);
   const options = { ...user, cwd: directory };
   const data = join(directory, 'data');
-  await promisify(execFile)(program('initdb'), ['-D', data, '-U', 'postgres', '-A', 'trust'], options);
+  if (!existsSync(data))
+    await promisify(execFile)(program('initdb'), ['-D', data, '-U', 'postgres', '-A', 'trust'], options);
   const [port = 0] = await freePorts(1);
   const args = ['-D', data, '-p', String(port), '-k', directory, '-h', '127.0.0.1'];
   const server = new PeerProcess(program('postgres'), args, join(directory, 'log'), options);
@@ -62,7 +63,8 @@ export const insertEvents: Load = async (address, shape, window) => {
   }
 };
 
-function poolOf(address: string, max: number): pg.Pool {
+/** A pool of at most `max` connections. */
+export function poolOf(address: string, max: number): pg.Pool {
   return new pg.Pool({ connectionString: `postgres://postgres@${address}/postgres`, max });
 }
 

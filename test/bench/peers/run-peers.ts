@@ -3,8 +3,8 @@
  * disk. They run side by side and take turns, so both sides meet the same conditions.
  * Prints the median round of each comparison. A ratio above 1 means that we are better.
  *
- * npm run bench -- peers [--seconds 2] [--rounds 3] [--warm-up 20]
- *   [--only etcd|nats|umadb|postgres]… [--json]
+ * npm run bench -- peers [--of appends|loads] [--only TEXT]… [--seconds 2] [--rounds 3]
+ *   [--warm-up 10] [--streams 1000000] [--json]
  */
 import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -14,35 +14,43 @@ import { parseArgs, promisify } from 'node:util';
 import { defined } from '../../../src/lib/assert.ts';
 import { pause } from '../../support/within.ts';
 import { childUsage } from '../child-usage.ts';
+import { size } from './loading/data.ts';
 import { measure, serversMillis } from './measure.ts';
 import type { Figures, Servers } from './measure.ts';
 import type { RunningPeer } from './peer-process.ts';
 import { POSTGRES_VERSIONS } from './postgres.ts';
-import { COMPARISONS, isOurs, SYSTEMS } from './systems.ts';
+import { COMPARISONS, SYSTEMS } from './systems.ts';
 import type { Case, Comparison, SystemName } from './systems.ts';
 
 const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '2' },
     rounds: { type: 'string', default: '3' },
-    'warm-up': { type: 'string', default: '20' },
+    'warm-up': { type: 'string', default: '10' },
+    of: { type: 'string' },
+    streams: { type: 'string', default: String(size.streams) },
     only: { type: 'string', multiple: true },
     json: { type: 'boolean', default: false },
   },
 });
 const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 500 };
 const rounds = Number(values.rounds);
-/** For each kind of client. Programs that are compiled ahead of time need only a moment. */
-const warmUpMillis = (system: SystemName): number => (isOurs(system) ? Number(values['warm-up']) * 1000 : 2000);
+/** For each kind of client, of every system. */
+const warmUpMillis = Number(values['warm-up']) * 1000;
+size.streams = Number(values.streams);
+/** A warm-up may end before any call has returned. */
+const UNMEASURED = { begin: () => undefined, end: () => undefined };
 /** A system counts as quiet below this share of a core. */
 const QUIET_SHARE = 0.15;
 /** The longest wait for that. */
 const QUIET_WAIT_MILLIS = 10_000;
 
-const comparisons = COMPARISONS.filter(({ theirs }) => values.only?.includes(theirs.system) ?? true);
-if (comparisons.length === 0 || !(timing.millis > 0 && rounds >= 1 && warmUpMillis('one') > 0)) {
+const comparisons = Object.entries(COMPARISONS)
+  .flatMap(([of, list]) => ((values.of ?? of) === of ? list : []))
+  .filter(({ what, theirs }) => values.only?.some((text) => `${theirs.system} ${what}`.includes(text)) ?? true);
+if (comparisons.length === 0 || !(timing.millis > 0 && rounds >= 1 && warmUpMillis > 0 && size.streams >= 1_000)) {
   console.error(
-    'usage: run-peers.ts [--seconds N] [--rounds N] [--warm-up N] [--only etcd|nats|umadb|postgres]… [--json]',
+    'usage: [--of appends|loads] [--only TEXT]… [--seconds N] [--rounds N] [--warm-up N] [--streams N] [--json]',
   );
   process.exit(2);
 }
@@ -59,15 +67,18 @@ try {
   for (const [system, ofSystem] of cases) await startAndWarmUp(system, ofSystem);
   for (let round = 1; round <= rounds; round++) {
     console.error(`round ${round} of ${rounds}`);
-    for (const one of allCases) await measureCase(one);
+    // Each round begins with another case. Those at half the rate need the full rate first.
+    const full = [...allCases].filter(({ halfOf }) => halfOf === undefined);
+    const first = Math.floor(((round - 1) * full.length) / rounds);
+    for (const one of new Set([...full.slice(first), ...full, ...allCases])) await measureCase(one);
   }
 } finally {
   for (const { end } of running.values()) await end();
   rmSync(directory, { recursive: true, force: true });
 }
 if (!values.json) {
-  console.log('| against | load | events/s | ratio | rounds | goal | servers, µs | client, µs | p50, ms | p99, ms |');
-  console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: | --: |');
+  console.log('| against | load | per second | ratio | rounds | servers, µs | client, µs | p50, ms | p99, ms |');
+  console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: |');
 }
 for (const comparison of comparisons) print(comparison);
 
@@ -77,6 +88,7 @@ async function installPackages(): Promise<void> {
     ['etcd', '/usr/bin/etcd', 'etcd-server'],
     ['etcd', '/usr/bin/etcdctl', 'etcd-client'],
     ['postgres', POSTGRES_VERSIONS, 'postgresql'],
+    ['filled postgres', POSTGRES_VERSIONS, 'postgresql'],
   ] as const;
   const missing = needed.flatMap(([system, path, name]) => (cases.has(system) && !existsSync(path) ? name : []));
   if (missing.length === 0) return;
@@ -89,18 +101,18 @@ async function installPackages(): Promise<void> {
 async function startAndWarmUp(system: SystemName, ofSystem: readonly Case[]): Promise<void> {
   console.error(`starting ${system}, and warming it up`);
   const before = childUsage().map(({ pid }) => pid);
-  const own = join(directory, system);
+  const own = join(directory, system.replace(' ', '-'));
   mkdirSync(own);
   const peer = await SYSTEMS[system](own);
   const servers = { ...peer, pids: childUsage().flatMap(({ pid }) => (before.includes(pid) ? [] : pid)) };
   running.set(system, servers);
   // V8 optimizes a function after many calls. Low concurrency runs the per-group code most often.
   for (const load of new Set(ofSystem.map((one) => one.load))) {
-    const shape = { inFlight: 4, eventsEach: 1, warmUpMillis: 0, millis: warmUpMillis(system) };
-    await measure(load, servers, shape);
+    const shape = { inFlight: 4, eventsEach: 1, warmUpMillis: 0, millis: warmUpMillis };
+    await load(servers.address, shape, UNMEASURED);
   }
   for (const { load, shape } of ofSystem) {
-    await measure(load, servers, { ...shape, warmUpMillis: 0, millis: Math.max(500, warmUpMillis(system) / 10) });
+    await load(servers.address, { ...shape, warmUpMillis: 0, millis: Math.max(500, warmUpMillis / 5) }, UNMEASURED);
   }
   await untilQuiet(servers);
 }
@@ -124,7 +136,7 @@ async function untilQuiet(servers: Servers): Promise<void> {
   }
 }
 
-function print({ what, goal, ...sides }: Comparison): void {
+function print({ what, ...sides }: Comparison): void {
   const all = (results.get(sides.ours) ?? []).map((ours, round) => {
     const theirs = defined(results.get(sides.theirs)?.[round], 'figures for each round');
     const ratio =
@@ -136,13 +148,12 @@ function print({ what, goal, ...sides }: Comparison): void {
   const { ours, theirs, ratio } = defined(all[Math.floor((all.length - 1) / 2)], 'a round');
   const against = running.get(sides.theirs.system)?.version;
   if (values.json) {
-    console.log(JSON.stringify({ against, what, ratio, ratios, goal, ours, theirs }));
+    console.log(JSON.stringify({ against, what, ratio, ratios, ours, theirs }));
     return;
   }
   const number = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 });
   const both = (key: keyof Figures): string => `${number(ours[key])} / ${number(theirs[key])}`;
-  const judged = goal !== null && ratio < goal ? `**${ratio.toFixed(2)}**` : ratio.toFixed(2);
   const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
   const costs = (['serversMicros', 'clientMicros', 'p50Millis', 'p99Millis'] as const).map(both);
-  console.log(`| ${[against, what, both('perSecond'), judged, range, goal ?? '', ...costs].join(' | ')} |`);
+  console.log(`| ${[against, what, both('perSecond'), ratio.toFixed(2), range, ...costs].join(' | ')} |`);
 }

@@ -1,9 +1,12 @@
 /**
- * What is compared: the systems, their loads, and the pairs of loads with the goal for each.
+ * What is compared: the systems, their loads, and the pairs of loads.
  */
 import { startMembers } from '../three-members.ts';
 import { startEtcd } from './etcd.ts';
-import { goSdk, ourSdk, wire } from './loads.ts';
+import { goSdk, ourSdk, wire } from './clients.ts';
+import * as ours from './loading/our-loads.ts';
+import { startOne, startSecured, startThree } from './loading/our-stores.ts';
+import * as theirs from './loading/their-loads.ts';
 import type { Load, Shape } from './measure.ts';
 import { startNats } from './nats.ts';
 import type { RunningPeer } from './peer-process.ts';
@@ -19,14 +22,14 @@ export const SYSTEMS = {
   one: () => startOurs(1),
   umadb: startUmaDb,
   postgres: startPostgres,
+  'filled one': startOne,
+  'filled secured': startSecured,
+  'filled three': startThree,
+  'filled postgres': theirs.startFilledPostgres,
+  'filled umadb': theirs.startFilledUmaDb,
 } satisfies Record<string, (directory: string) => Promise<RunningPeer>>;
 
 export type SystemName = keyof typeof SYSTEMS;
-
-/** Whether the system is graveyar_db. */
-export function isOurs(system: SystemName): boolean {
-  return system === 'three' || system === 'one';
-}
 
 /** One load of one system. */
 export interface Case {
@@ -37,12 +40,11 @@ export interface Case {
   readonly halfOf?: Case;
 }
 
-/** `goal`: the minimum ratio of the rates, or of the p99 latencies for a load at half rate. */
+/** Compares the rates, or the p99 latencies for a load at half rate. */
 export interface Comparison {
   readonly what: string;
   readonly ours: Case;
   readonly theirs: Case;
-  readonly goal: number | null;
 }
 
 async function startOurs(count: number): Promise<RunningPeer> {
@@ -68,7 +70,7 @@ const unary = casesOf(
   'three',
   wire(() => ourAppend(++runs)),
 );
-const alone = casesOf('one', ourSdk('session'));
+const alone = casesOf('one', ourSdk('append'));
 const put = casesOf('etcd', goSdk('etcd'));
 const unaryPut = casesOf('etcd', wire(etcdPut));
 const publish = casesOf('nats', goSdk('nats'));
@@ -77,29 +79,63 @@ const insert = casesOf('postgres', insertEvents);
 
 const half = (full: Case): Case => ({ ...full, halfOf: full });
 
-function pair(what: string, ours: Case, theirs: Case, goal: number | null): Comparison {
-  const { inFlight, eventsEach } = ours.shape;
+function pair(what: string, own: Case, other: Case): Comparison {
+  const { inFlight, eventsEach } = own.shape;
   const batches = eventsEach === 1 ? '' : ` of ${eventsEach} events`;
-  return { what: ours.halfOf === undefined ? `${what}, ${inFlight} in flight${batches}` : what, ours, theirs, goal };
+  return {
+    what: own.halfOf === undefined ? `${what}, ${inFlight} in flight${batches}` : what,
+    ours: own,
+    theirs: other,
+  };
 }
 
 /** A case at half the rate comes after the case that it refers to. */
-export const COMPARISONS: readonly Comparison[] = [
-  pair('SDK', append(1024), put(1024), 2.5),
-  pair('SDK', append(64), put(64), 2.5),
-  pair('SDK', append(1), put(1), 1),
-  pair('SDK, p99 at half the full rate', half(append(1024)), half(put(1024)), 0.5),
-  pair('session against unary calls', session(1024), unaryPut(1024), 1.5),
-  pair('session against 1024 unary calls', session(32, 100), unaryPut(1024), 5),
-  pair('unary calls', unary(1024), unaryPut(1024), 0.65),
-  pair('unary calls', unary(64), unaryPut(64), 1),
-  pair('unary calls', unary(1), unaryPut(1), 0.95),
-  ...[1024, 64, 1].map((inFlight) => pair('SDK', append(inFlight), publish(inFlight), null)),
-  pair('one server', alone(1024), umadb(1024), 1),
-  ...[umadb, insert].flatMap((theirs) => [
-    pair('one server', alone(64), theirs(64), 1),
-    pair('one server', alone(1), theirs(1), 0.8),
-    pair('one server', alone(16, 100), theirs(16, 100), 1),
-    pair('one server', alone(1, 100), theirs(1, 100), 0.8),
+const APPENDS: readonly Comparison[] = [
+  pair('SDK', append(1024), put(1024)),
+  pair('SDK', append(64), put(64)),
+  pair('SDK', append(1), put(1)),
+  pair('SDK, p99 at half the full rate', half(append(1024)), half(put(1024))),
+  pair('session against unary calls', session(1024), unaryPut(1024)),
+  pair('session against 1024 unary calls', session(32, 100), unaryPut(1024)),
+  pair('unary calls', unary(1024), unaryPut(1024)),
+  pair('unary calls', unary(64), unaryPut(64)),
+  pair('unary calls', unary(1), unaryPut(1)),
+  ...[1024, 64, 1].map((inFlight) => pair('SDK', append(inFlight), publish(inFlight))),
+  pair('one server', alone(1024), umadb(1024)),
+  ...[umadb, insert].flatMap((other) => [
+    pair('one server', alone(64), other(64)),
+    pair('one server', alone(1), other(1)),
+    pair('one server', alone(16, 100), other(16, 100)),
+    pair('one server', alone(1, 100), other(1, 100)),
   ]),
 ];
+
+const load = casesOf('filled one', ours.load);
+const command = casesOf('filled one', ours.loadAndAppend);
+const select = casesOf('filled postgres', theirs.select);
+const selectAndInsert = casesOf('filled postgres', theirs.selectAndInsert);
+const [hot, selectHot] = [casesOf('filled one', ours.loadHot), casesOf('filled postgres', theirs.selectHot)];
+const keptState = casesOf('filled one', ours.commandWithKeptState);
+
+const LOADS: readonly Comparison[] = [
+  ...[64, 1].flatMap((inFlight) => [
+    pair('load', load(inFlight), select(inFlight)),
+    pair('load, then append', command(inFlight), selectAndInsert(inFlight)),
+    pair('load of a hot stream', hot(inFlight), selectHot(inFlight)),
+    pair('command with kept state', keptState(inFlight), selectAndInsert(inFlight)),
+  ]),
+  pair('plain ReadStream', casesOf('filled one', ours.readStream)(64), select(64)),
+  pair('KurrentDB API', casesOf('filled one', ours.readKurrent)(64), select(64)),
+  ...(['secured', 'three'] as const).flatMap((kind) => [
+    pair(`${kind}: load`, casesOf(`filled ${kind}`, ours.load)(64), select(64)),
+    pair(`${kind}: load, then append`, casesOf(`filled ${kind}`, ours.loadAndAppend)(64), selectAndInsert(64)),
+  ]),
+  pair(
+    'load by tag, then append with a condition',
+    casesOf('filled one', ours.loadByTagAndAppend)(64),
+    casesOf('filled umadb', theirs.readByTagAndAppend)(64),
+  ),
+];
+
+/** By what they measure. */
+export const COMPARISONS = { appends: APPENDS, loads: LOADS };

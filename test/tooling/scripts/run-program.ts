@@ -9,7 +9,7 @@ type Programs = Readonly<Record<string, readonly [path: string, purpose: string]
 /** The empty name is the default. */
 const SCRIPTS: Readonly<Record<string, Programs>> = {
   bench: {
-    peers: ['bench/peers/run-peers.ts', 'appends, compared with etcd, NATS, UmaDB and PostgreSQL'],
+    peers: ['bench/peers/run-peers.ts', 'appends and loads, compared with etcd, NATS, UmaDB and PostgreSQL'],
     reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],
     failover: ['bench/failover.ts', 'time from killing the leader to the next append'],
     recovery: ['bench/recovery.ts', 'time to recover from network partitions'],

@@ -100,11 +100,11 @@ func main() {
 	time.Sleep(*duration)
 	// Holding the lock stops the load.
 	lock.Lock()
-	if len(millis) == 0 {
-		log.Fatal("no call returned")
+	result := map[string]any{"calls": len(millis), "p50Millis": 0, "p99Millis": 0}
+	if len(millis) > 0 {
+		slices.Sort(millis)
+		result["p50Millis"], result["p99Millis"] = millis[len(millis)/2], millis[len(millis)*99/100]
 	}
-	slices.Sort(millis)
-	result := map[string]any{"calls": len(millis), "p50Millis": millis[len(millis)/2], "p99Millis": millis[len(millis)*99/100]}
 	must(0, json.NewEncoder(os.Stdout).Encode(result))
 	// The caller reads the processor time of this process, and then ends it.
 	time.Sleep(time.Minute)

@@ -18,7 +18,7 @@ import type { PreparedCall } from './raw-http2.ts';
 /** Generates load on etcd and NATS through their Go clients. */
 export const SDK_LOAD: GoModule = {
   name: 'sdk-load',
-  version: '1',
+  version: '2',
   packages: '.',
   programs: ['sdk-load'],
   ldflags: '-s -w',

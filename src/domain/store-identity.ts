@@ -73,6 +73,18 @@ export function sharedWith(forks: readonly ForkPoint[], other: StoreIdentity): n
   return first === -1 ? null : Math.min(...forks.slice(first).map(({ position }) => position));
 }
 
+/** A lineage that a store descends from. */
+export interface Ancestor {
+  readonly lineage: string;
+  /** Both have the same events below this position. */
+  readonly position: number;
+}
+
+/** The ancestors of a store with these forks, oldest first. Its parent comes first. */
+export function ancestorsOf(forks: readonly ForkPoint[]): readonly Ancestor[] {
+  return forks.map(({ parent }) => ({ lineage: parent.lineage, position: sharedWith(forks, parent) ?? 0 })).reverse();
+}
+
 function isCount(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }

@@ -2,7 +2,8 @@
  * The port behind what the Cluster service offers for backups: the records of a running store, and
  * the state of its continuous archive. Types only.
  */
-import type { StoreIdentity } from '../domain/store-identity.ts';
+import type { Moments } from '../domain/archive-checkpoint.ts';
+import type { Ancestor, StoreIdentity } from '../domain/store-identity.ts';
 import type { PageItem } from '../storage/record/removed-records.ts';
 
 /** Which records to read. */
@@ -18,16 +19,12 @@ export interface RecordRead {
 /** A part of a {@link RecordRead}. The first one has no items. */
 export interface RecordBatch {
   readonly store: StoreIdentity;
+  /** Only in the first one. */
+  readonly ancestors?: readonly Ancestor[];
   readonly end: number;
   readonly items: readonly PageItem[];
   /** See `LiveRecordSource`. Never decreases. */
   readonly consistentFrom: number;
-}
-
-/** Moments, in microseconds since the epoch. Both ends are included. */
-export interface Moments {
-  readonly from: number;
-  readonly to: number;
 }
 
 /** The continuous archive, as this member knows it. See `ArchiveState` in cluster.proto. */

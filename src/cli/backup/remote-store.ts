@@ -7,7 +7,7 @@
 import { READ_RECORDS } from '../../client/cluster-client.ts';
 import { GraveyarError } from '../../client/index.ts';
 import type { ClusterMember, GraveyarClient } from '../../client/index.ts';
-import type { StoreIdentity } from '../../domain/store-identity.ts';
+import type { Ancestor, StoreIdentity } from '../../domain/store-identity.ts';
 import { defined } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
@@ -29,7 +29,7 @@ const BACKOFF = { first: 50, longest: 1_000 };
 
 /** The records of a running store, up to its end when they were asked for. */
 export interface RemoteSource extends LiveRecordSource {
-  readonly identity: StoreIdentity;
+  readonly identity: StoreIdentity & { readonly ancestors: readonly Ancestor[] };
 }
 
 export class RemoteStore {
@@ -54,12 +54,12 @@ export class RemoteStore {
     if (this.#identity === undefined) await this.#discover();
     let head: ReadRecordsResponse | undefined;
     for await (const response of this.#responses(() => ({ store: this.#identity }))) head = response;
-    const { store, endPosition: end } = defined(head, 'a first response');
+    const { store, ancestors, endPosition: end } = defined(head, 'a first response');
     const identity = (this.#identity ??= defined(store, 'the identity of the store'));
     let consistentFrom = 0;
     const responses = this.#responses.bind(this);
     return {
-      identity,
+      identity: { ...identity, ancestors },
       end,
       get consistentFrom() {
         return consistentFrom;

@@ -24,7 +24,7 @@ export function readRecords(backups: Backups | undefined): StreamingMethod<Recor
       call.target = read.from === null ? 'no records' : `records from position ${read.from}`;
       return backups.records(read, signal);
     },
-    encode: ({ store, end, items, consistentFrom }) => {
+    encode: ({ store, ancestors = [], end, items, consistentFrom }) => {
       const records = items.length === 0 ? NO_RECORDS : joinGroup(items).bytes;
       const message = {
         store,
@@ -33,7 +33,7 @@ export function readRecords(backups: Backups | undefined): StreamingMethod<Recor
         checksum: checksum(records),
         consistentFrom,
       };
-      return ReadRecordsResponse.encode(message).finish();
+      return ReadRecordsResponse.encode({ ...message, ancestors: [...ancestors] }).finish();
     },
     // A backup may take hours, and continues on another member.
     endless: true,

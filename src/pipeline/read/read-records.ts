@@ -4,12 +4,14 @@
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { notServing, StoreError } from '../../domain/errors.ts';
 import { subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { ancestorsOf } from '../../domain/store-identity.ts';
 import type { Backups } from '../../ports/backups.ts';
 import { recordSource } from '../../ports/record-source.ts';
 import type { LiveRecordSource } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
 import { StoredRecord } from '../../storage/record/record.ts';
 import type { PageItem } from '../../storage/record/removed-records.ts';
+import { readForks } from '../check-store-identity.ts';
 import { awaitConsistency } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
 import { Operations } from './operation.ts';
@@ -65,7 +67,7 @@ export function createRecordReads(parts: ConsistencyParts): Backups['records'] {
       const end = asked ?? appliedEnd;
       const last = Math.max(end, from ?? 0);
       if (last > appliedEnd) throw beyondEnd(null, last, appliedEnd);
-      yield { store, end, items: [], consistentFrom: 0 };
+      yield { store, ancestors: ancestorsOf(await readForks(parts.store)), end, items: [], consistentFrom: 0 };
       const source = liveSource(parts.store, end);
       for await (const items of source.records(from ?? end)) {
         signal.throwIfAborted();

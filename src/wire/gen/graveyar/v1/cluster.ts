@@ -262,6 +262,16 @@ export interface ReadRecordsResponse {
    * events explain why some of them are reclaimed. 0: none are. It may be above end_position.
    */
   consistentFrom: number;
+  /** The lineages that the store descends from, its parent first. Only in the first response. */
+  ancestors: Ancestor[];
+}
+
+/** A lineage that a store descends from, by a restore, a copy or a fork. */
+export interface Ancestor {
+  /** As in StoreIdentity. */
+  lineage: string;
+  /** Both have the same events below this position. */
+  position: number;
 }
 
 /** Empty. */
@@ -1218,7 +1228,7 @@ export const ReadRecordsRequest: MessageFns<ReadRecordsRequest> = {
 };
 
 function createBaseReadRecordsResponse(): ReadRecordsResponse {
-  return { store: undefined, endPosition: 0, records: Buffer.alloc(0), checksum: 0, consistentFrom: 0 };
+  return { store: undefined, endPosition: 0, records: Buffer.alloc(0), checksum: 0, consistentFrom: 0, ancestors: [] };
 }
 
 export const ReadRecordsResponse: MessageFns<ReadRecordsResponse> = {
@@ -1237,6 +1247,9 @@ export const ReadRecordsResponse: MessageFns<ReadRecordsResponse> = {
     }
     if (message.consistentFrom !== 0) {
       writer.uint32(40).uint64(message.consistentFrom);
+    }
+    for (const v of message.ancestors) {
+      Ancestor.encode(v!, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1292,6 +1305,71 @@ export const ReadRecordsResponse: MessageFns<ReadRecordsResponse> = {
             }
 
             message.consistentFrom = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.ancestors.push(Ancestor.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAncestor(): Ancestor {
+  return { lineage: "", position: 0 };
+}
+
+export const Ancestor: MessageFns<Ancestor> = {
+  encode(message: Ancestor, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.lineage !== "") {
+      writer.uint32(10).string(message.lineage);
+    }
+    if (message.position !== 0) {
+      writer.uint32(16).uint64(message.position);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Ancestor {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAncestor();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.lineage = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.position = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -1,6 +1,7 @@
 /**
  * Constructs the parts of one member, each from earlier ones. Must not start anything.
  */
+import { reclaimableBelow } from '../domain/archive-checkpoint.ts';
 import { BUILD_VERSION } from '../lib/build-info.ts';
 import { Attester, endOf } from './attestation/attester.ts';
 import type { MemberStart } from './attestation/attestation.ts';
@@ -32,6 +33,7 @@ import { addressesOf } from '../ports/replicated-node.ts';
 import { SelfRepair } from './self-repair.ts';
 import type { Rejoining } from './self-repair.ts';
 import type { EventState } from '../storage/state/event-state.ts';
+import { readArchiveCheckpoint } from '../storage/reclaim/read-archive-checkpoint.ts';
 import { Reclaimer } from '../storage/reclaim/reclaimer.ts';
 import { IncomingSnapshots } from './snapshot/incoming-snapshots.ts';
 import { LogCompactor } from './snapshot/log-compactor.ts';
@@ -67,6 +69,9 @@ export interface MemberParts extends Omit<DriverParts, 'failure' | 'votes' | 'qu
   /** Releases the underlying resources, such as the lock of the data directory. */
   readonly release: () => Promise<void>;
 }
+
+const OVERRUN =
+  'the disk is full, so removed events were reclaimed before they were archived: these moments can no longer be restored, unless another member archives them';
 
 /** The parts of a running member. */
 export type RunningParts = ReturnType<typeof assembleMember>;
@@ -157,6 +162,14 @@ function assembleDriver(memberParts: MemberParts) {
     checkMillis: settings.reclaimCheckMillis,
     everythingMillis: settings.reclaimEverythingMillis,
     isDiskFull: () => parts.disk.level === 'full',
+    archivedEnd: async () => {
+      const { checkpoint } = await readArchiveCheckpoint(state.reads, driver.configuration.lineage);
+      return reclaimableBelow(checkpoint, settings.archiveTarget);
+    },
+    overran: (overrun) => {
+      const [from, to] = [overrun.from, overrun.to].map((micros) => new Date(micros / 1000).toISOString());
+      logger.warn(OVERRUN, { from, to, position: overrun.position });
+    },
     forgetLog: (stop) => compactor.forget(stop),
     trimLog: () => compactor.trim(),
   });

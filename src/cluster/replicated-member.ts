@@ -15,6 +15,7 @@ import { findCluster } from './membership/joining/find-cluster.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import type { ConnectionListener, Transport } from './transport.ts';
+import type { Overrun } from '../storage/reclaim/reclaimer.ts';
 
 export class ReplicatedMember implements ReplicatedNode, DriverListener {
   readonly store: ReplicatedStore;
@@ -63,6 +64,10 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
 
   get discarded(): Promise<void> {
     return this.#parts.discarded.promise;
+  }
+
+  get overrun(): Overrun | null {
+    return this.#parts.reclaimer.overrun;
   }
 
   get removed(): Promise<void> {

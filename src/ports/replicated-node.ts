@@ -4,6 +4,7 @@
  */
 import type { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
+import type { Overrun } from '../storage/reclaim/reclaimer.ts';
 import type { EngineLimits } from '../storage/rocks/rocks-key-value.ts';
 import type { Store } from './store.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
@@ -107,6 +108,8 @@ export interface ReplicatedNode {
    * is space, or the member was closed. The process should then close it and open it again.
    */
   readonly writable?: Promise<void>;
+  /** What it has reclaimed before it was archived. Absent if it never reclaims. */
+  readonly overrun?: Overrun | null;
   /** Resolves when this member was removed from its cluster. The process should then end. */
   readonly removed: Promise<void>;
   /**

@@ -3,10 +3,11 @@
  * graveyarclusters`): leader, voters, health, match index. Pure. Only the operator knows about pods
  * and volumes, so it may call a member unhealthy that is healthy here.
  */
-import type { ClusterMember, ClusterState } from '../../client/index.ts';
+import type { ArchiveState, ClusterMember, ClusterState, Moments } from '../../client/index.ts';
 import { describeRisks } from '../../config/exposure.ts';
 import { grouped, renderTable } from '../table.ts';
 import { MiB } from '../../lib/sizes.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 
 const MICROS_PER_MINUTE = 60_000_000;
@@ -27,6 +28,7 @@ export function statusText(state: ClusterState, nowMicros: number): string {
     ...(state.risks.length === 0 ? [] : [['insecure', describeRisks(state.risks)]]),
     ['events', eventsText(state, nowMicros)],
     ...reclaimRows(state.members),
+    ...archiveRows(state.archive ?? null),
     [
       'member',
       `${self?.name ?? 'a member without a cluster'} (${state.memberId}), ${state.role} in term ${grouped(state.term)}`,
@@ -72,6 +74,21 @@ function reclaimRows(members: readonly ClusterMember[]): string[][] {
     reclaimRemaining === 0 ? [] : [`${name} (${counted(reclaimRemaining, 'event')} left)`],
   );
   return busy.length === 0 ? [] : [['reclaims', busy.join(', ')]];
+}
+
+/** How far the continuous archive is, what it can restore, and what is wrong with it. */
+function archiveRows(archive: ArchiveState | null): string[][] {
+  if (archive === null) return [];
+  const { target, archivedEvents, oldestUnarchivedMillis: millis, restorable, lost, error } = archive;
+  const age = millis === 0 ? 'up to date' : `the oldest unarchived event is ${grouped(Math.ceil(millis / 1000))} s old`;
+  const period = ({ from, to }: Moments): string =>
+    [from, to].map((micros) => new Date(micros / 1000).toISOString()).join(' to ');
+  return [
+    ['archive', `${printable(target)}, ${counted(archivedEvents, 'event')}, ${age}`],
+    ['', restorable === null ? 'nothing is restorable yet' : `restorable from ${period(restorable)}`],
+    ...lost.map((moments) => ['', `not restorable from ${period(moments)}`]),
+    ...(error === null ? [] : [['', `error: ${printable(error)}`]]),
+  ];
 }
 
 function healthText({ members, changing }: ClusterState): string {

@@ -15,6 +15,7 @@ import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { confirm } from './confirm.ts';
 import { keptEvents } from './kept-events.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 
 interface EraseFlags extends ServerFlags {
@@ -32,7 +33,7 @@ export function addEraseCommands(stream: Command, terminal: Terminal): void {
     .option('--revisions <list>', 'only these events, for example 3,7..9 (default: all events)', revisionsArgument)
     .option('--delete', 'also delete the stream')
     .option('--yes', 'do not ask for confirmation')
-    .option('--wait', 'wait until the content is gone from the disks of all members')
+    .option('--wait', 'wait until the content is gone from the disks of all members, and from the archive')
     .action((name: string, flags: EraseFlags, command: Command) => {
       if (flags.delete === true && flags.revisions !== undefined) {
         command.error("error: option '--delete' erases all events and cannot be used with option '--revisions'");
@@ -41,7 +42,7 @@ export function addEraseCommands(stream: Command, terminal: Terminal): void {
     });
   addServerFlags(stream.command('erasure').description('show how far the members have carried out an erasure'))
     .argument('<position>', 'the position that erase has printed', countArgument)
-    .option('--wait', 'wait until the content is gone from the disks of all members')
+    .option('--wait', 'wait until the content is gone from the disks of all members, and from the archive')
     .action((position: number, flags: ServerFlags & { wait?: boolean }) => show(position, flags, terminal));
 }
 
@@ -90,10 +91,12 @@ async function show(
 /** Shows the progress until all members are done. */
 async function wait(client: GraveyarClient, position: number, terminal: Terminal): Promise<void> {
   let line = 'asking the members';
+  let last = 'the content is gone from the disks of all members';
   const status = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => line);
   try {
     const onProgress = (progress: ErasureProgress): void => {
-      const { members } = progress;
+      const { members, archive } = progress;
+      if (progress.done && archive !== undefined) last += describeEnd(archive);
       const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
       line = `${progressBar(fraction)} ${describeProgress(progress)}`;
     };
@@ -101,15 +104,27 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
   } finally {
     status.finish();
   }
-  await write(terminal.stdout, 'the content is gone from the disks of all members\n');
+  await write(terminal.stdout, `${last}\n`);
+}
+
+function describeEnd({ target, caveat }: NonNullable<ErasureProgress['archive']>): string {
+  if (caveat === null) return `, and from the archive ${printable(target)}`;
+  return `, but the archive ${printable(target)} may keep it: ${printable(caveat)}`;
 }
 
 /** For example `erased on 2 of 3 members; node-3 does not answer`. */
-function describeProgress({ members }: ErasureProgress): string {
+function describeProgress({ members, archive }: ErasureProgress): string {
   const done = members.filter((member) => member.done).length;
   const absent = members.filter((member) => !member.done && !member.active).map(({ name }) => name);
   const waiting = absent.length === 0 ? '' : `; ${absent.join(', ')} ${absent.length === 1 ? 'does' : 'do'} not answer`;
-  return `erased on ${done} of ${counted(members.length, 'member')}${waiting}`;
+  return `erased on ${done} of ${counted(members.length, 'member')}${waiting}${describeArchive(archive)}`;
+}
+
+function describeArchive(archive: ErasureProgress['archive']): string {
+  if (archive === undefined) return '';
+  const { done, error, caveat } = archive;
+  if (!done) return `; not yet in the archive${error === null ? '' : `: ${printable(error)}`}`;
+  return caveat === null ? '; erased in the archive' : `; the archive may keep the content: ${printable(caveat)}`;
 }
 
 async function describeAll(client: GraveyarClient, name: string, terminal: Terminal): Promise<string> {

@@ -49,6 +49,8 @@ export interface DriverSettings {
    * removed.
    */
   readonly reclaimEverythingMillis: number;
+  /** The member's `--archive-to`, for which reclaiming waits. Null: it has none. */
+  readonly archiveTarget: string | null;
   /** How long an append waits for a leader before it is refused, in election timeouts. */
   readonly leaderWaitTimeouts: number;
   /**
@@ -76,6 +78,7 @@ export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   erasureBytesMax: 32 * MiB,
   reclaimCheckMillis: 1000,
   reclaimEverythingMillis: 3_600_000,
+  archiveTarget: null,
   leaderWaitTimeouts: 3,
   absentVoterTimeouts: 3,
 };

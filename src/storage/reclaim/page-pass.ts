@@ -10,7 +10,8 @@ import type { ReclaimProgress } from './progress.ts';
 import { ChunkSize } from '../state/read/chunk-size.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { keyAfter, metaKeys, pageKey, positionOfKey } from '../state/keys.ts';
-import { RecordStub, RemovedRange } from '../record/removed-records.ts';
+import type { StoredRecord } from '../record/record.ts';
+import { recordsIn, RecordStub, RemovedRange } from '../record/removed-records.ts';
 import type { PageItem } from '../record/removed-records.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
 import { planRemoval, sizeOf, upToLargeRecord, writePage, writeRewrite } from './rewrite-pages.ts';
@@ -33,6 +34,8 @@ export class PagePass {
   readBytes = 0;
   freedBytes = 0;
   removedEvents = 0;
+  /** The records that the last step has reclaimed. */
+  reclaimed: readonly StoredRecord[] = [];
 
   constructor(state: ReclaimableState, progress: ReclaimProgress, wait: ConsistencyWait) {
     this.#state = state;
@@ -49,24 +52,32 @@ export class PagePass {
     return this.#progress.next >= this.#progress.end;
   }
 
-  /** Handles the next pages. Returns the bytes read and written. */
-  async step(): Promise<number> {
+  /**
+   * Handles the next pages. Returns the bytes read and written. The pass ends at the position
+   * `below`, and leaves the changes of metadata from there on to the next one.
+   */
+  async step(below = Infinity): Promise<number> {
     const { keyValue } = this.#state;
     const { end } = this.#progress;
     const limit = Math.min(this.#size.limit, PAGES_MAX);
-    const found = await keyValue.scan({ gte: this.#from, lt: pageKey(end) }, { limit });
+    const found =
+      this.#progress.next >= below
+        ? []
+        : await keyValue.scan({ gte: this.#from, lt: pageKey(Math.min(end, below)) }, { limit });
     const entries = upToLargeRecord(found);
     const pages = entries.map(({ key, value }) => ({ position: positionOfKey(key), value }));
-    const plans = await onConsistentState(this.#state, this.#wait, () => planRemoval(this.#state, pages));
+    const plans = await onConsistentState(this.#state, this.#wait, () => planRemoval(this.#state, pages, below));
     const last = entries.at(-1);
     const isLast = last === undefined || (entries.length === found.length && found.length < limit);
-    this.#progress = { ...this.#progress, next: isLast ? end : positionOfKey(last.key) + 1 };
+    const since = Math.min(this.#progress.since, below);
+    this.#progress = { next: isLast ? end : positionOfKey(last.key) + 1, end, since };
     if (last !== undefined) this.#from = keyAfter(last.key);
     const read = plans.reduce((sum, { before }) => sum + sizeOf(before), 0);
     this.#size.learn(Math.max(entries.length, 1), read);
     const written = await this.#write(plans);
     // Not before the write: until then, the events still need their ids.
     for (const { after } of plans) this.#noteForgotten(after);
+    this.reclaimed = plans.flatMap(reclaimedBy);
     this.readBytes += read;
     return read + written;
   }
@@ -105,6 +116,12 @@ export class PagePass {
     });
     return written;
   }
+}
+
+function reclaimedBy({ before, after }: PageRewrite): readonly StoredRecord[] {
+  if (after === before) return [];
+  const kept = new Set(after);
+  return recordsIn(before).filter((record) => !kept.has(record));
 }
 
 /** The removed range that is all that is left of a page; null if there is more. */

@@ -4,8 +4,10 @@
  * restart where it was.
  *
  * Invariants: one task at a time. An erasure counts as carried out only when its bytes are in no
- * file of the state and of the log. Must not know who decides what is removed.
+ * file of the state and of the log. Records that are not archived stay, unless the disk is full;
+ * erasures never wait for that. Must not know who decides what is removed.
  */
+import type { Moments } from '../../domain/archive-checkpoint.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
@@ -37,8 +39,15 @@ export interface ReclaimerParts {
    * is longer.
    */
   readonly everythingMillis?: number;
-  /** While it is true, that time is at most half a minute. Default: never. */
+  /**
+   * While it is true, that time is at most half a minute, and nothing waits for the archive.
+   * Default: never.
+   */
   readonly isDiskFull?: () => boolean;
+  /** The position below which the archive has all records. Default: Infinity, there is none. */
+  readonly archivedEnd?: () => Promise<number>;
+  /** Called after a pass that has reclaimed records that were not archived. */
+  readonly overran?: (overrun: Overrun) => void;
   /**
    * Removes all entries that are applied now from the files of the log. Everything applied is made
    * durable in the state before.
@@ -49,6 +58,12 @@ export interface ReclaimerParts {
    * log.
    */
   readonly trimLog: () => Promise<void>;
+}
+
+/** The moments that cannot be archived from this member, because its disk was full. */
+export interface Overrun extends Moments {
+  /** Of the first record that was reclaimed before it was archived. */
+  readonly position: number;
 }
 
 export const DEFAULT_RECLAIM_RATE = 32 * 1024 * 1024;
@@ -91,6 +106,7 @@ export class Reclaimer {
   #removedEvents = 0;
   #passes = 0;
   #erasures = 0;
+  #overrun: Overrun | null = null;
 
   constructor(parts: ReclaimerParts) {
     this.#parts = parts;
@@ -129,6 +145,11 @@ export class Reclaimer {
     return Math.max(0, this.#progress.end - this.#progress.next);
   }
 
+  /** Null: no record was reclaimed before it was archived, since this member started. */
+  get overrun(): Overrun | null {
+    return this.#overrun;
+  }
+
   /** Values for metrics, by name. */
   gauges(): ReadonlyMap<string, number> {
     return new Map([
@@ -149,6 +170,8 @@ export class Reclaimer {
    */
   async reclaim(from: number, signal: AbortSignal, known: KnownChanges = this.#known()): Promise<void> {
     const { state, clock, report } = this.#parts;
+    const archived = await onConsistentState(state, { clock, signal }, () => this.#archivedEnd());
+    const overrun = this.#overrun;
     const { end } = state.view();
     const isResumed = this.#progress.next < this.#progress.end;
     const begin = isResumed ? this.#progress : { next: from, end, since: known.since };
@@ -163,7 +186,7 @@ export class Reclaimer {
     this.#task = 'reclaiming';
     let [pieceFrom, pieceRead, pieceFreed] = [begin.next, 0, 0];
     do {
-      await this.#pace.spend(await pass.step(), signal);
+      await this.#pace.spend(await this.#step(pass, archived), signal);
       this.#progress = pass.progress;
       if (pass.forgotten.isFull || isOver()) {
         this.#freedBytes += await forgetIds(state, pass.forgotten, pace, signal);
@@ -174,6 +197,7 @@ export class Reclaimer {
       if (freed > read * FREED_SHARE_MIN) await this.#compact(pieceFrom, pass.progress.next, pace, signal);
       [pieceFrom, pieceRead, pieceFreed] = [pass.progress.next, pass.readBytes, pass.freedBytes];
     } while (!isOver());
+    if (this.#overrun !== overrun && this.#overrun !== null) this.#parts.overran?.(this.#overrun);
     if (pass.freedBytes > pass.readBytes * FREED_SHARE_MIN)
       await this.#compactIndexes(begin.next, pass.progress.next, pace, signal);
     // Removed events also take space in the Raft log and in the engine's write-ahead log.
@@ -196,6 +220,26 @@ export class Reclaimer {
       removedEvents: pass.removedEvents,
       millis: Math.round(now - started),
     });
+  }
+
+  /** The disk is asked at each step: the archived records may have made enough room. */
+  async #step(pass: PagePass, archived: number): Promise<number> {
+    const bytes = await pass.step(this.#limit(archived));
+    const first = pass.reclaimed.find(({ firstPosition }) => firstPosition >= archived);
+    if (first === undefined) return bytes;
+    const own = { position: first.firstPosition, from: first.createdAt };
+    const earlier = this.#overrun !== null && this.#overrun.position >= archived ? this.#overrun : own;
+    this.#overrun = { ...(earlier.position < own.position ? earlier : own), to: this.#parts.state.lastCreatedAt() };
+    return bytes;
+  }
+
+  #archivedEnd(): Promise<number> {
+    return this.#parts.archivedEnd?.() ?? Promise.resolve(Infinity);
+  }
+
+  /** The position below which records may be reclaimed now. */
+  #limit(archived: number): number {
+    return this.#parts.isDiskFull?.() === true ? Infinity : archived;
   }
 
   /**
@@ -264,6 +308,8 @@ export class Reclaimer {
   async #passFrom(): Promise<number | null> {
     const { state, clock } = this.#parts;
     if (!state.retentions.any) return null;
+    const limit = this.#limit(await this.#archivedEnd());
+    if (limit === 0) return null;
     const { next, end, since } = this.#progress;
     if (next < end) return next;
     if (clock.monotonicMillis() >= this.#fullPassAt) return 0;
@@ -274,7 +320,8 @@ export class Reclaimer {
     this.#checks = hasChanged ? this.#checks + 1 : 0;
     if (hasChanged && this.#checks < CHECKS_MAX) return null;
     this.#checks = 0;
-    return changedFrom(state.view(), since);
+    const view = state.view();
+    return changedFrom({ ...view, end: Math.min(view.end, limit) }, since);
   }
 
   async #compact(from: number, to: number, pace: Pick<Pace, 'spend'>, signal: AbortSignal): Promise<void> {

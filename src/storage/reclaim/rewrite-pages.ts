@@ -45,11 +45,13 @@ export interface PageRewrite {
 /**
  * Plans the removal of everything that can go from the pages. Leaves out pages that were merged
  * into a removed range, and records whose content is about to be erased: the erasure must find
- * them, because it also removes the old values of their pages from the engine's files.
+ * them, because it also removes the old values of their pages from the engine's files. Records that
+ * do not end below the position `below` stay as they are.
  */
 export async function planRemoval(
   state: ReclaimableState,
   pages: readonly FetchedPage[],
+  below: number,
 ): Promise<readonly PageRewrite[]> {
   const view = state.view();
   const now = state.lastCreatedAt();
@@ -66,7 +68,8 @@ export async function planRemoval(
     let changed = false;
     const after: PageItem[] = [];
     for (const item of before) {
-      const left = isErased(state, item) ? item : await itemLeft(view, item, streams, now, dropped);
+      const stays = item.firstPosition + item.count > below || isErased(state, item);
+      const left = stays ? item : await itemLeft(view, item, streams, now, dropped);
       changed ||= left !== item;
       if (left instanceof RemovedRange && !(item instanceof RemovedRange)) {
         dropped.add(indexNameOf(item));

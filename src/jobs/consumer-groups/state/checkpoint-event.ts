@@ -12,7 +12,8 @@ import type { ProposedEvent, RecordedEvent } from '../../../domain/event.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { Checkpoint, OpenPlace } from '../dispatch/checkpoint.ts';
 import type { PostponedKey } from '../dispatch/postponed-keys.ts';
-import { isCount, isCounts, jsonEvent } from './records.ts';
+import { jsonEvent } from '../../job-events.ts';
+import { isCount, isCounts } from './records.ts';
 
 const CHECKPOINT = '$checkpoint';
 

@@ -8,7 +8,8 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { metadataStreamOf, METADATA_EVENT_TYPE } from '../../../domain/removal/stream-metadata.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { Parking } from '../dispatch/checkpoint.ts';
-import { isCount, isCounts, jsonEvent } from './records.ts';
+import { jsonEvent } from '../../job-events.ts';
+import { isCount, isCounts } from './records.ts';
 
 /** A parked event, without its reason, which may be long: see {@link parkedReason}. */
 export interface ParkedEvent extends Omit<Parking, 'reason'> {

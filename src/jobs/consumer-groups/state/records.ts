@@ -5,13 +5,13 @@
  * Stream `$groups`: one event for each change of a definition. Stream `$group-<name>`: checkpoints,
  * of which only the newest counts. Stream `$group-<name>-parked`: parked events.
  */
-import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../../domain/append.ts';
 import { DEFAULT_GROUP_SETTINGS, validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
+import { jsonEvent } from '../../job-events.ts';
 
 /** The stream of all definitions. */
 export const GROUPS_STREAM = '$groups';
@@ -45,12 +45,6 @@ const UPDATED = '$group-updated';
 const DELETED = '$group-deleted';
 
 const NO_BYTES = new Uint8Array(0);
-
-/** An event with JSON data. */
-export function jsonEvent(type: string, value: unknown, id: string = randomUUID()): ProposedEvent {
-  const data = new TextEncoder().encode(JSON.stringify(value));
-  return { id, type, data, contentType: 'application/json', metadata: NO_BYTES, tags: [] };
-}
 
 /** Encodes a change. */
 export function changeEvent(change: GroupChange): ProposedEvent {
@@ -98,12 +92,6 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
 
 function isTexts(value: unknown): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
-}
-
-/** An append to a system stream of which only the newest event counts: sets its metadata. */
-export function keepNewest(streamId: string): StreamAppend {
-  const event = jsonEvent(METADATA_EVENT_TYPE, { $maxCount: 1 });
-  return { streamId: metadataStreamOf(streamId), events: [event], expectedVersion: { kind: 'any' }, change: 'set' };
 }
 
 /** An append that deletes a system stream. */

@@ -79,18 +79,19 @@ export async function startThree(directory: string): Promise<RunningPeer> {
   try {
     await first.start();
     const { cluster: admin } = cluster.client();
-    for (const name of ['node-2', 'node-3']) await (await cluster.joining(name)).start();
-    await eventually('both to join', async () => (await admin.members()).length === 3, 60_000);
-    for (const { id, name } of (await admin.members()).filter((member) => member.name !== first.name)) {
-      await eventually(
-        `${name} to catch up`,
-        () =>
-          admin.promote(id).then(
+    for (const name of ['node-2', 'node-3']) {
+      await (await cluster.joining(name)).start();
+      const promote = async (): Promise<boolean> => {
+        const member = (await admin.members()).find((one) => one.name === name);
+        return (
+          member !== undefined &&
+          (await admin.promote(member.id).then(
             () => true,
             () => false,
-          ),
-        1_800_000,
-      );
+          ))
+        );
+      };
+      await eventually(`${name} to catch up`, promote, 1_800_000);
     }
     return { address: (await cluster.leader()).address, version: 'graveyar, 3 members', end: () => cluster.stop() };
   } catch (error) {

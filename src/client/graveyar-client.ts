@@ -195,7 +195,7 @@ export class GraveyarClient {
    * events. Concurrent reads are independent of each other, although short ones share a call.
    */
   readStream(streamId: string, options: ReadStreamOptions = {}): EventStream {
-    return new EventStream(this.#caller, streamRead(streamId, options), options);
+    return new EventStream(this.#caller, streamRead(streamId, options), options, streamId);
   }
 
   /** Reads the whole store, with an optional filter. */

@@ -66,7 +66,7 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
           onceCaughtUp({ cluster: client.cluster, learner, terminal, waitMillis }, change);
         const print = printer(terminal, flags.json === true);
         const ask: Ask = (address) =>
-          withClient({ ...flags, address, timeout: LEADER_MILLIS }, terminal, (own) => own.cluster.status(), {
+          withClient({ ...flags, onlyAt: address, timeout: LEADER_MILLIS }, terminal, (own) => own.cluster.status(), {
             discover: false,
           });
         return unlessAborted(terminal.interrupted, () =>

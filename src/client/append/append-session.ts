@@ -110,16 +110,20 @@ export class AppendSession {
       const message = `the session's queue is full (${this.#queue.size} appends): await ready() before the next append`;
       return Promise.reject(new OverloadedError(message, { queue: 'session', limit: this.#queue.size }));
     }
-    return new Promise((resolve, reject) => {
+    const span = this.#caller.settings.traces.startAppend('append', streamId);
+    const result = new Promise<AppendResult>((resolve, reject) => {
       checkOptions(options, 'options');
       const { expectedVersion, createdAt } = options;
       if (createdAt !== undefined) checkWhole(createdAt, 'createdAt');
-      const request = encodeAppend({ ...appendMessage(streamId, events, expectedVersion), createdAt });
+      const message = appendMessage(streamId, events, expectedVersion);
+      span?.stamp([message], [{ events }]);
+      const request = encodeAppend({ ...message, createdAt });
       const expiresAt = this.#now() + this.#caller.settings.deadlineMillis;
       this.#queue.add({ correlationId: this.#queue.nextId, request, expiresAt, resolve, reject, expired: false });
       this.#cancelSweep ??= this.#sweepLater();
       this.#sendSoon();
     });
+    return span?.endWith(result) ?? result;
   }
 
   /**

@@ -35,11 +35,14 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   readonly #caller: Caller;
   readonly #method: ReadMethod;
   readonly #limits: ReadLimits;
+  readonly #streamId: string | undefined;
 
-  constructor(caller: Caller, method: ReadMethod, limits: ReadLimits) {
+  /** `streamId` is for the span; a read of the whole store has none. */
+  constructor(caller: Caller, method: ReadMethod, limits: ReadLimits, streamId?: string) {
     this.#caller = caller;
     this.#method = method;
     this.#limits = limits;
+    this.#streamId = streamId;
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<RecordedEvent, void, undefined> {
@@ -50,7 +53,11 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
    * The events in the batches in which they arrive: faster than one by one for many events. Never
    * yields an empty batch.
    */
-  async *batches(): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
+  batches(): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
+    return this.#caller.settings.traces.read(this.#read(), this.#streamId);
+  }
+
+  async *#read(): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
     const { settings } = this.#caller;
     checkOptions(this.#limits, 'options');
     checkMillis(this.#limits.silenceMillis, 'silenceMillis');

@@ -12,6 +12,7 @@ import type { StoreError } from '../domain/errors.ts';
 import type { Query } from '../domain/query/query.ts';
 import type { VisibleFrom } from '../domain/removal/retention.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
+import type { ByteBudget } from '../lib/flow/byte-budget.ts';
 import type { EncodedGroup } from '../storage/record/group.ts';
 import type { PageItem } from '../storage/record/removed-records.ts';
 import type { StoredAppend } from '../storage/record/stored-append.ts';
@@ -42,6 +43,32 @@ export interface StreamDocument {
   readonly deleted: boolean;
   /** The events below this revision were removed when the document was set. */
   readonly removedBelow: number;
+}
+
+/** The most that one load returns: events of a stream, or appends of a query, and their bytes. */
+export const LOAD_EVENTS_MAX = 128;
+export const LOAD_BYTES_MAX = 128 * 1024;
+
+/** Whether a load may return these appends. */
+export function fitsIntoLoad(appends: readonly StoredAppend[]): boolean {
+  return (
+    appends.length <= LOAD_EVENTS_MAX && appends.reduce((sum, { bytes }) => sum + bytes.length, 0) <= LOAD_BYTES_MAX
+  );
+}
+
+/** The events that a load asks for. See `StreamRead`. */
+export interface StreamLoad {
+  readonly streamId: string;
+  readonly direction: ReadDirection;
+  readonly fromRevision: number | null;
+  readonly limit: number | null;
+}
+
+export interface StreamPart {
+  /** -1: the stream does not exist. */
+  readonly lastRevision: number;
+  /** In the direction of the load. The first and the last may have more events than it asked for. */
+  readonly appends: readonly StoredAppend[];
 }
 
 /** Where decisions continue: the values for the first append of the next group. */
@@ -203,6 +230,18 @@ export interface Store {
    * left out. A removed range may begin before `from`, and end beyond `appliedEnd`.
    */
   records(from: number): AsyncIterable<readonly PageItem[]>;
+
+  /**
+   * {@link stream} and {@link readStream} in one piece. Concurrent loads share their reads of the
+   * engine. Null: the events do not fit into a load, or only {@link readStream} can find them.
+   */
+  loadStream(load: StreamLoad): Promise<StreamPart | null>;
+
+  /** {@link readQuery} in one piece, like {@link loadStream}. */
+  loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null>;
+
+  /** Keeps streams that are loaded often in memory from now on, within a budget of their own. */
+  cacheStreams(budget: ByteBudget): void;
 
   /**
    * Whether the next chunk of an iteration would have to wait for memory. The iteration would hold

@@ -12,6 +12,7 @@ import { ByteBudget } from '../lib/flow/byte-budget.ts';
 import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
 import { describeDuration } from '../lib/text/quantities.ts';
+import { LOAD_BYTES_MAX } from '../ports/store.ts';
 import type { ReadDirection, Store } from '../ports/store.ts';
 
 type Chunk = readonly { readonly bytes: Uint8Array }[];
@@ -45,7 +46,12 @@ export function meterReads(store: Store, budget: ByteBudget, clock: Clock): Stor
   const metered = <C extends Chunk>(chunks: AsyncIterable<C>, meter = reads): AsyncIterable<C> => ({
     [Symbol.asyncIterator]: () => new MeteredChunks(chunks[Symbol.asyncIterator](), meter),
   });
-  const methods: Pick<Store, 'readAll' | 'readStream' | 'readQuery' | 'records' | 'isShortOfMemory'> = {
+  const methods: Pick<
+    Store,
+    'readAll' | 'readStream' | 'readQuery' | 'records' | 'loadStream' | 'loadQuery' | 'isShortOfMemory'
+  > = {
+    loadStream: (load) => reads.load(() => store.loadStream(load)),
+    loadQuery: (query, from, direction) => reads.load(() => store.loadQuery(query, from, direction)),
     isShortOfMemory: () => budget.waiting > 0,
     readAll: (from, direction, streamPrefix) => metered(store.readAll(from, direction, streamPrefix)),
     readStream: (streamId: string, from: number, direction: ReadDirection) =>
@@ -111,6 +117,16 @@ class ReadMeter {
       if (COPIES * this.#chunkBytes <= 2 * expected) return expected;
       this.#fetches.release(1);
       this.#budget.release(expected);
+    }
+  }
+
+  /** Runs a load with the memory for its result. The engine limits its fetches, which are shared. */
+  async load<T>(load: () => Promise<T>): Promise<T> {
+    if (!this.#budget.take(LOAD_BYTES_MAX)) await this.#wait(this.#budget, LOAD_BYTES_MAX, MEMORY);
+    try {
+      return await load();
+    } finally {
+      this.#budget.release(LOAD_BYTES_MAX);
     }
   }
 

@@ -13,6 +13,8 @@ import { simulateLog } from '../simulation/cql/log-simulation.ts';
 import { simulateStore } from '../simulation/cql/store-simulation.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
 import { runOrderedSession, runSharedAppends } from '../support/client/session-runs.ts';
+import { runLoads } from '../support/pipeline/load-runs.ts';
+import { cqlNodes, reclaimingNode } from '../support/pipeline/load-subjects.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
 import { tornFlushLeavesNothing } from './storage-scenarios.ts';
@@ -259,6 +261,8 @@ async function seeded(run: (seed: number) => Promise<unknown>, last = 30): Promi
 export const SCENARIOS = {
   'a session keeps its order over broken calls': () => seeded(runOrderedSession),
   'appends that share a call are independent': () => seeded(runSharedAppends),
+  'loads equal the model': () => seeded((seed) => runLoads(reclaimingNode, seed), 5),
+  'loads on a follower equal the model': () => runLoads(cqlNodes, 1),
   'consumer groups keep their promises': groupsKeepPromises,
   'a late snapshot is ignored': lateSnapshotIsIgnored,
   'a candidacy is durable before votes are asked for': candidacyIsDurable,

@@ -8,6 +8,7 @@ import { CQL_FAULTS } from './planted/cql-faults.ts';
 import type { PlantedFault } from './fault.ts';
 import { GROUP_FAULTS } from './planted/group-faults.ts';
 import { LIFE_FAULTS } from './planted/life-faults.ts';
+import { LOAD_FAULTS } from './planted/load-faults.ts';
 import { MEMBERSHIP_FAULTS } from './planted/membership-faults.ts';
 import { NODE_FAULTS } from './planted/node-faults.ts';
 import { STORAGE_FAULTS } from './planted/storage-faults.ts';
@@ -18,6 +19,7 @@ export const FAULTS: readonly PlantedFault[] = [
   ...STORAGE_FAULTS,
   ...NODE_FAULTS,
   ...LIFE_FAULTS,
+  ...LOAD_FAULTS,
   ...GROUP_FAULTS,
   ...CLIENT_FAULTS,
   ...CQL_FAULTS,

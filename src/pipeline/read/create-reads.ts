@@ -1,5 +1,5 @@
 /**
- * Composes the stages of a read: begin (bounded) -> consistency -> plan -> scan -> batches. A batch
+ * Composes the stages of a read that is too long for a load (`loads.ts`): begin (bounded) -> consistency -> plan -> scan -> batches. A batch
  * is read when the caller asks for it. When the caller aborts or the server stops, the store's
  * iterator is released at once, without waiting for the caller to ask again.
  */
@@ -12,16 +12,9 @@ import type { Store } from '../../ports/store.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';
-import type {
-  AllRead,
-  EventBatch,
-  EventPipeline,
-  Loaded,
-  ReadConsistency,
-  StreamPage,
-  StreamRead,
-} from '../event-pipeline.ts';
+import type { AllRead, EventBatch, EventPipeline, Loaded, ReadConsistency, StreamPage } from '../event-pipeline.ts';
 import { awaitCatchUp, awaitConsistency } from './consistency.ts';
+import { Loads } from './loads.ts';
 import { Operations } from './operation.ts';
 import { planAllRead, planStreamRead } from './read-plan.ts';
 import { scan } from './scan.ts';
@@ -69,19 +62,23 @@ export function createReads(
   const { readsMax, consistencyWaitMillis } = { ...defaultReadSettings, ...settings };
   const operations = new Operations('reads', readsMax);
   const parts = { store, clock, contact, waitMillis: consistencyWaitMillis };
+  const loads = new Loads(parts, operations);
   const consistent = (consistency: ReadConsistency, signal: AbortSignal): Promise<void> =>
     awaitConsistency(parts, consistency, signal);
 
+  /** `read` null: a load has checked the store and waited for the consistency. */
   async function* batches(
-    read: StreamRead | AllRead,
+    read: AllRead | null,
     makePlan: (signal: AbortSignal) => Promise<ScanPlan | null>,
     signal: AbortSignal,
   ): AsyncGenerator<EventBatch, void, undefined> {
     const operation = operations.begin(signal);
     try {
       if (slices.over) await slices.next();
-      if (read.store !== undefined) await checkOrigin(parts, read.store, seenByRead(read), operation.signal);
-      await consistent(read.consistency, operation.signal);
+      if (read !== null) {
+        if (read.store !== undefined) await checkOrigin(parts, read.store, seenByRead(read), operation.signal);
+        await consistent(read.consistency, operation.signal);
+      }
       const plan = await makePlan(operation.signal);
       operation.signal.throwIfAborted();
       if (plan !== null) yield* scanned(plan, slices, operation.signal);
@@ -95,13 +92,21 @@ export function createReads(
       return operations.active;
     },
     catchUp: (signal) => (store.caughtUp ? null : awaitCatchUp(parts, signal)),
-    readStream: (read, signal) => batches(read, (own) => planStreamRead(parts, read, own), signal),
-    readAll: (read, signal) => batches(read, (own) => planAllRead(parts, read, own), signal),
-    async loadStream(read, signal) {
-      const loaded = await onePiece(batches(read, (own) => planStreamRead(parts, read, own), signal));
-      return loaded && { ...loaded, lastRevision: (await store.stream(read.streamId))?.lastRevision ?? -1 };
+    loadStream: (read, signal) => loads.stream(read, signal),
+    loadAll: (read, signal) => loads.all(read, signal),
+    readStream: (read, signal) =>
+      loadedOr(
+        () => loads.stream(read, signal),
+        () => batches(null, (own) => planStreamRead(parts, read, own), signal),
+      ),
+    readAll(read, signal) {
+      const plan = (own: AbortSignal): Promise<ScanPlan | null> => planAllRead(parts, read, own);
+      if (read.filter?.kind !== 'query') return batches(read, plan, signal);
+      return loadedOr(
+        () => loads.all(read, signal),
+        () => batches(null, plan, signal),
+      );
     },
-    loadAll: (read, signal) => onePiece(batches(read, (own) => planAllRead(parts, read, own), signal)),
     async listStreams({ prefix, after, limit, consistency }, signal) {
       checkPageSize(limit);
       const operation = operations.begin(signal);
@@ -127,13 +132,14 @@ export function createReads(
   };
 }
 
-async function onePiece(batches: AsyncIterable<EventBatch>): Promise<Loaded | null> {
-  let batch: EventBatch | null = null;
-  for await (const next of batches) {
-    if (batch !== null) return null;
-    batch = next;
-  }
-  return { batch };
+/** The batch of a load, or the batches of `streamed` if the read does not fit into a load. */
+async function* loadedOr(
+  load: () => Promise<Loaded | null>,
+  streamed: () => AsyncIterable<EventBatch>,
+): AsyncGenerator<EventBatch, void, undefined> {
+  const loaded = await load();
+  if (loaded === null) yield* streamed();
+  else if (loaded.batch !== null) yield loaded.batch;
 }
 
 /** The batches of a scan. Throws the signal's reason when it is aborted. */

@@ -18,7 +18,9 @@ export class Operations {
   readonly #queue: string;
   readonly #limit: number;
   readonly #active = new Set<AbortController>();
-  #stopped: StoreError | null = null;
+  readonly #stopping = new AbortController();
+  /** Operations that have no signal of their own. */
+  #entered = 0;
 
   /** Allows `limit` operations at once. `queue` names their kind in OVERLOADED errors. */
   constructor(queue: string, limit: number) {
@@ -27,7 +29,25 @@ export class Operations {
   }
 
   get active(): number {
-    return this.#active.size;
+    return this.#active.size + this.#entered;
+  }
+
+  /** Aborted by {@link stop}. */
+  get stopping(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  /**
+   * Counts a brief operation until {@link leave}. Throws like {@link begin}. The operation watches
+   * `signal` and {@link stopping} itself.
+   */
+  enter(signal: AbortSignal): void {
+    this.#admit(signal);
+    this.#entered += 1;
+  }
+
+  leave(): void {
+    this.#entered -= 1;
   }
 
   /**
@@ -35,16 +55,7 @@ export class Operations {
    * limit, and NOT_SERVING after {@link stop}.
    */
   begin(signal: AbortSignal): Operation {
-    signal.throwIfAborted();
-    if (this.#stopped !== null) throw this.#stopped;
-    if (this.#active.size >= this.#limit) {
-      const details = { queue: this.#queue, limit: this.#limit };
-      throw new StoreError(
-        'OVERLOADED',
-        `the server allows ${this.#limit} ${this.#queue} at once; try again later`,
-        details,
-      );
-    }
+    this.#admit(signal);
     const controller = new AbortController();
     const abort = (): void => {
       controller.abort(signal.reason);
@@ -66,7 +77,15 @@ export class Operations {
 
   /** Ends all operations with NOT_SERVING, and rejects new ones. */
   stop(): void {
-    this.#stopped ??= new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'stopping' });
-    this.endAll(this.#stopped);
+    this.#stopping.abort(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'stopping' }));
+    this.endAll(this.stopping.reason as StoreError);
+  }
+
+  #admit(signal: AbortSignal): void {
+    signal.throwIfAborted();
+    this.stopping.throwIfAborted();
+    if (this.active < this.#limit) return;
+    const message = `the server allows ${this.#limit} ${this.#queue} at once; try again later`;
+    throw new StoreError('OVERLOADED', message, { queue: this.#queue, limit: this.#limit });
   }
 }

@@ -39,8 +39,7 @@ export async function planStreamRead(
     }
     lastRevision = await lastRevisionOf(store, streamId);
   }
-  // The store finds the end itself: by then, a maximum count may have removed `lastRevision`.
-  const from = fromRevision ?? (backwards ? Number.MAX_SAFE_INTEGER : 0);
+  const from = startOfStreamRead(read);
   if (!backwards && from > lastRevision) return null;
   return {
     ...wholeScan,
@@ -53,10 +52,19 @@ export async function planStreamRead(
   };
 }
 
+/** The store finds the end itself: a maximum count may remove the last revision that is known. */
+export function startOfStreamRead({ fromRevision, direction }: StreamRead): number {
+  return fromRevision ?? (direction === 'backwards' ? Number.MAX_SAFE_INTEGER : 0);
+}
+
+export function streamNotFound(streamId: string): StoreError {
+  return new StoreError('STREAM_NOT_FOUND', `stream ${JSON.stringify(streamId)} does not exist`, { streamId });
+}
+
 async function lastRevisionOf(store: Store, streamId: string): Promise<number> {
   const summary = await store.stream(streamId);
   if (summary !== null) return summary.lastRevision;
-  throw new StoreError('STREAM_NOT_FOUND', `stream ${JSON.stringify(streamId)} does not exist`, { streamId });
+  throw streamNotFound(streamId);
 }
 
 /**

@@ -66,7 +66,7 @@ export const wholeScan = {
   limit: null,
   filter: null,
   batchBytesMax: limits.responseBytes,
-} as const satisfies Omit<ScanPlan, 'open' | 'store'>;
+} as const satisfies Selection;
 
 /**
  * Runs a plan. A step is produced when the caller asks for it. With `slices`, the scan shares the
@@ -79,6 +79,16 @@ export async function* scan(
 ): AsyncGenerator<ScanStep, void, undefined> {
   let rest: ScanPlan | null = plan;
   while (rest !== null) rest = yield* pass(rest, slices);
+}
+
+/** What a plan selects, without the store that it reads. */
+type Selection = Omit<ScanPlan, 'open' | 'store'>;
+
+/** The selected events of a chunk that is known to fit into one batch. Null: there are none. */
+export function scanChunk(plan: Selection, chunk: readonly StoredAppend[]): EventBatch | null {
+  if (plan.limit === 0) return null;
+  for (const step of new ChunkScan(plan).steps(chunk, NONE)) if (step !== null) return step.batch;
+  return null;
 }
 
 /**
@@ -114,7 +124,7 @@ async function* pass(plan: ScanPlan, slices: WorkSlices | null): AsyncGenerator<
       }
       if (chunkScan.ended) return null;
       if (!matched) await yieldToEventLoop();
-      if (endsPass(chunk.value, plan.store)) return chunkScan.planAfter(chunk.value);
+      if (endsPass(chunk.value, plan.store)) return chunkScan.planAfter(plan, chunk.value);
     }
   } finally {
     await source.return?.();
@@ -150,7 +160,7 @@ function testsAtOnce(filter: CompiledFilter | null): number {
 
 /** The synchronous part of a scan. It yields null where the scan may pause. */
 class ChunkScan {
-  readonly #plan: ScanPlan;
+  readonly #plan: Selection;
   readonly #builder: BatchBuilder;
   readonly #testsAtOnce: number;
   #tests = 0;
@@ -159,7 +169,7 @@ class ChunkScan {
   /** The end or the limit of the plan was reached. */
   ended = false;
 
-  constructor(plan: ScanPlan) {
+  constructor(plan: Selection) {
     this.#plan = plan;
     this.#builder = new BatchBuilder(plan.batchBytesMax, null, plan.batchEventsMax);
     this.#testsAtOnce = testsAtOnce(plan.filter);
@@ -168,8 +178,7 @@ class ChunkScan {
   }
 
   /** The plan for what follows a chunk that was scanned completely; null when nothing does. */
-  planAfter(chunk: readonly StoredAppend[]): ScanPlan | null {
-    const plan = this.#plan;
+  planAfter(plan: ScanPlan, chunk: readonly StoredAppend[]): ScanPlan | null {
     const { firstPosition, firstRevision, count } = defined(chunk.at(-1), 'an append in the chunk');
     const first = plan.by === 'position' ? firstPosition : firstRevision;
     const from = plan.direction === 'forwards' ? first + count : first - 1;

@@ -15,6 +15,7 @@ import type { MemoryPlan } from './memory-plan.ts';
 export interface MemoryAccounts {
   readonly requests: ByteBudget;
   readonly responses: ByteBudget;
+  readonly hotStreams: ByteBudget;
   readonly snapshots: ByteBudget;
   readonly consumerGroups: ByteBudget;
 }
@@ -52,7 +53,7 @@ const LOG_PAUSE_MILLIS = 60_000;
 
 /** Creates the accounts. */
 export function openMemoryAccounts(
-  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'snapshots' | 'consumerGroups'>,
+  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'hotStreams' | 'snapshots' | 'consumerGroups'>,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
 ): MemoryAccounts {
   const loggedAt = new Map<string, number>();
@@ -65,6 +66,7 @@ export function openMemoryAccounts(
   return {
     requests: new ByteBudget('requests', plan.requests, { full }),
     responses: new ByteBudget('responses', plan.responses, { full }),
+    hotStreams: new ByteBudget('hot-streams', plan.hotStreams),
     snapshots: new ByteBudget('snapshots', plan.snapshots),
     consumerGroups: new ByteBudget('consumer-groups', plan.consumerGroups),
   };

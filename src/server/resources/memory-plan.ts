@@ -18,10 +18,10 @@ export const WORKER_YOUNG_BYTES = 48 * MiB;
 /** The number of RocksDB's write buffers. */
 export const WRITE_BUFFERS = 3;
 
-/** RocksDB keeps a table open in each shard of its cache, whatever its limit. */
-export const TABLES_MIN = 64;
-/** The index and filter of a table of 64 MiB, which RocksDB pins while the table is open. */
-export const TABLE_INDEX_BYTES = MiB;
+/** Four tables for each of the 64 shards of RocksDB's cache, and the 10 files that it sets aside. */
+export const TABLES_MIN = 266;
+/** What RocksDB pins of an open table of 64 MiB, on average. Most have an index and no filter. */
+export const TABLE_INDEX_BYTES = MiB / 4;
 
 /** The share of each part, in bytes. */
 export interface MemoryPlan {
@@ -37,6 +37,8 @@ export interface MemoryPlan {
    * Data held by reads and catching-up subscriptions, and responses that clients have not yet read.
    */
   readonly responses: number;
+  /** Records of streams that are loaded often. */
+  readonly hotStreams: number;
   /** Data that clients with a wide HTTP/2 window have sent, and that no call has read yet. */
   readonly windows: number;
   /** Appends in the queue. */
@@ -100,13 +102,14 @@ export function isMemoryLimited(setting: number | null): boolean {
 export function planMemory(total: number, workers = 0): MemoryPlan {
   const free = Math.max(total - AT_REST - workers * WORKER_BYTES, MEMORY_LIMIT_MIN - AT_REST);
   const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
-  const tableIndexes = Math.floor(Math.max(0, free - SPARE_FROM) / 5);
+  const tableIndexes = Math.max(share(4, 64 * MiB), Math.floor((free - SPARE_FROM) / 5));
   const plan: MemoryPlan = {
     total,
     workers,
     requestBytesMax: Math.min(limits.requestBytes, Math.floor(total / 14)),
     requests: share(21, 2_048 * MiB),
-    responses: share(13, 1_024 * MiB),
+    responses: share(11, 1_024 * MiB),
+    hotStreams: share(2, 128 * MiB),
     windows: share(2, 192 * MiB),
     appends: share(8, 256 * MiB),
     subscriptions: share(5, 128 * MiB),
@@ -114,11 +117,11 @@ export function planMemory(total: number, workers = 0): MemoryPlan {
     writeBuffer: share(4, 64 * MiB),
     tableIndexes,
     tables: TABLES_MIN + Math.floor(tableIndexes / TABLE_INDEX_BYTES),
-    snapshots: share(4, 64 * MiB),
+    snapshots: share(3, 64 * MiB),
     idFilters: share(5, 128 * MiB),
     erasures: share(2, 32 * MiB),
     consumerGroups: share(2, 64 * MiB),
-    garbage: Math.floor(share(12, 4_096 * MiB) / (workers + 1)),
+    garbage: Math.floor(share(9, 4_096 * MiB) / (workers + 1)),
     semiSpace: Math.floor(Math.min(SEMI_SPACE_MAX, (total * YOUNG_PART) / 2) / MiB) * MiB,
     calls: Math.floor(share(5, 512 * MiB) / CALL_BYTES),
   };

@@ -14,15 +14,20 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
 import { Erasures, erasuresIn } from '../state/erasures.ts';
 import { EventReads } from '../state/read/event-reads.ts';
+import { RecentHeads } from '../state/recent-heads.ts';
 import { Retentions, retentionsIn } from '../state/retentions.ts';
 import { readHeads } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
+import { headAfter } from '../state/write-group.ts';
+import { BatchingReader } from '../key-value/batching-reader.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import type { StoreTail } from '../../ports/store.ts';
 import type { StoredAppend } from '../record/stored-append.ts';
 
 /** How long a read waits for an event that it has found in an index. */
 const VISIBLE_MILLIS = 30_000;
+/** Multi-gets of loads at once. Each waits for the slowest of its statements. */
+const BATCHES_MAX = 4;
 
 export class FollowedState {
   /** See `StateReads`: this state is always consistent. */
@@ -30,6 +35,7 @@ export class FollowedState {
   readonly consistentFrom = 0;
   readonly reads: EventReads;
   readonly #reader: KeyValueReader;
+  readonly #heads = new RecentHeads();
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
   readonly #end: ThresholdWaiters;
@@ -49,11 +55,12 @@ export class FollowedState {
     this.#end = new ThresholdWaiters(nextPosition);
     this.#lastCreatedAt = lastCreatedAt;
     const applied = {
+      reader: new BatchingReader(reader, BATCHES_MAX),
       view: () => this.#view(),
       lastCreatedAt: () => this.#lastCreatedAt,
       untilVisible: (position: number) => this.#untilVisible(position),
     };
-    this.reads = new EventReads(applied, retentions, erasures, clock);
+    this.reads = new EventReads(applied, { heads: this.#heads, retentions, erasures }, clock);
   }
 
   /** Begins at a position to which all indexes are written. */
@@ -79,7 +86,10 @@ export class FollowedState {
     assert(first.firstPosition === this.end, () => `position ${first.firstPosition} cannot follow ${this.end}`);
     const system = appends.filter(({ isSystem }) => isSystem);
     this.#retentions.take(retentionsIn(system));
-    this.#erasures.take(erasuresIn(system));
+    const erasures = erasuresIn(system);
+    this.#erasures.take(erasures);
+    this.#heads.take(new Map(appends.map((append) => [append.streamId, headAfter(append)])));
+    this.reads.loads.take(appends, erasures);
     this.#lastCreatedAt = last.createdAt;
     this.#end.advance(last.firstPosition + last.count);
   }

@@ -18,8 +18,8 @@ export class LimitedReader implements KeyValueReader {
     this.#inner = inner;
   }
 
-  getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
-    return this.#limit.run(() => this.#inner.getMany(keys));
+  getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]> {
+    return this.#limit.run(() => this.#inner.getMany(keys, form));
   }
 
   scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {

@@ -72,6 +72,7 @@ export interface RocksOptions {
   readonly writeBufferSize?: number;
   readonly maxWriteBufferNumber?: number;
   readonly tableBlockSize?: number;
+  readonly optimizeFiltersForHits?: boolean;
   readonly enableBlobFiles?: boolean;
   readonly minBlobSize?: number;
   readonly blobFileSize?: number;

@@ -42,6 +42,9 @@ const OPTIONS: RocksOptions = {
   // Each open table pins its index and filter in memory. A server sets its own limit.
   // Unpinned, a filter larger than a shard of the block cache would be read for each lookup.
   maxOpenFiles: 256,
+  // No filters in the last level, where they would take five times the memory of the indexes. So
+  // more tables stay open, and a missing key costs one block instead.
+  optimizeFiltersForHits: true,
   skipStatsUpdateOnOpen: true,
   writeBufferSize: DEFAULT_WRITE_BUFFER_BYTES,
   maxWriteBufferNumber: 3,

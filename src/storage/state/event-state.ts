@@ -17,6 +17,7 @@ import { assertPossible, DEFAULT_SHAPE } from './event-id-index/index-shape.ts';
 import type { IndexShape } from './event-id-index/index-shape.ts';
 import type { EncodedGroup, ItemGroup } from '../record/group.ts';
 import { corruption } from '../corruption.ts';
+import { BatchingReader } from '../key-value/batching-reader.ts';
 import type { KeyValue, KeyValueReader } from '../key-value/key-value.ts';
 import { LimitedReader } from '../key-value/limited-reader.ts';
 import { kindRange, metaKeys, retentionKey } from './keys.ts';
@@ -45,6 +46,9 @@ import {
 import type { StateMeta } from './state-meta.ts';
 import type { StateView, TagKeys } from './state-view.ts';
 import { findLargeWords, writeGroup, writeHeads } from './write-group.ts';
+
+/** Multi-gets of loads at once. Leaves a thread of the pool to streaming reads. */
+const BATCHES_MAX = 2;
 
 /** The parts of a log entry that concern the state. */
 export interface StateEntry {
@@ -122,11 +126,12 @@ export class EventState {
     const { summedFrom, nextPosition, sum } = meta.applied;
     this.#history = new HistoryChecksum({ from: summedFrom, end: nextPosition, sum });
     const applied = {
+      reader: new BatchingReader(this.#reader, BATCHES_MAX),
       view: () => this.#view(this.#reader),
       lastCreatedAt: () => this.#applied.lastCreatedAt,
       untilVisible: (position: number) => this.#untilVisible(position),
     };
-    this.reads = new EventReads(applied, retentions, erasures, clock);
+    this.reads = new EventReads(applied, { heads: this.#recentHeads, retentions, erasures }, clock);
   }
 
   /**
@@ -362,6 +367,7 @@ export class EventState {
     this.#recentHeads.take(heads);
     this.#retentions.take(retentions);
     this.#erasures.take(erasures);
+    this.reads.loads.take(appends, erasures);
     this.#confState = confState;
     this.#allowsEmptyRuns ||= eventIds.hasEmptyRuns;
     eventIds.done();

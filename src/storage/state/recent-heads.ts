@@ -1,9 +1,9 @@
 /**
- * The heads of recently written streams, in memory. A decision about such a stream needs no read of
+ * The heads of recently written or loaded streams, in memory. A decision about such a stream needs no read of
  * the engine.
  *
- * Invariants: a head held here equals the applied one, because only {@link RecentHeads.take} adds
- * heads, with each write of the state. A stream without a head here is unknown, not missing. Two
+ * Invariants: a head held here equals the applied one, because {@link RecentHeads.take} replaces
+ * it with each write of the state. A stream without a head here is unknown, not missing. Two
  * generations limit the count and the total length of ids: when the younger one is full, the older
  * one is dropped. Must not know keys or the engine.
  */
@@ -25,6 +25,7 @@ export class RecentHeads {
   #young = new Map<string, StreamHead>();
   #old: ReadonlyMap<string, StreamHead> = new Map();
   #characters = 0;
+  #generation = 0;
 
   constructor(bounds: HeadBounds = { heads: HEADS_MAX, characters: ID_CHARACTERS_MAX }) {
     this.#bounds = bounds;
@@ -40,15 +41,31 @@ export class RecentHeads {
     return this.#young.get(streamId) ?? this.#old.get(streamId);
   }
 
+  /** Increases whenever heads are dropped. */
+  get generation(): number {
+    return this.#generation;
+  }
+
   /** Adds the heads that one write has changed. They must be applied. */
   take(heads: ReadonlyMap<string, StreamHead>): void {
-    for (const [streamId, head] of heads) {
-      if (!this.#young.has(streamId)) this.#characters += streamId.length;
-      this.#young.set(streamId, head);
-      if (this.#young.size < this.#bounds.heads && this.#characters < this.#bounds.characters) continue;
-      this.#old = this.#young;
-      this.#young = new Map();
-      this.#characters = 0;
-    }
+    for (const [streamId, head] of heads) this.#set(streamId, head);
+  }
+
+  /**
+   * Adds an applied head whose read began in `generation`. If a write has outdated it since, the
+   * newer head is here, or a generation has passed.
+   */
+  learn(streamId: string, head: StreamHead, generation: number): void {
+    if (generation === this.#generation && this.get(streamId) === undefined) this.#set(streamId, head);
+  }
+
+  #set(streamId: string, head: StreamHead): void {
+    if (!this.#young.has(streamId)) this.#characters += streamId.length;
+    this.#young.set(streamId, head);
+    if (this.#young.size < this.#bounds.heads && this.#characters < this.#bounds.characters) return;
+    this.#old = this.#young;
+    this.#young = new Map();
+    this.#characters = 0;
+    this.#generation += 1;
   }
 }

@@ -68,12 +68,17 @@ export class Retentions {
     this.#changes += 1;
     for (const [streamId, value] of changed) {
       this.#anyOrdinary ||= !streamId.startsWith(SYSTEM_PREFIX);
-      this.#hold(streamId, decodeRetention(value));
+      this.#hold(streamId, stored(value));
     }
   }
 
-  /** The retentions of the streams, in order. */
-  async of(streamIds: readonly string[]): Promise<readonly Retention[]> {
+  /** The retention of a stream that is no metadata stream, if it needs no lookup. */
+  known(streamId: string): Retention | undefined {
+    return this.mayLimit(streamId) ? this.#held.get(streamId) : KEEP_ALL;
+  }
+
+  /** The retentions of the streams, in order. `KEEP_ALL` itself: the stream never had metadata. */
+  async of(streamIds: readonly string[], reader = this.#keyValue): Promise<readonly Retention[]> {
     if (!streamIds.some(this.mayLimit)) return streamIds.map(() => KEEP_ALL);
     // Taken now: while the others are loaded, memory may start again and lose them.
     const known = streamIds.map((id) => (subjectOf(id) === null ? this.#held.get(id) : NEWEST_ONLY));
@@ -81,10 +86,10 @@ export class Retentions {
     const loaded = new Map<string, Retention>();
     if (missing.length > 0) {
       const before = this.#changes;
-      const values = await this.#keyValue.getMany(missing.map(retentionKey));
+      const values = await reader.getMany(missing.map(retentionKey));
       missing.forEach((streamId, i) => {
         const value = values[i] ?? null;
-        const retention = value === null ? KEEP_ALL : decodeRetention(value);
+        const retention = value === null ? KEEP_ALL : stored(value);
         loaded.set(streamId, retention);
         if (before === this.#changes) this.#hold(streamId, retention);
       });
@@ -109,6 +114,11 @@ export class Retentions {
     if (this.#held.size >= HELD_MAX) this.#held.clear();
     this.#held.set(streamId, retention);
   }
+}
+
+/** Never `KEEP_ALL` itself. */
+function stored(value: Uint8Array): Retention {
+  return { ...decodeRetention(value) };
 }
 
 /**

@@ -9,9 +9,10 @@
 import { notServing } from '../../domain/errors.ts';
 import type { Query } from '../../domain/query/query.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
+import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { EventReads } from './read/event-reads.ts';
 import type { EventState } from './event-state.ts';
-import type { ReadDirection, StreamDocument, StreamSummary } from '../../ports/store.ts';
+import type { ReadDirection, StreamDocument, StreamLoad, StreamPart, StreamSummary } from '../../ports/store.ts';
 import type { PageItem } from '../record/removed-records.ts';
 import type { StoredAppend } from '../record/stored-append.ts';
 
@@ -62,6 +63,18 @@ export abstract class StateReads<S extends ReadableState = EventState> {
 
   records(from: number): AsyncIterable<readonly PageItem[]> {
     return this.#chunks(() => this.state.reads.records(from));
+  }
+
+  loadStream(load: StreamLoad): Promise<StreamPart | null> {
+    return this.#read(() => this.state.reads.loads.load(load));
+  }
+
+  loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {
+    return this.#read(() => this.state.reads.loadQuery(query, from, direction));
+  }
+
+  cacheStreams(budget: ByteBudget): void {
+    this.state.reads.loads.cacheWithin(budget);
   }
 
   get removals(): number {

@@ -67,6 +67,12 @@ export function writeGroup(
   for (const page of pagesOf(group)) writePage(batch, page, heads, found);
 }
 
+/** The head of a stream whose last append this is. */
+export function headAfter(append: StoredAppend | RecordStub): StreamHead {
+  const { streamNumber, firstRevision, firstPosition, count } = append;
+  return { streamNumber, lastRevision: firstRevision + count - 1, lastPosition: firstPosition + count - 1 };
+}
+
 /** Writes the heads of streams. */
 export function writeHeads(batch: WriteBatch, heads: ReadonlyMap<string, StreamHead>): void {
   for (const [streamId, head] of heads) batch.put(streamHeadKey(streamId), encodeHead(head));
@@ -95,11 +101,7 @@ function writePage(
       encodePlace({ firstPosition, count, pagePosition: page.position }),
     );
     if (known === undefined && !(append instanceof RecordStub)) addFacts(append, words.types, words.tags);
-    heads.set(append.streamId, {
-      streamNumber,
-      lastRevision: firstRevision + count - 1,
-      lastPosition: firstPosition + count - 1,
-    });
+    heads.set(append.streamId, headAfter(append));
   }
   for (const type of words.types) batch.put(typeKey(type, page.position), EMPTY);
   for (const tag of words.tags) batch.put(tagKey(tag, page.position), EMPTY);

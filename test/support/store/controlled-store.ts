@@ -203,6 +203,18 @@ export class ControlledStore implements Store {
     throw UNUSED;
   }
 
+  loadStream(): Promise<never> {
+    return Promise.reject(UNUSED);
+  }
+
+  loadQuery(): Promise<null> {
+    return Promise.resolve(null);
+  }
+
+  cacheStreams(): void {
+    throw UNUSED;
+  }
+
   /** Returns all applied appends: the pipeline filters the events. */
   async *readQuery(_query: Query, from: number): AsyncGenerator<readonly StoredAppend[]> {
     await Promise.resolve();

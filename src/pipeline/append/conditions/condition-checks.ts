@@ -114,7 +114,8 @@ export class ConditionChecks {
   async #searchUpTo(end: number, pending: PendingAppend, condition: ConditionProgress): Promise<boolean> {
     const { query, checkedEnd } = condition;
     condition.removals = this.#store.removals;
-    for await (const chunk of this.#store.readQuery(query.query, checkedEnd, 'forwards')) {
+    const loaded = await this.#store.loadQuery(query.query, checkedEnd, 'forwards');
+    for await (const chunk of loaded === null ? this.#store.readQuery(query.query, checkedEnd, 'forwards') : [loaded]) {
       for (const append of chunk) {
         if (append.firstPosition >= end) return true;
         for (let at = Math.max(0, checkedEnd - append.firstPosition); at < append.count; at += TESTS_AT_ONCE) {

@@ -4,7 +4,8 @@
  * fetched, and may be evicted at any time.
  *
  * Memory is bounded: filters are held in chunks of 256 buckets, and beyond the limit the oldest
- * chunk is evicted.
+ * chunk is evicted for a written bucket. A fetched one evicts nothing: in a store with more buckets
+ * than filters, each fetch would replace 256 filters by one.
  */
 import { readU32 } from '../../record/big-endian.ts';
 import { ENTRY_BYTES } from './id-bucket.ts';
@@ -29,7 +30,7 @@ export class BucketFilters {
   readonly #chunksMax: number;
   /** Chunks by run and number. `#order` lists them from oldest to newest. */
   readonly #chunks = new Map<number, Map<number, Chunk>>();
-  readonly #order: { readonly run: number; readonly chunk: number }[] = [];
+  #order: { readonly run: number; readonly chunk: number }[] = [];
 
   /** @param bytesMax Approximate memory limit. */
   constructor(bytesMax: number) {
@@ -38,9 +39,7 @@ export class BucketFilters {
 
   /** Memory of all filters, in bytes. */
   get bytes(): number {
-    let chunks = 0;
-    for (const ofRun of this.#chunks.values()) chunks += ofRun.size;
-    return chunks * CHUNK_BYTES;
+    return this.#order.length * CHUNK_BYTES;
   }
 
   /**
@@ -60,6 +59,12 @@ export class BucketFilters {
       hash = (hash + step) | 0;
     }
     return true;
+  }
+
+  /** Like {@link learn}, but only if that evicts no other filter. */
+  learnIfFree(run: number, bucket: number, entries: Uint8Array): void {
+    const isFree = this.#order.length < this.#chunksMax || this.#chunks.get(run)?.has(bucket >>> CHUNK_BITS) === true;
+    if (isFree) this.learn(run, bucket, entries);
   }
 
   /** Builds the filter of a bucket, unless it exists. */
@@ -85,6 +90,7 @@ export class BucketFilters {
   /** Drops the filters of a run. */
   forget(run: number): void {
     this.#chunks.delete(run);
+    this.#order = this.#order.filter((one) => one.run !== run);
   }
 
   #chunkOf(run: number, number: number): Chunk {

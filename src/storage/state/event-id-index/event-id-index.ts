@@ -280,7 +280,7 @@ export class EventIdIndex {
   }
 
   #answer({ run, bucket, askers }: Fetch, entries: Uint8Array, version: number, found: number[]): void {
-    if (version === this.#version) this.#filters.learn(run.id, bucket, entries);
+    if (version === this.#version) this.#filters.learnIfFree(run.id, bucket, entries);
     for (let i = 0; i < askers.length; i += 3) {
       findInBucket(entries, askers[i + 1] ?? 0, askers[i + 2] ?? 0, (place) => {
         found.push(askers[i] ?? 0, run.first + place);

@@ -8,8 +8,8 @@
 import type { StreamHead } from '../../../domain/append.ts';
 import { streamTombstoned } from '../../../domain/errors.ts';
 import type { Query } from '../../../domain/query/query.ts';
-import { decodeRetention, streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
-import type { VisibleFrom } from '../../../domain/removal/retention.ts';
+import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
+import type { Retention, VisibleFrom } from '../../../domain/removal/retention.ts';
 import {
   isSystemStream,
   metadataStreamOf,
@@ -19,12 +19,16 @@ import {
 } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
+import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
 import { findInherited, inheritedBackwards, isInheritedAt } from '../inherited.ts';
+import { loadQuery } from '../load/load-query.ts';
+import { StreamLoads } from '../load/stream-loads.ts';
+import type { StateMemory } from '../load/stream-loads.ts';
 import { listStreams } from './list-streams.ts';
 import { newestMetadata } from './newest-metadata.ts';
 import { positionAtTime } from './position-at-time.ts';
@@ -48,6 +52,8 @@ const HEADS_AT_ONCE = 2048;
 
 /** Access to the applied state. */
 export interface AppliedReader {
+  /** For lookups of small values: concurrent ones share a multi-get. */
+  readonly reader: KeyValueReader;
   view(): StateView;
   /** When the newest event was created. Microseconds since the epoch. */
   lastCreatedAt(): number;
@@ -59,6 +65,7 @@ export interface AppliedReader {
 }
 
 export class EventReads {
+  readonly loads: StreamLoads;
   readonly #applied: AppliedReader;
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
@@ -66,11 +73,18 @@ export class EventReads {
   /** See {@link findInherited}. Null: not known for good. */
   #inheritedEnd: number | null = null;
 
-  constructor(applied: AppliedReader, retentions: Retentions, erasures: Erasures, clock: Clock) {
+  constructor(applied: AppliedReader, memory: StateMemory, clock: Clock) {
     this.#applied = applied;
-    this.#retentions = retentions;
-    this.#erasures = erasures;
+    this.#retentions = memory.retentions;
+    this.#erasures = memory.erasures;
     this.#clock = clock;
+    this.loads = new StreamLoads({
+      ...memory,
+      reader: applied.reader,
+      view: () => applied.view(),
+      untilVisible: (position) => applied.untilVisible(position),
+      nowMicros: () => this.#nowMicros(),
+    });
   }
 
   get removals(): number {
@@ -112,8 +126,8 @@ export class EventReads {
     if (head === null) return;
     const view = this.#applied.view();
     const stream = { streamId, head };
-    const [retention] = await this.#retentions.of([streamId]);
-    const kept = visibleFrom(defined(retention, 'a retention'), head.lastRevision, this.#nowMicros()).revision;
+    const retention = await this.#retentionOf(streamId);
+    const kept = visibleFrom(retention, head.lastRevision, this.#nowMicros()).revision;
     const inherits = isSystemStream(streamId) && (await isInheritedAt(view, head.streamNumber));
     const first = inherits ? 0 : kept;
     if (direction === 'forwards') {
@@ -135,6 +149,10 @@ export class EventReads {
 
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
     return readQuery(this.#applied.view(), query, from, direction);
+  }
+
+  loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {
+    return loadQuery(this.#batchingView(), query, from, direction);
   }
 
   positionAtTime(micros: number): Promise<number> {
@@ -168,13 +186,15 @@ export class EventReads {
   }
 
   async metadata(streamId: string): Promise<StreamDocument | null> {
+    // Each check of an ACL comes here, and most streams have no metadata.
+    if ((await this.#retentionOf(streamId)) === KEEP_ALL) return null;
     await this.#assertNoTombstone(streamId);
-    const newest = await newestMetadata(this.#applied.view(), metadataStreamOf(streamId));
+    const newest = await newestMetadata(this.#batchingView(), metadataStreamOf(streamId));
     if (newest === null) return null;
     await this.#applied.untilVisible(newest.firstPosition);
     const subject = await this.#head(streamId);
-    const [retention] = await this.#retentions.of([streamId]);
-    const deleted = subject !== null && !streamExists(defined(retention, 'a retention'), subject.lastRevision);
+    const retention = await this.#retentionOf(streamId);
+    const deleted = subject !== null && !streamExists(retention, subject.lastRevision);
     const event = newest.event(newest.count - 1);
     const { removedBelow } = decodeRetention(event.metadata);
     return event.type === METADATA_EVENT_TYPE
@@ -207,12 +227,20 @@ export class EventReads {
     return end;
   }
 
+  #batchingView(): StateView {
+    return { ...this.#applied.view(), keyValue: this.#applied.reader };
+  }
+
+  async #retentionOf(streamId: string): Promise<Retention> {
+    return defined((await this.#retentions.of([streamId], this.#applied.reader))[0], 'a retention');
+  }
+
   #removalView(): RemovalView {
     return {
       mayLimit: this.#retentions.mayLimit,
-      of: (streamIds) => this.#retentions.of(streamIds),
+      of: (streamIds) => this.#retentions.of(streamIds, this.#applied.reader),
       lastRevisions: async (streamIds) => {
-        const heads = await readHeads(this.#applied.view().keyValue, streamIds);
+        const heads = await readHeads(this.#applied.reader, streamIds);
         await this.#applied.untilVisible(Math.max(...heads.map((head) => head?.lastPosition ?? 0)));
         // A stream loses its head when it is tombstoned. Then its last revision does not matter.
         return heads.map((head) => head?.lastRevision ?? 0);
@@ -234,18 +262,18 @@ export class EventReads {
     await this.#assertNoTombstone(subjectOf(streamId) ?? streamId);
     const head = await this.#head(streamId);
     if (head === null) return null;
-    const [retention] = await this.#retentions.of([streamId]);
-    return streamExists(defined(retention, 'a retention'), head.lastRevision) ? head : null;
+    const retention = await this.#retentionOf(streamId);
+    return streamExists(retention, head.lastRevision) ? head : null;
   }
 
   async #assertNoTombstone(streamId: string): Promise<void> {
     if (!this.#retentions.any) return;
-    const [retention] = await this.#retentions.of([streamId]);
-    if (retention?.state === 'tombstoned') throw streamTombstoned(streamId);
+    const retention = await this.#retentionOf(streamId);
+    if (retention.state === 'tombstoned') throw streamTombstoned(streamId);
   }
 
   async #head(streamId: string): Promise<StreamHead | null> {
-    const [head = null] = await readHeads(this.#applied.view().keyValue, [streamId]);
+    const [head = null] = await readHeads(this.#applied.reader, [streamId]);
     if (head !== null) await this.#applied.untilVisible(head.lastPosition);
     return head;
   }

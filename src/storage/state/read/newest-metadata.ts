@@ -3,6 +3,7 @@
  */
 import { corruption } from '../../corruption.ts';
 import { StoredRecord } from '../../record/record.ts';
+import { loadRecords } from '../load/load-records.ts';
 import { readHeads, itemWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 
@@ -14,8 +15,9 @@ export async function newestMetadata(view: StateView, metadataStreamId: string):
   for (let before = -1; ;) {
     const [head = null] = await readHeads(view.keyValue, [metadataStreamId]);
     if (head === null) return null;
-    const { lastPosition } = head;
-    const newest = await itemWith(view, lastPosition);
+    const { lastPosition, lastRevision } = head;
+    const loaded = await loadRecords(view.keyValue, head, { first: lastRevision, last: lastRevision });
+    const newest = loaded?.[0] ?? (await itemWith(view, lastPosition));
     if (newest instanceof StoredRecord) return newest.isSystem ? newest : null;
     if (lastPosition === before) {
       throw corruption(`record at position ${lastPosition}`, 'it is removed, but holds the newest metadata');

@@ -26,9 +26,14 @@ export function readQuery(
   from: number,
   direction: ReadDirection,
 ): AsyncGenerator<readonly StoredAppend[]> {
+  return readPages(view, querySource(view, query, direction), from, direction);
+}
+
+/** The pages that may contain a match. */
+export function querySource(view: StateView, query: Query, direction: ReadDirection): PageSource {
   const items = query.items.map((item) => itemSource(view, direction, item));
   const [only] = items;
-  return readPages(view, items.length === 1 && only !== undefined ? only : new UnionSource(items), from, direction);
+  return items.length === 1 && only !== undefined ? only : new UnionSource(items);
 }
 
 /** Like {@link readQuery}, for the pages of any source. */

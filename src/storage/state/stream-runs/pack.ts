@@ -12,6 +12,7 @@ import { streamIndexKey } from '../keys.ts';
 export const STREAM_PREFIX_BYTES = 9;
 export const INDEX_KEY_BYTES = 17;
 export const PLACE_BYTES = 16;
+export const PACK_ENTRIES_MAX = 32;
 const COUNT_AT = 12;
 
 /**

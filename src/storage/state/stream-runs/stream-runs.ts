@@ -17,6 +17,7 @@ import { mergeEntries } from '../../key-value/merge-entries.ts';
 import { keyKinds, kindRange, positionOfKey, streamJournalKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import { journalBytes, OpenRun } from './open-run.ts';
+import { PACK_ENTRIES_MAX } from './pack.ts';
 import { StoredPacks } from './stored-packs.ts';
 
 /** A run is merged before it would exceed `bytes`, or once it has reached another limit. */
@@ -29,7 +30,7 @@ export interface RunLimits {
 }
 
 /** About 14,000 appends. The other limits bound how long a merge blocks the main thread. */
-const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, packEntries: 32 };
+const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, packEntries: PACK_ENTRIES_MAX };
 /** An upper bound on the writes of a stored run, which may have had other limits. */
 const JOURNAL_MAX = 65_536;
 const NOTHING = new Uint8Array(0);
@@ -83,10 +84,15 @@ export class StreamRuns implements KeyValue {
     }
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
+  async getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]> {
     if (!keys.some(isCollected)) return this.#engine.getMany(keys);
     // Memory first: what leaves it is in the engine by then.
     const values = keys.map((key) => (isCollected(key) ? this.#run.get(key) : undefined));
+    if (form === 'packed') {
+      const stored = await this.#engine.getMany(keys.filter((_, i) => values[i] === undefined));
+      let next = 0;
+      return values.map((value) => value ?? stored[next++] ?? null);
+    }
     const missing = (inIndex: boolean): Uint8Array[] =>
       keys.filter((key, i) => values[i] === undefined && isOfIndex(key) === inIndex);
     const [places, others] = await Promise.all([

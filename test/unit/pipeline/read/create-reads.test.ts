@@ -26,7 +26,7 @@ afterEach(async () => {
   await store.close();
 });
 
-/** Wraps the store to count open iterators. */
+/** Wraps the store to count open iterators. Its streams are streamed, however short. */
 function watched(inner: Store): { store: Store; held: () => number; opened: () => number } {
   let held = 0;
   let opened = 0;
@@ -40,6 +40,7 @@ function watched(inner: Store): { store: Store; held: () => number; opened: () =
     }
   };
   const watching = storeWith(inner, {
+    loadStream: () => Promise.resolve(null),
     readAll: (from, direction) => watch(inner.readAll(from, direction)),
     readStream: (streamId, from, direction) => watch(inner.readStream(streamId, from, direction)),
     readQuery: (query, from, direction) => watch(inner.readQuery(query, from, direction)),

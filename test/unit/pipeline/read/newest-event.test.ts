@@ -10,6 +10,7 @@ it('the newest event is found although another one is appended after the read wa
   const { store, pipeline } = subject;
   await subject.limitStream('orders', { $maxCount: 1 });
   await subject.appendOrder();
+  store.loadStream = () => Promise.resolve(null);
   const readStream = store.readStream.bind(store);
   store.readStream = async function* (...args) {
     await subject.appendOrder();

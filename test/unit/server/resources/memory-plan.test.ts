@@ -21,13 +21,14 @@ describe('the memory plan', () => {
     const { requests, responses, appends, subscriptions, replication, snapshots, idFilters, garbage } = plan;
     const { writeBuffer, calls, erasures, consumerGroups, semiSpace, windows } = plan;
     const events = [requests, responses, appends, subscriptions, consumerGroups, replication];
-    const shares = [...events, snapshots, idFilters, erasures, garbage, windows, plan.tableIndexes];
+    const shares = [...events, snapshots, idFilters, erasures, garbage, windows, plan.tableIndexes, plan.hotStreams];
     const sum = shares.reduce((all, share) => all + share, WRITE_BUFFERS * writeBuffer + calls * CALL_BYTES);
     expect(AT_REST + sum + 2 * semiSpace).toBeLessThan(plan.total);
   });
 
   it('keeps no more tables open than their indexes have memory for', () => {
-    expect(planMemory(1_024 * MiB).tables).toBe(TABLES_MIN);
+    // 10 million streams of five small events fill 310 tables.
+    expect(planMemory(1_024 * MiB).tables).toBeGreaterThan(400);
     const { tables, tableIndexes } = planMemory(8_192 * MiB);
     expect(tables).toBeGreaterThan(1_000);
     expect((tables - TABLES_MIN) * TABLE_INDEX_BYTES).toBeLessThanOrEqual(tableIndexes);

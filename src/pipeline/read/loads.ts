@@ -1,0 +1,93 @@
+/**
+ * Answers short reads in one piece. A load has no generator, timer or signal of its own: these
+ * would cost more than its events. Contracts: `EventPipeline`.
+ *
+ * Invariant: a load that resolves to null has waited for its consistency, unless it is a read of
+ * all streams without a query.
+ */
+import { compileFilter } from '../../domain/query/compiled-filter.ts';
+import { isSameStore } from '../../domain/store-identity.ts';
+import { withAnySignal } from '../../lib/flow/deadline.ts';
+import { checkOrigin, seenByRead } from '../check-store-identity.ts';
+import type { AllRead, Loaded, LoadedStream, StreamRead } from '../event-pipeline.ts';
+import { awaitConsistency } from './consistency.ts';
+import type { ConsistencyParts } from './consistency.ts';
+import type { Operations } from './operation.ts';
+import { startOfStreamRead, streamNotFound } from './read-plan.ts';
+import { scanChunk, wholeScan } from './scan.ts';
+import { SharedWait } from './shared-wait.ts';
+
+export class Loads {
+  readonly #parts: ConsistencyParts;
+  readonly #operations: Operations;
+  readonly #waits: Readonly<Record<'linearizable' | 'local', SharedWait>>;
+
+  /** Loads count as `operations`, and end when those are stopped. */
+  constructor(parts: ConsistencyParts, operations: Operations) {
+    this.#parts = parts;
+    this.#operations = operations;
+    this.#waits = {
+      linearizable: new SharedWait((signal) => awaitConsistency(parts, { kind: 'linearizable' }, signal)),
+      local: new SharedWait((signal) => awaitConsistency(parts, { kind: 'local' }, signal)),
+    };
+    operations.stopping.addEventListener('abort', () => {
+      for (const wait of Object.values(this.#waits)) wait.endAll(operations.stopping.reason as Error);
+    });
+  }
+
+  async stream(read: StreamRead, signal: AbortSignal): Promise<LoadedStream | null> {
+    const { store } = this.#parts;
+    this.#operations.enter(signal);
+    try {
+      await this.#consistent(read, signal);
+      const part = await store.loadStream(read);
+      signal.throwIfAborted();
+      if (part === null) return null;
+      const { lastRevision, appends } = part;
+      if (lastRevision < 0) throw streamNotFound(read.streamId);
+      const { direction, limit } = read;
+      const from = startOfStreamRead(read);
+      // The streaming read finds out whether this member lags or the caller is ahead.
+      if (direction === 'forwards' && from > lastRevision + 1) return null;
+      return { batch: scanChunk({ ...wholeScan, direction, by: 'revision', from, limit }, appends), lastRevision };
+    } finally {
+      this.#operations.leave();
+    }
+  }
+
+  async all(read: AllRead, signal: AbortSignal): Promise<Loaded | null> {
+    if (read.filter?.kind !== 'query') return null;
+    const { store } = this.#parts;
+    this.#operations.enter(signal);
+    try {
+      await this.#consistent(read, signal);
+      const { direction, limit, includeSystem = false, visibility } = read;
+      if (read.from?.kind === 'time') return null;
+      const from = read.from?.position ?? (direction === 'forwards' ? 0 : Number.MAX_SAFE_INTEGER);
+      if (direction === 'forwards' && from > store.appliedEnd) return null;
+      const filter = compileFilter(read.filter);
+      const found = await store.loadQuery(read.filter.query, from, direction);
+      const hidden = found === null ? null : await visibility?.hidden(() => found.map(({ streamId }) => streamId));
+      signal.throwIfAborted();
+      if (found === null) return null;
+      const shown = found.filter(({ streamId }) => hidden?.has(streamId) !== true);
+      return { batch: scanChunk({ ...wholeScan, direction, from, limit, filter, includeSystem }, shown) };
+    } finally {
+      this.#operations.leave();
+    }
+  }
+
+  /** Null: there is nothing to wait for. */
+  #consistent(read: StreamRead | AllRead, signal: AbortSignal): Promise<void> | null {
+    const parts = this.#parts;
+    const { store: expected, consistency } = read;
+    const { identity, caughtUp, appliedEnd } = parts.store;
+    const isOwn = expected === undefined || (identity !== null && isSameStore(expected, identity));
+    if (isOwn && consistency.kind !== 'at-least') return this.#waits[consistency.kind].wait(signal);
+    if (isOwn && consistency.kind === 'at-least' && caughtUp && appliedEnd > consistency.position) return null;
+    return withAnySignal([signal, this.#operations.stopping], async (own) => {
+      if (!isOwn) await checkOrigin(parts, expected, seenByRead(read), own);
+      await awaitConsistency(parts, consistency, own);
+    });
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * Lets the loads of one turn of the event loop share a wait, with its read index, its deadline and
+ * its signals. Independent of what they wait for.
+ *
+ * Invariants: the wait of a round begins after all its callers have joined. A round is aborted when
+ * its last caller has left.
+ */
+import { afterMicrotasks } from '../../lib/clock.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
+
+/** The callers with one signal. */
+interface Waiter extends PromiseWithResolvers<undefined> {
+  readonly forget: () => void;
+}
+
+interface Round {
+  readonly controller: AbortController;
+  readonly waiters: Map<AbortSignal, Waiter>;
+}
+
+export class SharedWait {
+  readonly #work: (signal: AbortSignal) => Promise<void>;
+  readonly #rounds = new Set<Round>();
+  /** The round that has not begun. */
+  #next: Round | null = null;
+
+  constructor(work: (signal: AbortSignal) => Promise<void>) {
+    this.#work = work;
+  }
+
+  /** Settles like `work`, or rejects with the reason of `signal`, which must not be aborted yet. */
+  wait(signal: AbortSignal): Promise<void> {
+    const { controller, waiters } = (this.#next ??= this.#open());
+    const known = waiters.get(signal);
+    if (known !== undefined) return known.promise;
+    const { promise, resolve, reject } = Promise.withResolvers<undefined>();
+    const forget = onAbort(signal, () => {
+      waiters.delete(signal);
+      reject(signal.reason);
+      if (waiters.size === 0 && this.#next?.waiters !== waiters) controller.abort(signal.reason);
+    });
+    waiters.set(signal, { promise, resolve, reject, forget });
+    return promise;
+  }
+
+  /** Aborts all rounds with this reason. */
+  endAll(reason: Error): void {
+    for (const { controller } of this.#rounds) controller.abort(reason);
+  }
+
+  #open(): Round {
+    const round = { controller: new AbortController(), waiters: new Map<AbortSignal, Waiter>() };
+    this.#rounds.add(round);
+    afterMicrotasks(() => void this.#run(round));
+    return round;
+  }
+
+  async #run(round: Round): Promise<void> {
+    const { controller, waiters } = round;
+    this.#next = null;
+    try {
+      controller.signal.throwIfAborted();
+      if (waiters.size > 0) await this.#work(controller.signal);
+      for (const { resolve } of waiters.values()) resolve(undefined);
+    } catch (error) {
+      for (const { reject } of waiters.values()) reject(error);
+    }
+    for (const { forget } of waiters.values()) forget();
+    this.#rounds.delete(round);
+  }
+}

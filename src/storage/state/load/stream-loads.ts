@@ -1,0 +1,121 @@
+/**
+ * Loads a short part of a stream in at most three multi-gets, which concurrent loads share: head
+ * and retention, stream index, pages. Memory answers what it can. Contract: `Store.loadStream`.
+ *
+ * Invariant: the head and the retention of a load are taken at the same moment, and decide what it
+ * shows, whether its records come from memory or from the engine.
+ */
+import type { StreamHead } from '../../../domain/append.ts';
+import { streamTombstoned } from '../../../domain/errors.ts';
+import { streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
+import type { Retention } from '../../../domain/removal/retention.ts';
+import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { defined } from '../../../lib/assert.ts';
+import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
+import { fitsIntoLoad, LOAD_EVENTS_MAX } from '../../../ports/store.ts';
+import type { StreamLoad, StreamPart } from '../../../ports/store.ts';
+import type { KeyValueReader } from '../../key-value/key-value.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+import type { Erasures } from '../erasures.ts';
+import type { RecentHeads } from '../recent-heads.ts';
+import type { Retentions } from '../retentions.ts';
+import { readHeads } from '../state-view.ts';
+import type { StateView } from '../state-view.ts';
+import { HotStreams } from './hot-streams.ts';
+import { loadRecords } from './load-records.ts';
+import type { Revisions } from './load-records.ts';
+
+/** What a state keeps in memory. It updates all of it with each write, in the same turn. */
+export interface StateMemory {
+  readonly heads: RecentHeads;
+  readonly retentions: Retentions;
+  readonly erasures: Erasures;
+}
+
+export interface LoadParts extends StateMemory {
+  /** Shares multi-gets. */
+  readonly reader: KeyValueReader;
+  readonly view: () => StateView;
+  readonly untilVisible: (position: number) => Promise<void>;
+  readonly nowMicros: () => number;
+}
+
+const MISSING: StreamPart = { lastRevision: -1, appends: [] };
+
+export class StreamLoads {
+  readonly #parts: LoadParts;
+  #hot: HotStreams | null = null;
+
+  constructor(parts: LoadParts) {
+    this.#parts = parts;
+  }
+
+  /** See `Store.cacheStreams`. */
+  cacheWithin(budget: ByteBudget): void {
+    this.#hot ??= new HotStreams(budget);
+  }
+
+  /** To be called with each write, in the turn in which it becomes visible. */
+  take(appends: readonly StoredAppend[], erased: readonly { readonly streamId: string }[]): void {
+    this.#hot?.take(appends, erased);
+  }
+
+  async load(load: StreamLoad): Promise<StreamPart | null> {
+    const { streamId, direction } = load;
+    // Metadata and inherited events have rules of their own.
+    if (streamId.startsWith(SYSTEM_PREFIX)) return null;
+    const { heads, retentions, erasures, reader } = this.#parts;
+    let head: StreamHead | null | undefined = heads.get(streamId);
+    let retention = retentions.known(streamId);
+    // A cache that took every stream would cost cold loads a copy, and lose the hot ones.
+    const isRecent = head !== undefined;
+    if (head === undefined || retention === undefined) {
+      const found = await this.#lookUp(streamId);
+      head = heads.get(streamId) ?? found.head;
+      retention = retentions.known(streamId) ?? found.retention;
+    }
+    if (retention.state === 'tombstoned') throw streamTombstoned(streamId);
+    if (head === null || !streamExists(retention, head.lastRevision)) return MISSING;
+    const { lastRevision } = head;
+    const wanted = revisionsOf(load, visibleFrom(retention, lastRevision, this.#parts.nowMicros()).revision, head);
+    if (wanted.first > wanted.last) return { lastRevision, appends: [] };
+    if (wanted.last - wanted.first >= LOAD_EVENTS_MAX) return null;
+    const [view, erased] = [this.#parts.view(), erasures.forRead()];
+    const cached = this.#hot?.get(streamId, wanted) ?? null;
+    const records = cached ?? (await loadRecords(reader, head, wanted));
+    if (records === null || !fitsIntoLoad(records)) return null;
+    const mayCache = cached === null && isRecent && wanted.last === lastRevision && erased.of(streamId) === null;
+    if (mayCache) this.#hot?.add(streamId, wanted, records);
+    const appends = await view.visible(records, head);
+    if (direction === 'backwards') return { lastRevision, appends: appends.toReversed() };
+    // Events that turn out to be removed do not count towards the limit.
+    const fallsShort = wanted.last < lastRevision && (appends[0]?.firstRevision ?? Infinity) > wanted.first;
+    return fallsShort ? null : { lastRevision, appends };
+  }
+
+  /** Reads both, even if one is known: on CQL, the database may be ahead of memory. */
+  async #lookUp(streamId: string): Promise<{ readonly head: StreamHead | null; readonly retention: Retention }> {
+    const { heads, retentions, reader, untilVisible } = this.#parts;
+    const { generation } = heads;
+    const [[head = null], [retention]] = await Promise.all([
+      readHeads(reader, [streamId]),
+      retentions.of([streamId], reader),
+    ]);
+    if (head !== null) {
+      await untilVisible(head.lastPosition);
+      heads.learn(streamId, head, generation);
+    }
+    return { head, retention: defined(retention, 'a retention') };
+  }
+}
+
+/** `kept`: the first revision that is not removed. `first` exceeds `last` if there are none. */
+function revisionsOf({ direction, fromRevision, limit }: StreamLoad, kept: number, head: StreamHead): Revisions {
+  const more = (limit ?? Infinity) - 1;
+  if (direction === 'forwards') {
+    const first = Math.max(kept, fromRevision ?? 0);
+    return { first, last: Math.min(head.lastRevision, first + more) };
+  }
+  const last = Math.min(head.lastRevision, fromRevision ?? Infinity);
+  return { first: Math.max(kept, last - more), last };
+}

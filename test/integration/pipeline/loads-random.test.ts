@@ -1,0 +1,17 @@
+// Concurrent loads equal a plain model under appends, retention, deletions, erasures, ACLs,
+// reclaiming and failovers.
+import { randomInt } from 'node:crypto';
+import { expect, it } from 'vitest';
+import { runLoads } from '../../support/pipeline/load-runs.ts';
+import { cqlNodes, raftMembers, reclaimingNode } from '../../support/pipeline/load-subjects.ts';
+import { runs } from '../../support/runs.ts';
+
+it.each([
+  ['one node that reclaims', reclaimingNode, 20],
+  ['three members', raftMembers, 2],
+  ['two nodes over a CQL database', cqlNodes, 2],
+])('loads equal the model on %s', async (_, open, seeds) => {
+  for (let run = 0; run < runs(seeds); run += 1) {
+    await expect(runLoads(open, randomInt(2 ** 31))).resolves.toBeUndefined();
+  }
+});

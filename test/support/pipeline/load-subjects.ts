@@ -1,0 +1,106 @@
+/**
+ * Stores for runs of loads: one node that reclaims, a Raft cluster, and nodes over a CQL database.
+ * All are in memory, and have a cache of hot streams that is too small for a run.
+ */
+import { defined } from '../../../src/lib/assert.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
+import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import type { ComposedPipeline, PipelineOptions } from '../../../src/pipeline/create-pipeline.ts';
+import type { Store } from '../../../src/ports/store.ts';
+import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
+import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
+import { MemoryCluster } from '../cluster/memory-cluster.ts';
+import { openPatientStore } from '../cql/cql-subjects.ts';
+import { memoryTables } from '../cql/memory-tables.ts';
+import { eventually } from '../eventually.ts';
+import { ManualClock } from '../manual-clock.ts';
+import { MemoryStore } from '../store/memory-store.ts';
+import { reclaimerOf } from '../store/state-twins.ts';
+
+export interface LoadSubject {
+  /** Null: the time of the machine. */
+  readonly clock: ManualClock | null;
+  readonly erases: boolean;
+  readonly leader: () => Promise<ComposedPipeline>;
+  readonly readers: () => readonly ComposedPipeline[];
+  /** Replaces the leader, or reclaims space. */
+  readonly disturb: () => Promise<void>;
+  readonly close: () => Promise<void>;
+}
+
+const { signal } = new AbortController();
+const CACHE_BYTES = 64 * 1024;
+
+function pipelineOf(store: Store, options: PipelineOptions = {}): ComposedPipeline {
+  store.cacheStreams(new ByteBudget('hot-streams', CACHE_BYTES));
+  return createPipeline(store, { read: { consistencyWaitMillis: 200_000 }, ...options });
+}
+
+/** Its stream index is packed after a few writes. */
+export async function reclaimingNode(): Promise<LoadSubject> {
+  const clock = new ManualClock();
+  const limits = { bytes: 4096, streams: 100, writes: 8, packEntries: 32 };
+  const keyValue = await StreamRuns.open(new MemoryKeyValue(), 'memory', limits);
+  const state = await EventState.open(keyValue, undefined, undefined, { clock });
+  const store = MemoryStore.over(state);
+  const pipeline = pipelineOf(store, { clock });
+  const reclaimer = reclaimerOf(state, clock);
+  return {
+    clock,
+    erases: true,
+    leader: () => Promise.resolve(pipeline),
+    readers: () => [pipeline],
+    disturb: () => reclaimer.erase(signal).then(() => reclaimer.reclaim(0, signal)),
+    close: () => pipeline.stop().then(() => store.close()),
+  };
+}
+
+export async function raftMembers(): Promise<LoadSubject> {
+  const cluster = await MemoryCluster.start(['a', 'b', 'c']);
+  const pipelines = new Map([...cluster.members].map(([name, { node }]) => [name, pipelineOf(node.store)]));
+  return {
+    clock: null,
+    erases: true,
+    leader: async () => defined(pipelines.get((await cluster.leader()).name), 'the leader'),
+    readers: () => [...pipelines.values()],
+    disturb: async () => {
+      const { name } = await cluster.leader();
+      await pipelines.get(name)?.stop();
+      await cluster.crash(name);
+      await cluster.leader();
+      pipelines.set(name, pipelineOf((await cluster.open(name)).node.store));
+    },
+    close: async () => {
+      for (const pipeline of pipelines.values()) await pipeline.stop();
+      await cluster.stop();
+    },
+  };
+}
+
+/** The follower leads next, and a new node follows it. */
+export async function cqlNodes(): Promise<LoadSubject> {
+  const tables = memoryTables();
+  let ids = 0;
+  const open = async (): Promise<{ readonly store: Store; readonly pipeline: ComposedPipeline }> => {
+    const store = await openPatientStore(tables, ++ids);
+    return { store, pipeline: pipelineOf(store) };
+  };
+  let leader = await open();
+  await leader.store.grant(signal);
+  let follower = await open();
+  const stop = ({ pipeline, store }: typeof leader): Promise<void> => pipeline.stop().then(() => store.close());
+  return {
+    clock: null,
+    erases: false,
+    leader: () => Promise.resolve(leader.pipeline),
+    readers: () => [leader.pipeline, follower.pipeline],
+    disturb: async () => {
+      await stop(leader);
+      leader = follower;
+      await eventually('a new leader', () => leader.store.grant(signal).then(Boolean, () => false));
+      follower = await open();
+    },
+    close: () => stop(follower).then(() => stop(leader)),
+  };
+}

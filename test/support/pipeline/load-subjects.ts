@@ -13,7 +13,6 @@ import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.t
 import { MemoryCluster } from '../cluster/memory-cluster.ts';
 import { openPatientStore } from '../cql/cql-subjects.ts';
 import { memoryTables } from '../cql/memory-tables.ts';
-import { eventually } from '../eventually.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { reclaimerOf } from '../store/state-twins.ts';
@@ -78,7 +77,7 @@ export async function raftMembers(): Promise<LoadSubject> {
   };
 }
 
-/** The follower leads next, and a new node follows it. */
+/** A new node replaces the leader; the follower keeps its memory. */
 export async function cqlNodes(): Promise<LoadSubject> {
   const tables = memoryTables();
   let ids = 0;
@@ -88,7 +87,7 @@ export async function cqlNodes(): Promise<LoadSubject> {
   };
   let leader = await open();
   await leader.store.grant(signal);
-  let follower = await open();
+  const follower = await open();
   const stop = ({ pipeline, store }: typeof leader): Promise<void> => pipeline.stop().then(() => store.close());
   return {
     clock: null,
@@ -97,9 +96,8 @@ export async function cqlNodes(): Promise<LoadSubject> {
     readers: () => [leader.pipeline, follower.pipeline],
     disturb: async () => {
       await stop(leader);
-      leader = follower;
-      await eventually('a new leader', () => leader.store.grant(signal).then(Boolean, () => false));
-      follower = await open();
+      leader = await open();
+      await leader.store.grant(signal);
     },
     close: () => stop(follower).then(() => stop(leader)),
   };

@@ -20,11 +20,8 @@ function groupInObject<T>(items: Iterable<T>, keyOf: (item: T, at: number) => Pr
   return Object.setPrototypeOf(Object.fromEntries(groupInMap(items, keyOf)), null) as object;
 }
 
-async function fromAsync<T>(
-  items: AsyncIterable<T>,
-  map = (item: T, _at: number): unknown => item,
-): Promise<unknown[]> {
+async function fromAsync<T>(items: AsyncIterable<T>, map?: (item: T, at: number) => unknown): Promise<unknown[]> {
   const all: unknown[] = [];
-  for await (const item of items) all.push(await map(item, all.length));
+  for await (const item of items) all.push(map === undefined ? item : await map(item, all.length));
   return all;
 }

@@ -144,6 +144,9 @@ function checkRelations(settings: Settings, problems: string[]): void {
   if (settings.kubernetesPodIp !== null && settings.advertiseClient === null) {
     problems.push('--kubernetes-pod-ip: needs --advertise-client with the name of a headless Service');
   }
+  if (settings.archiveTo === null && (settings.archiveKeyFile !== null || settings.archiveKeep !== null)) {
+    problems.push('--archive-key-file and --archive-keep: need --archive-to');
+  }
   checkCluster(settings, problems);
   checkStorage(settings, problems);
   const exposure = exposureProblem(settings);

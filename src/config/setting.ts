@@ -150,6 +150,16 @@ export function durationSetting(
   return { description, placeholder: '<duration>', fallback, schema, print: formatDuration };
 }
 
+/** An optional duration in milliseconds from `min` to `max`. */
+export function optionalDurationSetting(
+  description: string,
+  range: { readonly min: number; readonly max: number },
+): Setting<number | null> {
+  const { placeholder, schema } = durationSetting(description, range, formatDuration(range.min));
+  const print = (value: number | null): string => (value === null ? '' : formatDuration(value));
+  return { description, placeholder, fallback: null, schema: schema.nullable(), print };
+}
+
 function notEmpty(): z.ZodString {
   const rule = 'must be non-empty text';
   return z.string({ error: rule }).min(1, rule);

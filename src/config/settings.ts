@@ -8,6 +8,7 @@ import {
   durationSetting,
   integerOrAutoSetting,
   integerSetting,
+  optionalDurationSetting,
   optionalIntegerSetting,
   optionalSizeSetting,
   optionalTextSetting,
@@ -151,6 +152,15 @@ export const settings = {
   diskReserve: optionalSizeSetting(
     'free disk space below which no events are appended; the rest is for deletions and upkeep; if not set, a tenth of the disk, at most 1GiB, and half of a small disk',
     { min: 0, max: 1024 * GiB },
+  ),
+  archiveTo: optionalTextSetting(
+    'archive continuously to a directory that all members share, or to s3://bucket/prefix, with ?endpoint=URL for other providers than AWS; must be equal on all members',
+    '<target>',
+  ),
+  archiveKeyFile: optionalTextSetting('file with the key that encrypts the archive (openssl rand -hex 32)', '<path>'),
+  archiveKeep: optionalDurationSetting(
+    'how far back the archive can restore; it frees what was deleted earlier; if not set, forever; must be equal on all members',
+    { min: 10 * SECOND, max: 36_500 * 24 * 3600 * SECOND },
   ),
   memoryLimit: optionalSizeSetting(
     "how much memory the server may use; if not set, the container's limit or the machine's memory",

@@ -1,13 +1,29 @@
 /**
- * Assembles what a server offers for backups.
+ * Assembles what a server offers for backups: reads of its records, the watch over the continuous
+ * archive with its metrics, and the archiver if the server has a target.
  */
+import { resolve } from 'node:path';
+import type { Settings } from '../config/settings.ts';
+import type { ArchiveSettings } from '../domain/archive-checkpoint.ts';
+import { EXIT } from '../exit/exit-code.ts';
+import { CommandFailure } from '../exit/failure.ts';
+import { ArchiveWatch } from '../jobs/archive/archive-watch.ts';
+import { startArchiver } from '../jobs/archive/archiver.ts';
 import type { Clock } from '../lib/clock.ts';
+import { errorMessage } from '../lib/error-message.ts';
 import type { Contact } from '../pipeline/contact.ts';
+import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import { createRecordReads } from '../pipeline/read/read-records.ts';
 import type { Backups } from '../ports/backups.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { meterReads } from '../storage/metered-store.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import { createArchiveMetrics } from '../telemetry/metrics/archive-metrics.ts';
+import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
+import { readKeyFile } from '../transfer/backup/format/encryption.ts';
+import { openTarget, parseTarget } from '../transfer/backup/target/open-target.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
+import type { MemoryPlan } from './resources/memory-plan.ts';
 
 /** How long a backup waits until this member has caught up. */
 const CATCH_UP_MILLIS = 10_000;
@@ -15,17 +31,59 @@ const CATCH_UP_MILLIS = 10_000;
 /** The parts of a server that backups need. */
 export interface BackupParts {
   readonly node: ReplicatedNode;
+  readonly pipeline: ComposedPipeline;
   readonly contact: Contact;
+  readonly memory: MemoryPlan;
   readonly accounts: MemoryAccounts;
+  readonly registry: MetricsRegistry;
   readonly clock: Clock;
+  readonly logger: Logger;
+  readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** Reads of records share the memory of all responses. */
-export function openBackups({ node, contact, accounts, clock }: BackupParts): Backups {
-  const store = meterReads(node.store, accounts.responses, clock);
+/** The backups of a running server. */
+export interface ServedBackups extends Backups {
+  /** Archives what is left, for a moment at most. Call it before leadership is transferred. */
+  readonly stop: () => Promise<void>;
+}
+
+/** Starts the watch, and the archiver. */
+export function openBackups(settings: Settings, parts: BackupParts): ServedBackups {
+  const { node, pipeline, contact, memory, accounts, registry, clock, logger, environment } = parts;
+  const { archiveTo: url, archiveKeyFile: keyFile } = settings;
+  const own = archiveSettingsOf(settings);
+  const common = { store: node.store, pipeline, leadership: node.admin, clock, logger };
+  const watch = new ArchiveWatch({ ...common, own, overrun: () => node.overrun ?? null });
+  createArchiveMetrics(registry, () => watch.status());
+  const archiver =
+    own === null || url === null
+      ? null
+      : startArchiver({
+          ...{ ...common, own, memoryBytes: memory.snapshots },
+          openTarget: (signal) => openTarget(url, { clock, signal, environment }),
+          readKey: async () => (keyFile === null ? null : readKeyFile(keyFile)),
+        });
+  const metered = meterReads(node.store, accounts.responses, clock);
   return {
-    records: createRecordReads({ store, clock, contact, waitMillis: CATCH_UP_MILLIS }),
-    archive: () => null,
-    erasure: () => Promise.resolve(null),
+    records: createRecordReads({ store: metered, clock, contact, waitMillis: CATCH_UP_MILLIS }),
+    archive: () => watch.status(),
+    erasure: (position) => watch.erasure(position),
+    stop: async () => {
+      watch.stop();
+      await archiver?.stop();
+    },
   };
+}
+
+/** Null without a target. Throws a CommandFailure if `--archive-to` names none. */
+export function archiveSettingsOf({ archiveTo, archiveKeep: keepMillis }: Settings): ArchiveSettings | null {
+  if (archiveTo === null) return null;
+  try {
+    const place = parseTarget(archiveTo);
+    // Members may reach one bucket through different endpoints.
+    const target = place.kind === 'directory' ? resolve(place.path) : `s3://${place.bucket}/${place.prefix}`;
+    return { target: target.replace(/(?<=.)\/$/, ''), keepMillis };
+  } catch (error) {
+    throw new CommandFailure(`--archive-to: ${errorMessage(error)}`, EXIT.usage, { cause: error });
+  }
 }

@@ -20,6 +20,7 @@ import { CommandFailure, listenFailure } from '../exit/failure.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { MemberAudit } from './access/member-audit.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
+import { archiveSettingsOf } from './open-backups.ts';
 import type { Readiness } from './readiness.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 import { readSecretFile } from './access/secret-file.ts';
@@ -48,6 +49,7 @@ export interface MemberContext {
  * cannot listen on the member port.
  */
 export async function openMember(settings: Settings, context: MemberContext): Promise<ReplicatedNode> {
+  const archiveTarget = archiveSettingsOf(settings)?.target ?? null;
   if (settings.storage === 'cql') {
     // Loads the driver, which other servers do not need.
     const { openCqlMember } = await import('./open-cql-member.ts');
@@ -86,6 +88,7 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
         trimBytes: settings.logSize,
         keepBytes: settings.logSize,
         reclaimBytesPerSecond: settings.reclaimRate,
+        archiveTarget,
         erasureBytesMax: context.memory.erasures,
         tickMillis: heartbeatInterval,
         heartbeatTicks: 1,

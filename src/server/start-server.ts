@@ -3,7 +3,6 @@
  * port in this order, and stops them in reverse. If a step fails, it stops what was already
  * started.
  */
-import type { Backups } from '../ports/backups.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { hasPeerPort } from '../config/advertised.ts';
 import type { Risk } from '../config/exposure.ts';
@@ -54,6 +53,7 @@ import { untilCompacted } from './resources/compaction-wait.ts';
 import { MemberAudit } from './access/member-audit.ts';
 import { openAccess } from './access/open-access.ts';
 import { openBackups } from './open-backups.ts';
+import type { ServedBackups } from './open-backups.ts';
 import { openMember, peerHostIn } from './open-member.ts';
 import { openServerTls } from './access/open-tls.ts';
 import type { ServerTls } from './access/open-tls.ts';
@@ -123,9 +123,9 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.push(() => groups.stop(), stopMarking);
 
     const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
-    started.push(access.stop);
+    const backups = openBackups(settings, { ...context, node, pipeline, contact, memory, accounts, registry });
+    started.push(access.stop, backups.stop);
 
-    const backups = openBackups({ node, contact, accounts, clock });
     const served = { pipeline, groups, node, tls, access, risks, backups };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
@@ -237,7 +237,7 @@ interface GrpcParts {
   readonly tls: ServerTls;
   readonly access: AccessControl;
   readonly risks: readonly Risk[];
-  readonly backups: Backups;
+  readonly backups: ServedBackups;
 }
 
 function grpcServer(
@@ -305,6 +305,7 @@ interface Parts {
   readonly access: AccessControl;
   readonly pipeline: EventPipeline;
   readonly groups: ConsumerGroups;
+  readonly backups: ServedBackups;
   readonly node: ReplicatedNode;
   readonly http: MonitoringServer;
   readonly label: LeaderLabel | null;
@@ -318,17 +319,17 @@ const TRANSFER_MILLIS = 3_000;
 const ENDPOINT_LAG_MILLIS = 2_000;
 
 /**
- * Stops the server. First it ends consumer groups, then it transfers leadership, so that new calls
+ * Stops the server. First it ends its jobs, then it transfers leadership, so that new calls
  * go to the next leader. Then it ends the calls, the work they started, and the store. Metrics stay
  * available until the end. In a pod, the server keeps accepting and forwarding calls until
  * Kubernetes has stopped sending new connections.
  */
 async function stopServer(
-  { grpc, access, pipeline, groups, node, http, label, clock, tls }: Parts,
+  { grpc, access, pipeline, groups, backups, node, http, label, clock, tls }: Parts,
   graceMillis: number,
 ): Promise<void> {
   const end = clock.monotonicMillis() + graceMillis;
-  await groups.stop();
+  await Promise.all([groups.stop(), backups.stop()]);
   if (node.admin.status().members.length > 1) {
     await node.transferLeadership(Math.min(TRANSFER_MILLIS, graceMillis / 2));
     if (label !== null) await Promise.all([label.stop(), delay(clock, Math.min(ENDPOINT_LAG_MILLIS, graceMillis / 4))]);

@@ -26,6 +26,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   pipeline: ['ports', 'storage', 'domain', 'lib', 'telemetry'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
   jobs: ['pipeline', 'domain', 'lib'],
+  'jobs/archive': ['jobs', 'transfer', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry'],
   'jobs/consumer-groups': ['jobs', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry'],
   grpc: [
     'wire',
@@ -62,6 +63,8 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'grpc',
     'grpc/kurrent',
     'cluster/peer',
+    'transfer',
+    'jobs/archive',
     'jobs/consumer-groups',
     'security',
     'pipeline',

@@ -1,0 +1,99 @@
+/**
+ * Adds the new events of the store to an open archive. The store is the queue: nothing waits in
+ * memory, and no append waits for the target.
+ *
+ * Invariant: a position counts as archived only once it is durable in the target, and the archive's
+ * history was found to be that of the store.
+ */
+import type { ArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { liveSource } from '../../pipeline/read/read-records.ts';
+import type { Store } from '../../ports/store.ts';
+import { appendRecords } from '../../transfer/backup/append-records.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import { BackupError } from '../../transfer/backup/backup-error.ts';
+import { gapsOf } from '../../transfer/backup/moments.ts';
+import { Unarchived } from './unarchived.ts';
+
+/** New events wait this long for company, because each file costs a request. */
+export const APPEND_MILLIS = 3_000;
+
+export interface FeedParts {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly fileBytes: number;
+}
+
+export class ArchiveFeed {
+  readonly #archive: Archive;
+  readonly #parts: FeedParts;
+  readonly #unarchived: Unarchived;
+  #nextAt = -Infinity;
+  /** The end of the archive when it was opened, or after the last file. */
+  #end: number;
+  #isCompared = false;
+  #isCatchingUp = true;
+
+  constructor(archive: Archive, parts: FeedParts) {
+    this.#archive = archive;
+    this.#parts = parts;
+    this.#end = archive.end;
+    this.#unarchived = new Unarchived(parts.store);
+  }
+
+  /** Whether no append has completed since the archive was opened. */
+  get isCatchingUp(): boolean {
+    return this.#isCatchingUp;
+  }
+
+  /** The position below which the archive has all events. `before`: what was known earlier. */
+  archived(before: Pick<ArchiveCheckpoint, 'archived'>): number {
+    return this.#isCompared ? this.#end : Math.min(before.archived, this.#end);
+  }
+
+  /** Appends if that is due, or `atOnce`. Rejects like `appendRecords`, and like a read. */
+  async step(atOnce: boolean): Promise<void> {
+    const { store, clock, fileBytes } = this.#parts;
+    const archive = this.#archive;
+    const now = clock.monotonicMillis();
+    if (now < this.#nextAt && !atOnce) return;
+    if (archive.end < this.#end) throw new BackupError('STORAGE_IO', `${archive.target.url} has lost files`);
+    await this.#assertNotAhead();
+    if (!this.#isCatchingUp && !(await this.#lacksEvents())) return;
+    this.#nextAt = now + APPEND_MILLIS;
+    const live = liveSource(store, store.appliedEnd);
+    const source = {
+      end: live.end,
+      records: (from: number) => live.records(from),
+      consistentFrom: () => live.consistentFrom,
+      omitsErased: true,
+    };
+    const onProgress = (end: number): void => {
+      this.#isCompared = true;
+      this.#end = Math.max(this.#end, end);
+    };
+    await appendRecords(archive, source, { fileBytes, onProgress });
+    this.#isCatchingUp = false;
+  }
+
+  /** Its own checkpoints count only if reclaimed records make the archive useless without them. */
+  async #lacksEvents(): Promise<boolean> {
+    const { end } = this.#archive;
+    if (end >= this.#parts.store.appliedEnd) return false;
+    if (!this.#isCompared || end > this.#end || (await this.#unarchived.oldest(end)) !== null) return true;
+    return (gapsOf(this.#archive).at(-1)?.to ?? 0) > end;
+  }
+
+  async #assertNotAhead(): Promise<void> {
+    const { store } = this.#parts;
+    const { end, target } = this.#archive;
+    if (end <= store.appliedEnd) return;
+    // A new leader may have written them.
+    await store.awaitLinearizable(target.signal);
+    if (end <= store.appliedEnd) return;
+    throw new BackupError(
+      'IDENTITY_CONFLICT',
+      `the archive in ${target.url} has more events than the store: the store was rolled back; give it a new lineage with "graveyar cluster fork", or use a new target`,
+    );
+  }
+}

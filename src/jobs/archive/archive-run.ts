@@ -1,0 +1,194 @@
+/**
+ * The archiving of one leader. Three loops run side by side: one appends to the archive, one keeps
+ * it up, and one tells all members how far they are. No failure of the target ends the run: it goes
+ * into the log and the checkpoint, and the work is tried again.
+ *
+ * Invariant: a checkpoint is written only if it says something new, so an idle store stays idle.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/archive-checkpoint.ts';
+import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/archive-checkpoint.ts';
+import { delay } from '../../lib/clock.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
+import { Backoff } from '../../lib/flow/backoff.ts';
+import { withAnySignal } from '../../lib/flow/deadline.ts';
+import { randomFraction } from '../../lib/random.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { StoredCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import { FencedCheckpoint } from '../fenced-checkpoint.ts';
+import { jsonEvent, keepNewest } from '../job-events.ts';
+import type { JobRun } from '../leader-job.ts';
+import { ArchiveFeed } from './archive-feed.ts';
+import type { FeedParts } from './archive-feed.ts';
+import { ArchiveMoments } from './archive-moments.ts';
+import { ArchiveUpkeep } from './archive-upkeep.ts';
+import type { UpkeepParts } from './archive-upkeep.ts';
+import { Trouble } from './trouble.ts';
+
+export interface RunParts extends FeedParts, UpkeepParts {
+  readonly pipeline: EventPipeline;
+  readonly own: ArchiveSettings;
+  /** Opens the store's archive. Its target works until `signal` is aborted, and then closes. */
+  readonly open: (mayCreate: boolean, signal: AbortSignal) => Promise<Archive>;
+}
+
+/** The parts that work on one open archive. */
+interface Opened {
+  readonly archive: Archive;
+  readonly feed: ArchiveFeed;
+  readonly upkeep: ArchiveUpkeep;
+  readonly moments: ArchiveMoments;
+}
+
+const STEP_MILLIS = 250;
+const APPEND_BACKOFF = { first: 500, longest: 4_000 };
+const UPKEEP_BACKOFF = { first: 1_000, longest: 60_000 };
+
+export class ArchiveRun implements JobRun {
+  /** Rejects when the run must be discarded, because its checkpoint was refused. */
+  readonly recording: Promise<void>;
+  readonly #parts: RunParts;
+  readonly #signal: AbortSignal;
+  readonly #fence: FencedCheckpoint;
+  readonly #draining = new AbortController();
+  readonly #feeding: Promise<void>;
+  readonly #appends: Trouble;
+  readonly #upkeep: Trouble;
+  #stored: StoredCheckpoint;
+  #checkpoint: ArchiveCheckpoint;
+  #opened: Opened | null = null;
+
+  /** Continues from `stored` as `first`, until `signal` is aborted. */
+  constructor(parts: RunParts, stored: StoredCheckpoint, first: ArchiveCheckpoint, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#signal = signal;
+    this.#stored = stored;
+    this.#checkpoint = first;
+    this.#fence = new FencedCheckpoint({ ...parts, random: randomFraction }, ARCHIVE_STREAM, stored.revision);
+    this.#appends = new Trouble('cannot archive', parts, first.error);
+    this.#upkeep = new Trouble('cannot erase, merge or prune in the archive', parts, null);
+    this.#feeding = this.#keepFeeding();
+    this.recording = this.#keepRecording();
+  }
+
+  async drain(reason: Error): Promise<void> {
+    this.#draining.abort(reason);
+    await this.recording;
+  }
+
+  end(): void {
+    // Everything ends with the signal.
+  }
+
+  /** Opens the archive anew after each failure: the target may have changed meanwhile. */
+  async #keepFeeding(): Promise<void> {
+    const backoff = new Backoff(APPEND_BACKOFF);
+    do {
+      const closed = new AbortController();
+      const forget = onAbort(this.#signal, () => closed.abort(this.#signal.reason));
+      try {
+        await this.#feed(await this.#open(closed.signal), backoff);
+      } catch (error) {
+        const step = this.#opened === null ? 'open' : 'append';
+        this.#opened = null;
+        closed.abort(error);
+        forget();
+        if (!this.#signal.aborted) this.#appends.failed(error, step);
+      }
+    } while (await this.#pause(backoff.next()));
+  }
+
+  async #open(signal: AbortSignal): Promise<Opened> {
+    const parts = this.#parts;
+    const { archived, caveat } = this.#checkpoint;
+    // A second archive in the place of one that is away would let members reclaim what that lacks.
+    const archive = await parts.open(archived === 0, signal);
+    if (archive.end < archived) {
+      const message = 'the archive has lost files, so their events are archived again: nothing else may remove them';
+      parts.logger.warn(message, { target: parts.own.target, has: archive.end, had: archived });
+    }
+    const upkeep = new ArchiveUpkeep(archive, parts, (await archive.target.oldVersions()) ?? caveat);
+    const opened = { archive, upkeep, feed: new ArchiveFeed(archive, parts), moments: new ArchiveMoments(archive) };
+    this.#opened = opened;
+    return opened;
+  }
+
+  /** Resolves after the last append of a drain, or when the run has ended. */
+  async #feed(opened: Opened, backoff: Backoff): Promise<void> {
+    // Not before the archive is known to be that of this store.
+    await opened.feed.step(true);
+    void this.#keepUp(opened);
+    do {
+      await opened.feed.step(false);
+      this.#appends.succeeded();
+      backoff.reset();
+    } while (await this.#pause(STEP_MILLIS));
+    await opened.feed.step(true);
+  }
+
+  /** Never rejects. */
+  async #keepUp({ archive, upkeep }: Opened): Promise<void> {
+    const { signal } = archive.target;
+    const backoff = new Backoff(UPKEEP_BACKOFF);
+    for (let millis = STEP_MILLIS; (await this.#pause(millis)) && !signal.aborted;) {
+      try {
+        await upkeep.step(this.#checkpoint);
+        this.#upkeep.succeeded();
+        backoff.reset();
+        millis = STEP_MILLIS;
+      } catch (error) {
+        if (this.#opened?.archive === archive) this.#upkeep.failed(error);
+        millis = backoff.next();
+      }
+    }
+  }
+
+  async #keepRecording(): Promise<void> {
+    // The first checkpoint makes all members wait, even if the target never answers.
+    do await this.#record();
+    while (await this.#pause(STEP_MILLIS));
+    await this.#feeding;
+    await this.#record();
+  }
+
+  async #record(): Promise<void> {
+    this.#signal.throwIfAborted();
+    const before = this.#checkpoint;
+    const progress = this.#opened === null ? {} : await progressOf(this.#opened, before).catch(() => ({}));
+    const checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text };
+    this.#checkpoint = checkpoint;
+    for (const { from, to } of checkpoint.lost.filter((one) => !before.lost.some(({ from }) => from === one.from))) {
+      const moments = { from: new Date(from / 1000).toISOString(), to: new Date(to / 1000).toISOString() };
+      this.#parts.logger.warn(
+        'events were reclaimed before they were archived: these moments cannot be restored',
+        moments,
+      );
+    }
+    const { checkpoint: last, revision } = this.#stored;
+    if (isDeepStrictEqual({ ...last, prunedAt: 0 }, { ...checkpoint, prunedAt: 0 })) return;
+    const others = revision === null ? [keepNewest(ARCHIVE_STREAM)] : [];
+    await this.#fence.write(jsonEvent(ARCHIVE_EVENT_TYPE, checkpoint), others, this.#signal);
+    this.#stored = { checkpoint, revision: (revision ?? -1) + 1 };
+  }
+
+  /** Resolves with false, at once, when the run drains or has ended. */
+  #pause(millis: number): Promise<boolean> {
+    const signals = [this.#signal, this.#draining.signal];
+    return withAnySignal(signals, (signal) => delay(this.#parts.clock, millis, signal)).then(
+      () => true,
+      () => false,
+    );
+  }
+}
+
+/** What the open archive adds to a checkpoint. */
+async function progressOf(opened: Opened, before: ArchiveCheckpoint): Promise<Partial<ArchiveCheckpoint>> {
+  const { archive, feed, upkeep, moments } = opened;
+  const archived = feed.archived(before);
+  const erasedBelow = Math.min(archived, archive.erasedBelow, upkeep.isErasing ? before.erasedBelow : Infinity);
+  const { caveat, prunedAt } = upkeep;
+  const isKnown = archived === archive.end;
+  const restorable = isKnown ? await moments.now(before, feed.isCatchingUp) : {};
+  return { archived, erasedBelow, caveat, prunedAt: Math.max(prunedAt, before.prunedAt), ...restorable };
+}

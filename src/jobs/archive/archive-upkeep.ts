@@ -1,0 +1,86 @@
+/**
+ * The work on an open archive besides appending: erasing, merging and pruning, one at a time.
+ */
+import type { ArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import { carryOutErasures } from '../../transfer/backup/upkeep/erase-content.ts';
+import { mergeFiles } from '../../transfer/backup/upkeep/merge-files.ts';
+import { pruneArchive } from '../../transfer/backup/upkeep/prune-archive.ts';
+
+/** A listing finds what others have done to the archive, also while the store is idle. */
+export const LIST_MILLIS = 300_000;
+/** Pruning reads all that is older than the window, so it runs ten times in it, or daily. */
+const PRUNES_PER_WINDOW = 10;
+const DAY_MILLIS = 86_400_000;
+/** The memory that pruning needs for each stream, with as much again for its files. */
+const STREAM_BYTES = 1_200;
+
+export interface UpkeepParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly fileBytes: number;
+  readonly memoryBytes: number;
+}
+
+export class ArchiveUpkeep {
+  readonly #archive: Archive;
+  readonly #parts: UpkeepParts;
+  #listedAt: number;
+  /** The end of the archive when nothing was left to do. */
+  #doneAt: number | null = null;
+  /** Why the target may keep erased content. */
+  caveat: string | null;
+  /** While it is true, the caveat of an erasure may be missing. */
+  isErasing = false;
+  /** See `ArchiveCheckpoint`. */
+  prunedAt = 0;
+
+  constructor(archive: Archive, parts: UpkeepParts, caveat: string | null) {
+    this.#archive = archive;
+    this.#parts = parts;
+    this.#listedAt = parts.clock.monotonicMillis();
+    this.caveat = caveat;
+  }
+
+  /** Does what is due. Rejects with a BackupError. */
+  async step(checkpoint: Pick<ArchiveCheckpoint, 'keepMillis' | 'prunedAt'>): Promise<void> {
+    const { clock, fileBytes } = this.#parts;
+    const archive = this.#archive;
+    if (clock.monotonicMillis() - this.#listedAt >= LIST_MILLIS) {
+      await archive.refresh();
+      [this.#listedAt, this.#doneAt] = [clock.monotonicMillis(), null];
+    }
+    const { end } = archive;
+    if (end !== this.#doneAt) {
+      if (archive.erasedBelow < end) await this.#erase();
+      await mergeFiles(archive, fileBytes);
+      this.#doneAt = end;
+    }
+    await this.#prune(checkpoint);
+  }
+
+  async #erase(): Promise<void> {
+    this.isErasing = true;
+    const { rewritten, warnings } = await carryOutErasures(this.#archive);
+    this.caveat = warnings.length === 0 ? null : warnings.join('; ');
+    this.isErasing = false;
+    const { logger } = this.#parts;
+    logger.info('erasures carried out in the archive', { files: rewritten });
+    for (const warning of warnings) logger.warn(warning);
+  }
+
+  async #prune({ keepMillis, prunedAt }: Pick<ArchiveCheckpoint, 'keepMillis' | 'prunedAt'>): Promise<void> {
+    if (keepMillis === null) return;
+    const { clock, logger, memoryBytes } = this.#parts;
+    const [now, last] = [clock.nowMicros(), Math.max(prunedAt, this.prunedAt)];
+    if (now - last < 1000 * Math.min(keepMillis / PRUNES_PER_WINDOW, DAY_MILLIS)) return;
+    // Event times do not follow a jump of the clock at once, so a wrong clock prunes nothing new.
+    const before = Math.min(now, this.#archive.lastTime) - 1000 * keepMillis;
+    const streamsMax = Math.ceil(memoryBytes / STREAM_BYTES);
+    const { position, freedBytes } = await pruneArchive(this.#archive, { before, streamsMax });
+    this.prunedAt = now;
+    if (freedBytes > 0) logger.info('archive pruned', { position, freedBytes });
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Watches the continuous archive from outside the archiver, on every member: compares the newest
+ * checkpoint with the events and the settings of this member. So it also notices an archiver that
+ * hangs, or does not run at all. Never touches the target.
+ *
+ * On a leader without a target, it switches archiving off, so that reclaiming stops waiting.
+ */
+import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/archive-checkpoint.ts';
+import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/archive-checkpoint.ts';
+import { notServing } from '../../domain/errors.ts';
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { randomFraction } from '../../lib/random.ts';
+import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
+import type { ArchiveErasure, ArchiveStatus } from '../../ports/backups.ts';
+import type { Store } from '../../ports/store.ts';
+import type { Overrun } from '../../storage/reclaim/reclaimer.ts';
+import { readArchiveCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
+import type { StoredCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { FencedCheckpoint } from '../fenced-checkpoint.ts';
+import { jsonEvent } from '../job-events.ts';
+import type { Leadership } from '../leader-job.ts';
+import { differenceOf, SILENCE_MILLIS, SILENT_LEADER } from './archive-problem.ts';
+import { Unarchived } from './unarchived.ts';
+import type { UnarchivedEvent } from './unarchived.ts';
+
+export interface WatchParts {
+  readonly store: Store;
+  readonly pipeline: ComposedPipeline;
+  readonly leadership: Pick<Leadership, 'leader'>;
+  /** Null: this member has no target. */
+  readonly own: ArchiveSettings | null;
+  /** What this member has reclaimed before it was archived. */
+  readonly overrun: () => Overrun | null;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const LOOK_MILLIS = 500;
+/** A new leader needs a moment to write its settings into a checkpoint. */
+export const DIFFERENCE_MILLIS = 5_000;
+const SWITCHED_OFF = 'archiving is switched off, so the erasure reaches it only when it is switched on again';
+
+export class ArchiveWatch {
+  readonly #parts: WatchParts;
+  readonly #unarchived: Unarchived;
+  readonly #stopped = new AbortController();
+  readonly #stopFollowing: () => void;
+  #isRunning = false;
+  /** Of the newest checkpoint that this member has applied. */
+  #revision: number | null = null;
+  #stored: StoredCheckpoint = { revision: null, checkpoint: null };
+  #oldest: UnarchivedEvent | null = null;
+  /** Since when the checkpoint is the newest, and the settings differ. Monotonic milliseconds. */
+  #newestSince: number;
+  #differsSince: number | null = null;
+  #warned: string | null = null;
+
+  /** Does nothing until this member has a target, or the store a checkpoint. Call {@link stop}. */
+  constructor(parts: WatchParts) {
+    this.#parts = parts;
+    this.#unarchived = new Unarchived(parts.store);
+    this.#newestSince = parts.clock.monotonicMillis();
+    const checkpoints = parts.pipeline.follow(ARCHIVE_STREAM, ({ revision }) => {
+      this.#revision = revision;
+      void this.#run();
+    });
+    this.#stopFollowing = () => checkpoints.stop();
+    if (parts.own !== null) void this.#run();
+  }
+
+  /** See `Backups.archive`. */
+  status(): ArchiveStatus | null {
+    const { own, clock } = this.#parts;
+    const checkpoint = this.#relevant(this.#stored);
+    const target = checkpoint?.target ?? own?.target;
+    if (target === undefined) return null;
+    const archivedEvents = checkpoint?.archived ?? 0;
+    const age =
+      this.#oldest === null ? 0 : Math.max(1, Math.round((clock.nowMicros() - this.#oldest.createdAt) / 1000));
+    const isSilent = Math.min(age, clock.monotonicMillis() - this.#newestSince) >= SILENCE_MILLIS;
+    const failure = checkpoint?.isOn === true ? (checkpoint.error ?? (isSilent ? SILENT_LEADER : null)) : null;
+    // The archiver finds the same when it gets there, but its target may be away until then.
+    const overrun = this.#parts.leadership.leader().self ? this.#parts.overrun() : null;
+    const doomed =
+      overrun !== null && overrun.position >= archivedEvents ? [{ from: overrun.from, to: overrun.to }] : [];
+    return {
+      target,
+      archivedEvents,
+      oldestUnarchivedMillis: age,
+      restorable: checkpoint?.restorable ?? null,
+      lost: [...(checkpoint?.lost ?? []), ...doomed],
+      error: failure ?? this.#difference(),
+    };
+  }
+
+  /** See `Backups.erasure`. The position must be applied. */
+  async erasure(position: number): Promise<ArchiveErasure | null> {
+    const { store, own } = this.#parts;
+    const { checkpoint } = await readArchiveCheckpoint(store, store.identity?.lineage ?? null);
+    if (own !== null && (checkpoint?.isOn !== true || checkpoint.target !== own.target)) {
+      return { target: own.target, done: false, error: null, caveat: null };
+    }
+    if (checkpoint === null) return null;
+    const { target, isOn, archived, erasedBelow, error, caveat } = checkpoint;
+    const next = erasedBelow < archived ? erasedBelow : (await this.#unarchived.oldest(archived))?.position;
+    const done = (next ?? Infinity) > position;
+    if (done) return { target, done, error: null, caveat };
+    return isOn ? { target, done, error, caveat } : { target, done: true, error: null, caveat: SWITCHED_OFF };
+  }
+
+  stop(): void {
+    this.#stopFollowing();
+    this.#stopped.abort(notServing('the server is stopping'));
+  }
+
+  /** Null if the checkpoint says nothing about an archive that this member cares for. */
+  #relevant({ checkpoint }: StoredCheckpoint): ArchiveCheckpoint | null {
+    return checkpoint?.isOn === true || checkpoint?.target === this.#parts.own?.target ? checkpoint : null;
+  }
+
+  #difference(): string | null {
+    const since = this.#differsSince ?? Infinity;
+    const isLasting = this.#parts.clock.monotonicMillis() - since >= DIFFERENCE_MILLIS;
+    return isLasting ? differenceOf(this.#parts.own, this.#stored.checkpoint) : null;
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    const { signal } = this.#stopped;
+    while (!signal.aborted) {
+      // Reads fail while a snapshot arrives. What was seen last stays, and ages.
+      await this.#look().catch(() => undefined);
+      await delay(this.#parts.clock, LOOK_MILLIS, signal).catch(() => undefined);
+    }
+  }
+
+  async #look(): Promise<void> {
+    const { store, own, leadership, clock, logger } = this.#parts;
+    if (store.identity === null) return;
+    const isCurrent = this.#stored.revision === this.#revision;
+    const stored = isCurrent ? this.#stored : await readArchiveCheckpoint(store, store.identity.lineage);
+    const { checkpoint } = stored;
+    const archived = this.#relevant(stored)?.archived ?? (own === null ? null : 0);
+    this.#oldest = archived === null ? null : await this.#unarchived.oldest(archived);
+    if (stored.revision !== this.#stored.revision) this.#newestSince = clock.monotonicMillis();
+    this.#stored = stored;
+    const { leaderId, self } = leadership.leader();
+    const differs = leaderId !== null && differenceOf(own, checkpoint) !== null;
+    this.#differsSince = differs ? (this.#differsSince ?? clock.monotonicMillis()) : null;
+    const difference = this.#difference();
+    if (difference !== null && difference !== this.#warned) logger.warn(difference);
+    this.#warned = difference;
+    if (self && own === null && checkpoint?.isOn === true) await this.#switchOff(checkpoint, stored.revision);
+  }
+
+  async #switchOff(checkpoint: ArchiveCheckpoint, revision: number | null): Promise<void> {
+    const { pipeline, clock, logger } = this.#parts;
+    const fence = new FencedCheckpoint({ pipeline, clock, random: randomFraction }, ARCHIVE_STREAM, revision);
+    const off = jsonEvent(ARCHIVE_EVENT_TYPE, { ...checkpoint, isOn: false, error: null });
+    await fence.write(off, [], this.#stopped.signal);
+    const { target, archived } = checkpoint;
+    logger.warn('archiving is switched off, because this member leads and has no --archive-to', { target, archived });
+  }
+}

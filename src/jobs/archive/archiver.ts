@@ -1,0 +1,93 @@
+/**
+ * Archives the store continuously while this member leads.
+ */
+import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/archive-checkpoint.ts';
+import { isStoreError, notServing } from '../../domain/errors.ts';
+import { ancestorsOf } from '../../domain/store-identity.ts';
+import { defined } from '../../lib/assert.ts';
+import { errorMessage } from '../../lib/error-message.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
+import { readArchiveCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
+import { FILE_BYTES } from '../../transfer/backup/append-records.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import { BackupError } from '../../transfer/backup/backup-error.ts';
+import { folderOf } from '../../transfer/backup/format/names.ts';
+import { openOrCreateArchive } from '../../transfer/backup/open-archive.ts';
+import type { BackupTarget } from '../../transfer/backup/target/target.ts';
+import { LeaderJob } from '../leader-job.ts';
+import type { Leadership } from '../leader-job.ts';
+import { ArchiveRun } from './archive-run.ts';
+import type { RunParts } from './archive-run.ts';
+
+export interface ArchiverParts extends Omit<RunParts, 'open' | 'fileBytes'> {
+  readonly leadership: Leadership;
+  /** Both are called for each attempt, so that a repaired key file needs no restart. */
+  readonly openTarget: (signal: AbortSignal) => Promise<BackupTarget>;
+  readonly readKey: () => Promise<Uint8Array | null>;
+}
+
+/** Files that are being written or merged at once, and their compressed copies. */
+const FILES_IN_MEMORY = 8;
+
+/** Starts the job. Stop it before leadership is transferred: it then archives what is left. */
+export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiveRun>, 'stop'> {
+  const { store, leadership, clock, logger, own, memoryBytes } = parts;
+  const fileBytes = Math.min(FILE_BYTES, Math.floor(memoryBytes / FILES_IN_MEMORY));
+  const runParts: RunParts = { ...parts, fileBytes, open: (...how) => openArchiveOf(parts, ...how) };
+  let lastRefusal = '';
+  const start = async (signal: AbortSignal): Promise<ArchiveRun> => {
+    await store.awaitLinearizable(signal);
+    const { lineage } = defined(store.identity, 'the identity of a leader');
+    const stored = await readArchiveCheckpoint(store, lineage);
+    signal.throwIfAborted();
+    const { checkpoint: last } = stored;
+    if (last?.isOn !== true || last.target !== own.target || last.keepMillis !== own.keepMillis) {
+      if (last?.isOn === true) logger.warn('the settings of the archive change', { from: settingsOf(last), to: own });
+      else logger.info('archiving is switched on', { ...own });
+    }
+    const run = new ArchiveRun(runParts, stored, firstCheckpoint(last, own, lineage, clock.nowMicros()), signal);
+    run.recording.catch((error: unknown) => {
+      const reason = errorMessage(error);
+      const isExpected = signal.aborted || (isStoreError(error) && error.is('NOT_LEADER'));
+      if (!isExpected && reason !== lastRefusal) logger.warn('the archiver starts again', { reason });
+      lastRefusal = reason;
+      job.discard(signal, notServing(reason));
+    });
+    return run;
+  };
+  const job: LeaderJob<ArchiveRun> = new LeaderJob({ start, starts: 'at-once', leadership, clock });
+  return job;
+}
+
+function settingsOf({ target, keepMillis }: ArchiveSettings): ArchiveSettings {
+  return { target, keepMillis };
+}
+
+/** What a new leader says before it has seen the target. */
+function firstCheckpoint(
+  last: ArchiveCheckpoint | null,
+  own: ArchiveSettings,
+  lineage: string,
+  now: number,
+): ArchiveCheckpoint {
+  const nothing = { archived: 0, erasedBelow: 0, restorable: null, lost: [], error: null, caveat: null };
+  if (last?.target !== own.target) return { ...nothing, ...own, lineage, isOn: true, prunedAt: now };
+  // A shorter window may be a mistake on this member. Others report it before anything is pruned.
+  return { ...last, ...own, isOn: true, prunedAt: last.keepMillis === own.keepMillis ? last.prunedAt : now };
+}
+
+async function openArchiveOf(parts: ArchiverParts, mayCreate: boolean, signal: AbortSignal): Promise<Archive> {
+  const { pipeline, readKey, openTarget } = parts;
+  const identity = defined(pipeline.identity, 'the identity of a leader');
+  const ancestors = ancestorsOf(await pipeline.forks(signal));
+  const key = await readKey();
+  const target = await openTarget(signal);
+  onAbort(signal, () => target.close());
+  if (!mayCreate && (await target.list(folderOf(identity.lineage))).files.length === 0) {
+    throw new BackupError(
+      'STORAGE_IO',
+      `the archive of this store is missing in ${target.url}: make it available to every member; if it is gone for good, begin a new one there with "graveyar backup create"`,
+    );
+  }
+  return openOrCreateArchive(target, { ...identity, ancestors }, key);
+}

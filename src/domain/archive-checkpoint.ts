@@ -1,6 +1,7 @@
 /**
  * What the leader tells all members about the continuous archive, and what they may reclaim because
- * of it. Pure. The checkpoints are the events of one system stream, of which only the newest counts.
+ * of it. Pure. The checkpoints are the events of one system stream, of which only the newest
+ * counts.
  */
 import { parseObject } from '../lib/text/raw-members.ts';
 
@@ -22,7 +23,9 @@ export interface ArchiveSettings {
 }
 
 export interface ArchiveCheckpoint extends ArchiveSettings {
-  /** A restored store has the checkpoints of its parent, which say nothing about its own archive. */
+  /**
+   * A restored store has the checkpoints of its parent, which say nothing about its own archive.
+   */
   readonly lineage: string;
   /** False: a leader without a target has switched archiving off. */
   readonly isOn: boolean;

@@ -2,6 +2,9 @@
  * `graveyar backup`: the commands that write, inspect and restore archives.
  */
 import type { Command } from 'commander';
+import { addDrillCommand } from '../restore/drill-command.ts';
+import { addExtractCommand } from '../restore/extract-command.ts';
+import { addRestoreCommand } from '../restore/restore-command.ts';
 import type { Terminal } from '../terminal.ts';
 import { addListCommand } from './list-command.ts';
 import { addPruneCommand } from './prune-command.ts';
@@ -12,6 +15,9 @@ const SUBCOMMANDS: readonly ((backup: Command, terminal: Terminal) => void)[] = 
   addListCommand,
   addVerifyCommand,
   addPruneCommand,
+  addRestoreCommand,
+  addExtractCommand,
+  addDrillCommand,
 ];
 
 const HELP = `

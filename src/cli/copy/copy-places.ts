@@ -1,14 +1,14 @@
 /**
- * Opens the engines of both ends of a copy, and runs it.
+ * Opens the engines of stores that offline commands read or write.
  */
 import { copyStore } from '../../transfer/copy/copy-store.ts';
 import type { CopyOptions, CopyReport } from '../../transfer/copy/copy-store.ts';
 import { openCqlSource } from '../../transfer/copy/cql-source.ts';
 import { openCqlTarget } from '../../transfer/copy/cql-target.ts';
 import { openDirectorySource } from '../../transfer/copy/directory-source.ts';
-import { openDirectoryTarget } from '../../transfer/copy/directory-target.ts';
+import { hasStoreAt, openDirectoryTarget } from '../../transfer/copy/directory-target.ts';
 import { CopyRefused } from '../../transfer/copy/ports.ts';
-import type { CopySource } from '../../transfer/copy/ports.ts';
+import type { CopyPurpose, CopySource, CopyTarget } from '../../transfer/copy/ports.ts';
 import type { Settings } from '../../config/settings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -17,6 +17,7 @@ import { randomFraction } from '../../lib/random.ts';
 import { useDatabase } from '../../server/connect-database.ts';
 import { STORE } from '../../server/open-cql-member.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
+import { copyNoteIn } from '../../storage/cql/copy-claim.ts';
 import { withDatabaseAdvice } from '../../storage/cql/database-damage.ts';
 import { agreeOnConsistency } from '../../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase } from '../../storage/cql/driver/check-database.ts';
@@ -27,38 +28,75 @@ import type { StorePlace } from './store-place.ts';
 /** How long a database may be unreachable. Longer than in servers, as no client is waiting. */
 const ANSWER_MILLIS = 120_000;
 
+/** Opens the target for a purpose. */
+type OpenTarget = (purpose: CopyPurpose) => Promise<CopyTarget>;
+
 /** Rejects with errors that `describeFailure` can explain, and with the signal's reason. */
-export async function copyPlaces(
+export function copyPlaces(from: StorePlace, to: StorePlace, clock: Clock, options: CopyOptions): Promise<CopyReport> {
+  return useSource(from, clock, options.signal, (source) =>
+    useTarget(to, clock, options.signal, (open) => copyStore(source, open, options)),
+  );
+}
+
+/** Runs `work` with a store that it only reads. Rejects like {@link copyPlaces}. */
+export function useSource<T>(
   from: StorePlace,
+  clock: Clock,
+  signal: AbortSignal,
+  work: (source: CopySource) => Promise<T>,
+): Promise<T> {
+  const use = (source: CopySource): Promise<T> => work(source).finally(() => source.close());
+  return asking(clock, signal, async ({ ask }) => {
+    if (from.kind === 'directory') return use(await openDirectorySource(from.path));
+    return useTables(from.settings, async (tables) => use(await openCqlSource(tables, ask))).catch((error: unknown) => {
+      // Damage is most likely in the source: a target is new.
+      throw withDatabaseAdvice(error);
+    });
+  });
+}
+
+/** Runs `work`, which opens and closes the target. Rejects like {@link copyPlaces}. */
+export function useTarget<T>(
   to: StorePlace,
   clock: Clock,
-  options: CopyOptions,
-): Promise<CopyReport> {
+  signal: AbortSignal,
+  work: (open: OpenTarget) => Promise<T>,
+): Promise<T> {
+  return asking(clock, signal, (parts) =>
+    to.kind === 'directory'
+      ? work((purpose) => openDirectoryTarget(to.path, purpose))
+      : useTables(to.settings, (tables) => work((purpose) => openCqlTarget(tables, parts, purpose))),
+  );
+}
+
+/** Whether there is a store, and not just an incomplete copy. Changes nothing. */
+export async function hasStore(place: StorePlace, clock: Clock, signal: AbortSignal): Promise<boolean> {
+  if (place.kind === 'directory') return hasStoreAt(place.path);
+  const record = await asking(clock, signal, ({ ask }) =>
+    useTables(place.settings, ({ control }) => ask(() => control.read())),
+  );
+  return record !== null && copyNoteIn(record) === null;
+}
+
+async function asking<T>(
+  clock: Clock,
+  signal: AbortSignal,
+  work: (parts: Parameters<typeof openCqlTarget>[1]) => Promise<T>,
+): Promise<T> {
   const retries = { clock, random: randomFraction };
   // Cancels prefetches, which would keep the process alive.
   const ended = new AbortController();
   const end = (): void => {
     ended.abort();
   };
-  options.signal.addEventListener('abort', end, { once: true });
-  const ask = askWithin(retries, ended.signal, ANSWER_MILLIS);
-  const copy = (source: CopySource): Promise<CopyReport> =>
-    (to.kind === 'directory'
-      ? copyStore(source, (purpose) => openDirectoryTarget(to.path, purpose), options)
-      : useTables(to.settings, (tables) =>
-          copyStore(source, (purpose) => openCqlTarget(tables, { ask, retries }, purpose), options),
-        )
-    ).finally(() => source.close());
+  signal.addEventListener('abort', end, { once: true });
   try {
-    if (from.kind === 'directory') return await copy(await openDirectorySource(from.path));
-    return await useTables(from.settings, async (tables) => copy(await openCqlSource(tables, ask)));
+    return await work({ ask: askWithin(retries, ended.signal, ANSWER_MILLIS), retries });
   } catch (error) {
-    options.signal.throwIfAborted();
-    if (error instanceof CopyRefused) throw new CommandFailure(error.message, EXIT.conflict, { cause: error });
-    // Damage is most likely in the source: the target is new.
-    throw from.kind === 'cql' ? withDatabaseAdvice(error) : error;
+    signal.throwIfAborted();
+    throw error instanceof CopyRefused ? new CommandFailure(error.message, EXIT.conflict, { cause: error }) : error;
   } finally {
-    options.signal.removeEventListener('abort', end);
+    signal.removeEventListener('abort', end);
     end();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Given, when, then for deciders. Needs no server and no test framework: a failed expectation throws
- * an AssertionError. Events pass through JSON, as they do through the store.
+ * Given, when, then for deciders. Needs no server and no test framework: a failed expectation
+ * throws an AssertionError. Events pass through JSON, as they do through the store.
  */
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';

@@ -40,7 +40,9 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
   readonly #nextCall: NextCall;
   #folded: Folded<State> | null = null;
   #origin: Origin | undefined;
-  /** From the last conflict. No read tells the revision of a stream whose events have all expired. */
+  /**
+   * From the last conflict. No read tells the revision of a stream whose events have all expired.
+   */
   #actualRevision: number | null = null;
 
   constructor(parts: StreamParts<State, E>, streamId: string, nextCall: NextCall) {

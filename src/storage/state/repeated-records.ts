@@ -78,7 +78,8 @@ export async function assertSameRecords(repeated: readonly StoredAppend[], view:
   assert(i === repeated.length, () => `${repeated.length - i} applied records are missing`);
 }
 
-function isSame(stored: PageItem, wanted: StoredAppend): boolean {
+/** Whether an item is this record, or what removal and erasure have left of it. */
+export function isSame(stored: PageItem, wanted: StoredAppend): boolean {
   if (stored instanceof RemovedRange) return wanted.firstPosition + wanted.count <= stored.firstPosition + stored.count;
   if (!(stored instanceof StoredRecord)) {
     return stored.firstPosition === wanted.firstPosition && stored.count === wanted.count;

@@ -31,7 +31,7 @@ export async function openCqlTarget(
   { ask, retries }: { readonly ask: Ask; readonly retries: Retries },
   purpose: CopyPurpose,
 ): Promise<CopyTarget> {
-  const { epoch, verified, claim } = await claimStore(tables.control, ask, purpose);
+  const { identity, epoch, verified, claim } = await claimStore(tables.control, ask, purpose);
   // The log retries its own statements. `ask` only sets the deadline.
   const within = <T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> => {
     const ended = new AbortController();
@@ -54,6 +54,7 @@ export async function openCqlTarget(
     await ask(() => writeProgress(tables.state, state.tail()));
   };
   return {
+    identity,
     state,
     verified,
     tail: () => state.tail(),
@@ -68,7 +69,7 @@ export async function openCqlTarget(
   };
 }
 
-interface ClaimedStore {
+interface ClaimedStore extends Pick<CopyTarget, 'identity'> {
   /** The epoch in which this run writes. */
   readonly epoch: number;
   readonly verified: number;
@@ -90,7 +91,7 @@ async function claimStore(control: ControlTable, ask: Ask, purpose: CopyPurpose)
     epoch += 1;
   };
   await claim(copyClaim(randomUUID(), encodeNote(purpose, verified)));
-  return { epoch, verified, claim };
+  return { identity: { clusterId: record.clusterId, lineage: record.lineage }, epoch, verified, claim };
 }
 
 function displaced(): CopyRefused {

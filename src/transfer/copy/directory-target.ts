@@ -9,6 +9,7 @@ import { defined } from '../../lib/assert.ts';
 import { EntryType } from '../../raft/messages.ts';
 import type { DataDirectoryPaths } from '../../storage/files/directory/create-directory.ts';
 import { COPY_FILE, DataDirectory } from '../../storage/files/directory/data-directory.ts';
+import { IDENTITY_FILE, readIdentity } from '../../storage/files/directory/identity-file.ts';
 import { textFile } from '../../storage/files/directory/text-file.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import type { KeyValue } from '../../storage/key-value/key-value.ts';
@@ -45,8 +46,9 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
     const verified = verifiedIn(identity.forking && identity.clusterId === null ? await note.read() : null, purpose);
     keyValue = await openState(statePath);
     const state = await EventState.open(keyValue, statePath);
-    const { clusterId } = decodeConfiguration(defined(state.confState, 'the configuration of a copy'));
+    const { clusterId, lineage } = decodeConfiguration(defined(state.confState, 'the configuration of a copy'));
     return {
+      identity: { clusterId: defined(clusterId, 'its cluster'), lineage: defined(lineage, 'its lineage') },
       state,
       verified: Math.min(verified, state.appliedEnd),
       tail: () => state.tail(),
@@ -56,7 +58,12 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
       flush: () => state.flush(),
       noteVerified: () => note.write(encodeNote(purpose, state.appliedEnd)),
       complete: async () => {
-        await directory.replaceIdentity({ ...identity, clusterId, forking: false });
+        await directory.replaceIdentity({
+          ...identity,
+          clusterId,
+          owner: purpose.member?.owner ?? null,
+          forking: false,
+        });
         await nodeFileSystem.unlink(`${path}/${COPY_FILE}`);
       },
       close,
@@ -67,14 +74,21 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
   }
 }
 
+/** Whether the directory has a store, and not just an incomplete copy. Takes no lock. */
+export async function hasStoreAt(path: string): Promise<boolean> {
+  if (!(await nodeFileSystem.exists(`${path}/${IDENTITY_FILE}`))) return false;
+  const { forking, clusterId } = await readIdentity(nodeFileSystem, path);
+  return !forking || clusterId !== null;
+}
+
 /** The log begins after its first entry, so that new members get a snapshot with the events. */
 async function createCluster(
   { logPath, statePath, identity }: DataDirectoryPaths,
-  { kept }: CopyPurpose,
+  { kept, member }: CopyPurpose,
 ): Promise<void> {
   const { clusterId, lineage } = kept ?? { clusterId: randomUUID(), lineage: randomUUID() };
   // The member corrects its name and addresses when it starts.
-  const self = { id: identity.memberId, name: 'node-1', peerAddress: '', clientAddress: '' };
+  const self = { id: identity.memberId, name: member?.name ?? 'node-1', peerAddress: '', clientAddress: '' };
   const configuration = singleVoter(clusterId, self, lineage, { key: newClusterKey(), invitations: [] });
   const first = { index: 1, term: 1 };
   const keyValue = await openState(statePath);

@@ -31,6 +31,7 @@ export interface CopySource {
 
 /** A store being written. No server starts on it before {@link CopyTarget.complete}. */
 export interface CopyTarget extends RecordSink {
+  readonly identity: StoreIdentity;
   /** Only for reading. */
   readonly state: EventState;
   /** The events below this position were verified by an earlier run. */
@@ -46,8 +47,10 @@ export interface CopyTarget extends RecordSink {
 export interface CopyPurpose {
   /** See `CopySource.replica`. */
   readonly replica: string;
-  /** The identity of the source, if the target keeps it. Null: the target gets a new one. */
+  /** The identity for a new target. Null: a random one. */
   readonly kept: StoreIdentity | null;
+  /** The only member of a directory; see `ForkOptions`. Default: `node-1`, without an owner. */
+  readonly member?: { readonly name: string; readonly owner: string | null } | undefined;
 }
 
 const NOTE = z.object({ replica: z.string(), keepsIdentity: z.boolean(), verified: z.int().nonnegative() });

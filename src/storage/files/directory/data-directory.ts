@@ -18,8 +18,9 @@ import { IDENTITY_FILE, readIdentity, writeIdentity } from './identity-file.ts';
 import type { Identity } from './identity.ts';
 import { requirePlatform } from './platform.ts';
 
-/** Exists while `graveyar copy` is writing the directory. */
+/** Exists while a copy or a restore is writing the directory. */
 export const COPY_FILE = 'copy.json';
+const COPY_ADVICE = 'complete it with "graveyar copy" or "graveyar backup restore", as it was begun';
 
 export interface DataDirectoryOptions extends CreationOptions {
   readonly path: string;
@@ -96,7 +97,7 @@ export class DataDirectory implements DataDirectoryPaths {
     const { path } = this;
     const { forking, owner: known } = this.#identity;
     if (forking && (await this.#fileSystem.exists(`${path}/${COPY_FILE}`))) {
-      throw conflict(path, `${path} is an incomplete copy`, 'complete it with "graveyar copy"');
+      throw conflict(path, `${path} is an incomplete copy`, COPY_ADVICE);
     }
     if (forking) {
       const reason = `a fork of ${path} was interrupted`;

@@ -1,0 +1,147 @@
+/**
+ * `graveyar backup drill`: proves that an archive restores, by doing it in a temporary directory.
+ */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { isSameStore } from '../../domain/store-identity.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { counted } from '../../lib/text/quantities.ts';
+import type { RecordSource } from '../../ports/record-source.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import type { Comparison } from '../../transfer/restore/compare-records.ts';
+import type { WantedMoment } from '../../transfer/restore/restore-store.ts';
+import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
+import type { ArchiveFlags } from '../backup/archive-flags.ts';
+import { formatEventTime } from '../events/event-time.ts';
+import { Progress } from '../progress.ts';
+import { addServerFlags } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import { write, writeJson } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { addMomentFlags, momentOf } from './moment-flags.ts';
+import { restoreInto } from './restore-command.ts';
+
+const HELP = `
+Restores into a temporary directory, verifies it as "graveyar check" does, compares each record with the running store, and
+removes the directory. That needs as much free space as the store, and the action full-backup. Exits with 1 on any problem.
+
+Example:
+  graveyar backup drill --from s3://backups/orders --scratch /mnt/scratch`;
+
+interface DrillFlags extends ArchiveFlags, ServerFlags {
+  readonly toTime?: string;
+  readonly toPosition?: number;
+  readonly scratch?: string;
+  readonly offline?: boolean;
+}
+
+/** The result of a drill. `--json` prints these names. */
+interface DrillReport {
+  readonly position: number;
+  readonly time: number;
+  readonly restoreSeconds: number;
+  /** Null: the drill was offline. `later`: events that the store has beyond the restored ones. */
+  readonly live: { readonly compared: number; readonly later: number } | null;
+  readonly problems: readonly string[];
+}
+
+/** Adds the command to `graveyar backup`. */
+export function addDrillCommand(backup: Command, terminal: Terminal): void {
+  const command = addArchiveFlags(backup.command('drill')).description('try a restore, and compare it with the store');
+  addMomentFlags(command, '--to-time', '--to-position')
+    .option('--scratch <directory>', "where to make the temporary directory (default: the system's)")
+    .option('--offline', 'compare with no store')
+    .addHelpText('after', HELP);
+  addServerFlags(command).action((flags: DrillFlags) => drill(flags, terminal));
+}
+
+async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
+  const moment = momentOf('--to-time', flags.toTime, flags.toPosition, terminal.clock);
+  const { RemoteStore } = await import('../backup/remote-store.ts');
+  const path = await mkdtemp(join(flags.scratch ?? tmpdir(), 'graveyar-drill-')).catch((cause: unknown) => {
+    throw new CommandFailure(`--scratch: cannot make a directory: ${(cause as Error).message}`, EXIT.disk, { cause });
+  });
+  let store: InstanceType<typeof RemoteStore> | null = null;
+  try {
+    store = flags.offline === true ? null : new RemoteStore(flags, terminal);
+    const report = await withArchive(flags, terminal, async (archive) => {
+      // Before the restore, which may take long.
+      const live = (await store?.source()) ?? null;
+      if (live !== null && !isSameStore(live.identity, archive.manifest)) {
+        const lineages = `the archive is of lineage ${archive.manifest.lineage}, but the server has ${live.identity.lineage}`;
+        throw new CommandFailure(`${lineages}: name its store with --address, or use --offline`, EXIT.conflict);
+      }
+      return tryRestore(archive, { moment, path, live }, terminal);
+    });
+    await (flags.json === true ? writeJson(terminal.stdout, report) : write(terminal.stdout, describe(report)));
+    const { length } = report.problems;
+    if (length > 0) throw new CommandFailure(`the drill found ${counted(length, 'problem')}`, EXIT.failed);
+  } finally {
+    store?.close();
+    await rm(path, { recursive: true, force: true });
+  }
+}
+
+async function tryRestore(
+  archive: Archive,
+  { moment, path, live }: { readonly moment: WantedMoment; readonly path: string; readonly live: RecordSource | null },
+  terminal: Terminal,
+): Promise<DrillReport> {
+  const { checkDirectory } = await import('../../storage/check/check-directory.ts');
+  const began = terminal.clock.monotonicMillis();
+  const { position, time, warnings } = await restoreInto(archive, { kind: 'directory', path }, { moment }, terminal);
+  const restoreSeconds = (terminal.clock.monotonicMillis() - began) / 1000;
+  const checked = await showing('events checked', position, terminal, (update) => checkDirectory(path, update));
+  const problems = [...warnings, ...checked.problems.map(({ kind, message }) => `${kind}: ${message}`)];
+  if (live === null) return { position, time, restoreSeconds, live, problems };
+  const { compared, difference } = await compareWith(live, path, position, terminal);
+  if (difference !== null) problems.push(`the store has another record at position ${difference}, or none`);
+  return { position, time, restoreSeconds, live: { compared, later: Math.max(0, live.end - position) }, problems };
+}
+
+async function compareWith(live: RecordSource, path: string, end: number, terminal: Terminal): Promise<Comparison> {
+  const { openDirectorySource } = await import('../../transfer/copy/directory-source.ts');
+  const { recordsOf } = await import('../../transfer/copy/stored-items.ts');
+  const { compareRecords } = await import('../../transfer/restore/compare-records.ts');
+  const restored = await openDirectorySource(path);
+  try {
+    return await showing('events compared', end, terminal, (update) =>
+      compareRecords([recordsOf(restored), live], end, update),
+    );
+  } finally {
+    await restored.close();
+  }
+}
+
+/** Shows the progress of a step. Its updates throw after an interruption. */
+async function showing<T>(
+  unit: string,
+  total: number,
+  { clock, stderr, interrupted }: Terminal,
+  work: (update: (done: number) => void) => Promise<T>,
+): Promise<T> {
+  const progress = new Progress({ clock, stream: stderr, unit });
+  try {
+    return await work((done) => {
+      interrupted.throwIfAborted();
+      progress.update(done, done / total);
+    });
+  } finally {
+    progress.finish();
+  }
+}
+
+function describe({ position, time, restoreSeconds, live, problems }: DrillReport): string {
+  const lines = [
+    `restored ${counted(position, 'event')} in ${restoreSeconds.toFixed(1)} s, the last from ${formatEventTime(time)}`,
+    ...(live === null
+      ? []
+      : [`compared ${counted(live.compared, 'event')} with the store, which has ${counted(live.later, 'later one')}`]),
+    ...problems,
+    problems.length === 0 ? 'the archive restores' : 'the archive is NOT sound',
+  ];
+  return `${lines.join('\n')}\n`;
+}

@@ -1,0 +1,110 @@
+/**
+ * `graveyar backup extract`: writes one stream of an archive as lines that `import` reads.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Command } from 'commander';
+import { isStoreError } from '../../domain/errors.ts';
+import { validateUserStreamId } from '../../domain/validate/validate-text.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { counted } from '../../lib/text/quantities.ts';
+import type { ExtractedStream } from '../../transfer/restore/extract-stream.ts';
+import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
+import type { ArchiveFlags } from '../backup/archive-flags.ts';
+import { formatEventLine } from '../events/event-line.ts';
+import { formatEventTime } from '../events/event-time.ts';
+import { write } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { portableMetadata } from '../transfer/metadata-line.ts';
+import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
+
+const HELP = `
+Writes the metadata and the events that the stream had at a moment to standard output, less later erasures. An import gives
+them new revisions, positions and times, so subscribers get them again.
+
+${MOMENT_HELP}
+
+A deleted stream takes its events back at once. A truncated one still knows their ids and would skip them: save its newer
+events, delete it, and import both files. A tombstoned name is closed for good: choose another with --as.
+
+Example:
+  graveyar backup extract orders-1 --from /mnt/backups --at "10min ago" > orders-1.ndjson
+  graveyar import orders-1.ndjson`;
+
+const WRITE_LENGTH = 256 * 1024;
+
+interface ExtractFlags extends ArchiveFlags {
+  readonly at?: string;
+  readonly atPosition?: number;
+  readonly as?: string;
+}
+
+/** Adds the command to `graveyar backup`. */
+export function addExtractCommand(backup: Command, terminal: Terminal): void {
+  const command = addArchiveFlags(backup.command('extract <stream>')).description(
+    'write one stream as it was, for import',
+  );
+  addMomentFlags(command, '--at', '--at-position')
+    .option('--as <stream>', 'write the lines for a stream of this name')
+    .addHelpText('after', HELP)
+    .action((streamId: string, flags: ExtractFlags) => extract(streamId, flags, terminal));
+}
+
+async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal): Promise<void> {
+  const wanted = momentOf('--at', flags.at, flags.atPosition, terminal.clock);
+  const stream = flags.as ?? streamId;
+  checkStream('stream', streamId);
+  checkStream('--as', stream);
+  const { extractStream, retentionOf } = await import('../../transfer/restore/extract-stream.ts');
+  await withArchive(flags, terminal, async (archive) => {
+    const found = await extractStream(archive, streamId, wanted);
+    const [then, now] = [retentionOf(found.metadata.then), retentionOf(found.metadata.now)];
+    if (!found.exists) throw notFound(streamId, found, then.state !== 'open');
+    let [text, count] = [metadataLine(found, stream, stream === streamId), 0];
+    for await (const events of found.events()) {
+      terminal.interrupted.throwIfAborted();
+      count += events.length;
+      for (const event of events) text += `${formatEventLine({ ...event, streamId: stream })}\n`;
+      if (text.length < WRITE_LENGTH) continue;
+      await write(terminal.stdout, text);
+      text = '';
+    }
+    await write(terminal.stdout, text);
+    const notes = [`extracted ${counted(count, 'event')}, as of position ${found.moment.position}`];
+    if (stream === streamId && now.state === 'tombstoned') {
+      notes.push('note: the stream is tombstoned now, and takes no events: extract it with --as');
+    } else if (stream === streamId && now.state === 'open') {
+      notes.push(
+        'note: import skips the events that a stream has had since it was last deleted; --help says what to do',
+      );
+    }
+    terminal.stderr.write(`${notes.join('\n')}\n`);
+  });
+}
+
+/**
+ * The line that sets the metadata of then, if that is needed. It has a new id, because the store
+ * would take the old one for a repetition.
+ */
+function metadataLine({ metadata: { then, now } }: ExtractedStream, stream: string, isSameStream: boolean): string {
+  const streamMetadata = then === null ? {} : portableMetadata(then.data);
+  const replaced = isSameStream && now !== null ? portableMetadata(now.data) : {};
+  if (Object.keys({ ...streamMetadata, ...replaced }).length === 0) return '';
+  return `${JSON.stringify({ stream, id: randomUUID(), streamMetadata })}\n`;
+}
+
+function notFound(streamId: string, { moment, metadata: { then } }: ExtractedStream, isDeleted: boolean): Error {
+  const problem =
+    isDeleted && then !== null
+      ? `was deleted at ${formatEventTime(then.createdAt)}: extract it with --at-position ${then.position}`
+      : `had no events below position ${moment.position}`;
+  return new CommandFailure(`stream ${JSON.stringify(streamId)} ${problem}`, EXIT.notFound);
+}
+
+function checkStream(name: string, streamId: string): void {
+  try {
+    validateUserStreamId(streamId, () => name);
+  } catch (error) {
+    throw isStoreError(error) ? new CommandFailure(error.message, EXIT.usage, { cause: error }) : error;
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * The flags that name a moment of an archive: a time, or a position.
+ */
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import { parseDuration } from '../../config/duration.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { WantedMoment } from '../../transfer/restore/restore-store.ts';
+import { eventTimeOf } from '../events/event-time.ts';
+import { countArgument } from '../server-address.ts';
+
+export const MOMENT_HELP = `A time is like 2026-01-31T13:45:00Z, "2026-01-31 13:45" (local time) or "10min ago", and includes the events of that instant.
+A position is the first one to leave out; one inside a transaction leaves out all of it. The default is the newest moment.
+"graveyar backup list" shows the moments that an archive has.`;
+
+/** Adds two flags that exclude each other. */
+export function addMomentFlags(command: Command, time: string, position: string): Command {
+  const byPosition = new Option(`${position} <position>`, 'only the events below this position').argParser(
+    countArgument,
+  );
+  const byTime = new Option(`${time} <time>`, 'only the events up to this time').conflicts(byPosition.attributeName());
+  return command.addOption(byTime).addOption(byPosition);
+}
+
+/** Throws a usage error that names `flag`, the one of the time. */
+export function momentOf(
+  flag: string,
+  time: string | undefined,
+  position: number | undefined,
+  clock: Clock,
+): WantedMoment {
+  if (time === undefined) return position === undefined ? null : { position };
+  const duration = /^(.+) ago$/i.exec(time.trim())?.[1];
+  const ago = duration === undefined ? null : parseDuration(duration);
+  return { time: ago === null ? eventTimeOf(flag, time) : Math.max(0, clock.nowMicros() - ago * 1000) };
+}

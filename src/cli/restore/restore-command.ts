@@ -1,0 +1,106 @@
+/**
+ * `graveyar backup restore`: makes a new store from an archive.
+ */
+import type { Command } from 'commander';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import type { RestoreOptions, RestoreReport } from '../../transfer/restore/restore-store.ts';
+import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
+import type { ArchiveFlags } from '../backup/archive-flags.ts';
+import { storePlace } from '../copy/store-place.ts';
+import type { StorePlace } from '../copy/store-place.ts';
+import { Progress } from '../progress.ts';
+import { write, writeJson } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
+import { restoreText } from './restore-text.ts';
+
+const HELP = `
+The new store is an empty directory, or a keyspace after "graveyar cql init", named as for "graveyar copy". No server starts on
+it until it is complete. Run the command again after an interruption.
+
+${MOMENT_HELP}
+
+Later erasures still hold. So does what was later taken from users: tokens, roles, grants and old passwords. The store keeps
+the cluster id and gets a new lineage. Subscribers resume if the store has their last event, and are refused otherwise.
+
+Examples:
+  graveyar backup restore --from /mnt/backups --into ./restored
+  graveyar backup restore --from s3://backups/orders --into ./restored --to-time 2026-01-31T13:44:59Z`;
+
+const LENGTHS_MAX = { '--name': 63, '--owner': 256, '--cluster-id': 128 };
+
+interface RestoreFlags extends ArchiveFlags {
+  readonly into: string;
+  readonly toTime?: string;
+  readonly toPosition?: number;
+  readonly name: string;
+  readonly owner?: string;
+  readonly clusterId?: string;
+  readonly ifEmpty?: boolean;
+}
+
+/** Adds the command to `graveyar backup`. */
+export function addRestoreCommand(backup: Command, terminal: Terminal): void {
+  const command = addArchiveFlags(backup.command('restore'))
+    .description('make a new store from an archive, as of any moment')
+    .requiredOption('--into <store>', 'the new data directory, or cql://host:port/keyspace?datacenter=name');
+  addMomentFlags(command, '--to-time', '--to-position')
+    .option('--name <name>', 'name of its only member, the same as --name of the server', 'node-1')
+    .option('--owner <text>', 'who will run it, the same as --owner of the server')
+    .option('--cluster-id <id>', 'id of the new cluster (default: that of the archive)')
+    .option('--if-empty', 'succeed and change nothing if there is a store already')
+    .addHelpText('after', HELP)
+    .action((flags: RestoreFlags) => restore(flags, terminal));
+}
+
+async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
+  const { clock, stdout } = terminal;
+  const into = storePlace('--into', flags.into, terminal.environment);
+  const moment = momentOf('--to-time', flags.toTime, flags.toPosition, clock);
+  const { name, owner = null, clusterId } = flags;
+  checkName('--name', name);
+  checkName('--owner', owner);
+  checkName('--cluster-id', clusterId);
+  if (into.kind === 'cql' && owner !== null) throw new CommandFailure('--owner: a keyspace has no owner', EXIT.usage);
+  // Loads RocksDB and the CQL driver, so only the commands that need them import it.
+  const { hasStore } = await import('../copy/copy-places.ts');
+  if (await hasStore(into, clock, terminal.interrupted)) {
+    const found = `${into.kind === 'directory' ? into.path : 'the keyspace'} has a store already`;
+    if (flags.ifEmpty !== true)
+      throw new CommandFailure(`${found}: restore into a new directory or keyspace`, EXIT.conflict);
+    return flags.json === true
+      ? writeJson(stdout, { unchanged: true })
+      : write(stdout, `${found} and was not changed\n`);
+  }
+  const options = { moment, clusterId, member: { name, owner } };
+  const report = await withArchive(flags, terminal, (archive) => restoreInto(archive, into, options, terminal));
+  await (flags.json === true ? writeJson(stdout, report) : write(stdout, restoreText(report, into, options.member)));
+}
+
+/** A store with such a name could not be read again. */
+function checkName(flag: keyof typeof LENGTHS_MAX, text: string | null | undefined): void {
+  if (typeof text !== 'string' || (text !== '' && Buffer.byteLength(text) <= LENGTHS_MAX[flag])) return;
+  throw new CommandFailure(`${flag}: must have 1 to ${LENGTHS_MAX[flag]} bytes`, EXIT.usage);
+}
+
+/** Restores, and shows the progress. */
+export async function restoreInto(
+  archive: Archive,
+  into: StorePlace,
+  options: Omit<RestoreOptions, 'signal' | 'onProgress'>,
+  { clock, stderr, interrupted: signal }: Terminal,
+): Promise<RestoreReport> {
+  const { useTarget } = await import('../copy/copy-places.ts');
+  const { restoreStore } = await import('../../transfer/restore/restore-store.ts');
+  const progress = new Progress({ clock, stream: stderr, unit: 'events restored' });
+  const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
+  try {
+    return await useTarget(into, clock, signal, (open) =>
+      restoreStore(archive, open, { ...options, signal, onProgress }),
+    );
+  } finally {
+    progress.finish();
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * What `graveyar backup restore` prints: what it made, what stays taken away, and the next steps.
+ */
+import { counted } from '../../lib/text/quantities.ts';
+import { printable } from '../../lib/text/printable.ts';
+import type { CopyPurpose } from '../../transfer/copy/ports.ts';
+import type { RestoreReport } from '../../transfer/restore/restore-store.ts';
+import type { Restriction } from '../../transfer/restore/restrictions.ts';
+import type { StorePlace } from '../copy/store-place.ts';
+import { formatEventTime } from '../events/event-time.ts';
+
+type Member = NonNullable<CopyPurpose['member']>;
+
+const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details: string) => string>> = {
+  'token-revoked': (name, user) => `token ${name} of user ${user} stays revoked`,
+  'user-removed': (name) => `user ${name} stays removed`,
+  'password-changed': (name) => `user ${name} keeps the later password`,
+  'roles-taken': (name, roles) => `user ${name} stays without: ${roles}`,
+  'role-removed': (name) => `role ${name} stays removed`,
+  'grants-taken': (name, grants) => `role ${name} stays without all or part of: ${grants}`,
+};
+
+/** The whole text, with newlines. */
+export function restoreText(report: RestoreReport, into: StorePlace, member: Member): string {
+  const { position, time, leftOut, erasures, restrictions, warnings } = report;
+  const later = leftOut === 0 ? '' : `; left out ${counted(leftOut, 'later event')}`;
+  const lines = [
+    `restored ${counted(position, 'event')}, the last from ${formatEventTime(time)}${later}`,
+    `the store is cluster ${report.clusterId}, lineage ${report.lineage}; checkpoints below position ${position} stay valid`,
+    ...(erasures === 0 ? [] : [`applied ${counted(erasures, 'later erasure')}`]),
+    ...restrictions.map(({ kind, name, details }) => RESTRICTIONS[kind](name, details.join(', '))),
+    ...warnings.map((warning) => `warning: ${warning}`),
+    '',
+    'Next (settings and certificates are not in the archive):',
+    ...nextSteps(report, into, member),
+  ];
+  return `${lines.map((line) => printable(line)).join('\n')}\n`;
+}
+
+function nextSteps({ administrators }: RestoreReport, into: StorePlace, { name, owner }: Member): readonly string[] {
+  const secured = administrators === null ? '' : ' --authentication';
+  const directory = into.kind === 'directory' ? quoted(into.path) : 'DIRECTORY --cql';
+  const reset = `graveyar users reset-admin ${directory} --password-file FILE`;
+  const who =
+    administrators?.length === 0
+      ? 'No administrator is left. Make one:'
+      : `Sign in as ${administrators?.join(' or ') ?? ''}, with the last password that the archive has. Or set one:`;
+  const signIn = administrators === null ? [] : [`  ${who}`, `    ${reset}`];
+  if (into.kind === 'cql')
+    return ['  Start as many servers as before:', `    graveyar serve --storage cql${secured} …`, ...signIn];
+  const owned = owner === null ? '' : ` --owner ${quoted(owner)}`;
+  return [
+    '  Start it, as a cluster of one:',
+    `    graveyar serve --data-directory ${directory} --name ${quoted(name)}${owned} --peer-port 4002${secured}`,
+    ...signIn,
+    '  For a cluster of three, add two members with empty directories. For each:',
+    '    graveyar cluster invite > token.txt',
+    `    graveyar serve --name NAME --join FIRST-HOST:4002 --join-token-file token.txt${secured}`,
+    '    graveyar cluster promote NAME',
+  ];
+}
+
+/** As a shell reads it. */
+function quoted(text: string): string {
+  return /^[\w./:@=+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}

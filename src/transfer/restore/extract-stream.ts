@@ -1,0 +1,60 @@
+/**
+ * Reads one stream out of an archive as its readers saw it at a moment, less later erasures. Its
+ * memory does not depend on the length of the stream.
+ */
+import type { RecordedEvent } from '../../domain/event.ts';
+import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../domain/removal/retention.ts';
+import type { Retention } from '../../domain/removal/retention.ts';
+import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { recordsIn } from '../../storage/record/removed-records.ts';
+import type { Archive } from '../backup/archive.ts';
+import { resolveMoment } from '../backup/moments.ts';
+import type { Moment } from '../backup/moments.ts';
+import { recordsOfStreams } from '../backup/read-archive.ts';
+import type { WantedMoment } from './restore-store.ts';
+
+/** A stream at a moment. */
+export interface ExtractedStream {
+  readonly moment: Moment;
+  readonly exists: boolean;
+  /** Its newest metadata event then, and at the end of the archive. Null: it had none. */
+  readonly metadata: { readonly then: RecordedEvent | null; readonly now: RecordedEvent | null };
+  /** Its visible events, in bounded chunks. */
+  events(): AsyncIterable<readonly RecordedEvent[]>;
+}
+
+/** Rejects with BackupError. */
+export async function extractStream(
+  archive: Archive,
+  streamId: string,
+  wanted: WantedMoment,
+): Promise<ExtractedStream> {
+  const moment = await resolveMoment(archive, wanted);
+  const metadata = { then: null as RecordedEvent | null, now: null as RecordedEvent | null };
+  let lastRevision = -1;
+  for await (const items of recordsOfStreams(archive, [streamId, metadataStreamOf(streamId)], 0, archive.end)) {
+    for (const { streamId: id, firstPosition, firstRevision, count } of items) {
+      if (id === streamId && firstPosition < moment.position) lastRevision = firstRevision + count - 1;
+    }
+    for (const record of recordsIn(items).filter(({ isSystem }) => isSystem)) {
+      metadata.now = record.event(record.count - 1);
+      if (record.firstPosition < moment.position) metadata.then = metadata.now;
+    }
+  }
+  const retention = retentionOf(metadata.then);
+  const from = visibleFrom(retention, lastRevision, wanted !== null && 'time' in wanted ? wanted.time : moment.time);
+  async function* events(): AsyncGenerator<readonly RecordedEvent[]> {
+    for await (const items of recordsOfStreams(archive, [streamId], 0, moment.position)) {
+      for (const record of recordsIn(items).filter(({ createdAt }) => createdAt >= from.createdAt)) {
+        const all = Array.from({ length: record.count }, (_, ordinal) => record.event(ordinal));
+        yield all.filter(({ revision }) => revision >= from.revision);
+      }
+    }
+  }
+  return { moment, exists: lastRevision >= 0 && streamExists(retention, lastRevision), metadata, events };
+}
+
+/** What a metadata event removes. */
+export function retentionOf(metadata: RecordedEvent | null): Retention {
+  return metadata === null ? KEEP_ALL : decodeRetention(metadata.metadata);
+}

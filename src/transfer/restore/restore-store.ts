@@ -1,0 +1,116 @@
+/**
+ * Restores a moment of an archive into a target of a copy. Must not know the engines.
+ *
+ * The target gets the records below the moment, then its fork, then the erasures and restrictions
+ * that came later. Invariants: it is completed only after all of these. A run may end at any time:
+ * the next one adds the missing records, and repeats the later changes, which are idempotent.
+ */
+import { randomUUID } from 'node:crypto';
+import { forksIn, LINEAGE_STREAM } from '../../domain/store-identity.ts';
+import type { ForkPoint, StoreIdentity } from '../../domain/store-identity.ts';
+import { recordsIn } from '../../storage/record/removed-records.ts';
+import type { StoredRecord } from '../../storage/record/record.ts';
+import type { Archive } from '../backup/archive.ts';
+import { resolveMoment } from '../backup/moments.ts';
+import { readArchive, recordsOfStreams } from '../backup/read-archive.ts';
+import { addMissing } from '../copy/copy-store.ts';
+import { CopyRefused } from '../copy/ports.ts';
+import type { CopyPurpose, CopyTarget } from '../copy/ports.ts';
+import { appendFork, forkedAt } from '../own-events.ts';
+import { keepErasures, keepRestrictions } from './later-changes.ts';
+import type { Restriction } from './restrictions.ts';
+
+/** The events up to a time in microseconds, or below a position. Null: the newest moment. */
+export type WantedMoment = Parameters<typeof resolveMoment>[1];
+
+export interface RestoreOptions extends Pick<CopyPurpose, 'member'> {
+  readonly moment: WantedMoment;
+  /** Default: that of the archive. The lineage is new in any case. */
+  readonly clusterId?: string | undefined;
+  readonly signal: AbortSignal;
+  /** Reports how many events this run has added, and its total. */
+  readonly onProgress: (done: number, total: number) => void;
+  /** A group ends when it has this size. */
+  readonly groupBytes?: number;
+}
+
+/** The result of a restore. `--json` prints these names. */
+export interface RestoreReport extends StoreIdentity {
+  readonly parent: StoreIdentity;
+  /** The store has the parent's events below this position. */
+  readonly position: number;
+  /** When the last of them was created, in microseconds since the epoch. */
+  readonly time: number;
+  /** How many of them this run has added. */
+  readonly restored: number;
+  /** How many later events the archive has. */
+  readonly leftOut: number;
+  /** How many later erasures concern restored events. */
+  readonly erasures: number;
+  readonly restrictions: readonly Restriction[];
+  /** The users with the role of administrators. Null: the store never had users. */
+  readonly administrators: readonly string[] | null;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Begins or continues a restore. Rejects with BackupError, CopyRefused, errors of the engines, and
+ * the signal's reason. The target is not opened for a moment that the archive cannot reproduce.
+ */
+export async function restoreStore(
+  archive: Archive,
+  openTarget: (purpose: CopyPurpose) => Promise<CopyTarget>,
+  options: RestoreOptions,
+): Promise<RestoreReport> {
+  const parent = { clusterId: archive.manifest.clusterId, lineage: archive.manifest.lineage };
+  const { signal, member, clusterId = parent.clusterId } = options;
+  let moment = await resolveMoment(archive, options.moment);
+  const replica = `the backup of lineage ${parent.lineage}, as cluster ${clusterId}`;
+  const target = await openTarget({ replica, kept: { clusterId, lineage: randomUUID() }, member });
+  try {
+    const forked = await forkedAt(target.state, parent);
+    const resumedAt = forked ?? target.state.appliedEnd;
+    // The archive may have grown since an earlier run chose its newest moment.
+    if (forked !== null && options.moment === null) moment = await resolveMoment(archive, { position: forked });
+    const { position } = moment;
+    if (position < resumedAt || (forked !== null && position > forked)) {
+      throw new CopyRefused(
+        `the target has an interrupted restore with ${resumedAt} events, which cannot become one with ${position}: repeat the earlier command, or use a new directory or keyspace`,
+      );
+    }
+    if (forked === null) {
+      const onProgress = (_: string, done: number, total: number): void => options.onProgress(done, total);
+      await addMissing(readArchive(archive, position), target, { ...options, onProgress });
+      await appendFork(target, parent, position, await forksBehind(archive, position));
+    }
+    const erasures = await keepErasures(ownRecords(archive, position), target, signal);
+    const access = await keepRestrictions(ownRecords(archive, 0), position, target);
+    await target.flush();
+    signal.throwIfAborted();
+    await target.complete();
+    const counts = { restored: position - resumedAt, leftOut: archive.end - position, erasures };
+    return { ...target.identity, parent, ...moment, ...counts, ...access, warnings: warningsOf(archive) };
+  } finally {
+    await target.close();
+  }
+}
+
+/** Reads what the store itself wrote to some streams, from a position to the archive's end. */
+function ownRecords(archive: Archive, from: number) {
+  return async function* (streamIds: readonly string[]): AsyncGenerator<readonly StoredRecord[]> {
+    for await (const items of recordsOfStreams(archive, streamIds, from, archive.end)) {
+      yield recordsIn(items).filter(({ isSystem }) => isSystem);
+    }
+  };
+}
+
+/** The forks of the parent whose events are cut off. Its ancestors are ours too. */
+async function forksBehind(archive: Archive, position: number): Promise<readonly ForkPoint[]> {
+  return forksIn(ownRecords(archive, position)([LINEAGE_STREAM]));
+}
+
+function warningsOf(archive: Archive): readonly string[] {
+  const { end } = archive;
+  if (end >= Math.max(archive.links.at(-1)?.to ?? 0, archive.mark('end')?.position ?? 0)) return [];
+  return [`the archive lacks the file with position ${end}: repeat the erasures and revocations that came after it`];
+}

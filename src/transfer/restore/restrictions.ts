@@ -1,0 +1,88 @@
+/**
+ * Finds what users, roles and tokens have lost between two moments. Pure.
+ *
+ * Invariant: after the changes, no credential works and no right holds that did not at both
+ * moments. The only exception is a changed password: the later one works.
+ */
+import type { AccessChange, User } from '../../security/access-events.ts';
+import type { Directory } from '../../security/directory.ts';
+import { matches, matchesAll } from '../../security/role.ts';
+import type { Action, Grant, Role } from '../../security/role.ts';
+
+/** Something that stays taken away. `--json` prints these names. */
+export interface Restriction {
+  readonly kind:
+    'token-revoked' | 'user-removed' | 'password-changed' | 'roles-taken' | 'role-removed' | 'grants-taken';
+  /** Of the user or role, or the id of the token. */
+  readonly name: string;
+  /** The user of the token, or the roles or grants that were taken. */
+  readonly details: readonly string[];
+}
+
+/** A change, and what it means. */
+export interface Restricting {
+  readonly change: AccessChange;
+  readonly listed: readonly Restriction[];
+}
+
+/** The changes that take from `then` what `now` lacks. */
+export function restrictionsBetween(then: Directory, now: Directory): readonly Restricting[] {
+  const tokens = then.tokens
+    .filter(({ id, user }) => now.token(id) === null || (then.user(user) !== null && now.user(user) === null))
+    .map(({ id, user }): Restricting => ({
+      change: { kind: 'token-revoked', value: { id } },
+      listed: [{ kind: 'token-revoked', name: id, details: [user] }],
+    }));
+  const roles = new Map(now.roles.map((role) => [role.name, role]));
+  return [
+    ...tokens,
+    ...then.users.map((user) => ofUser(user, now.user(user.name))),
+    ...then.roles.map((role) => ofRole(role, roles.get(role.name) ?? null)),
+  ].filter(({ listed }) => listed.length > 0);
+}
+
+function ofUser(user: User, later: User | null): Restricting {
+  const { name } = user;
+  if (later === null) return removal('user-removed', name);
+  const roles = user.roles.filter((role) => later.roles.includes(role));
+  const password = user.password === null ? null : later.password;
+  const listed: Restriction[] = [];
+  if (password?.hash !== user.password?.hash) listed.push({ kind: 'password-changed', name, details: [] });
+  const taken = user.roles.filter((role) => !roles.includes(role));
+  if (taken.length > 0) listed.push({ kind: 'roles-taken', name, details: taken });
+  return { change: { kind: 'user', value: { name, roles, password } }, listed };
+}
+
+function ofRole({ name, grants }: Role, later: Role | null): Restricting {
+  if (later === null) return removal('role-removed', name);
+  const left = new Map<string, Set<Action>>();
+  const taken: string[] = [];
+  for (const { actions, streams } of grants) {
+    for (const action of actions) {
+      const still = later.grants.filter((grant) => allows(grant, action)).map((grant) => grant.streams);
+      const isKept = still.some((pattern) => covers(pattern, streams));
+      if (!isKept) taken.push(`${action} on ${streams}`);
+      for (const pattern of isKept ? [streams] : still.filter((one) => covers(streams, one))) {
+        left.set(pattern, (left.get(pattern) ?? new Set<Action>()).add(action));
+      }
+    }
+  }
+  const value = { name, grants: [...left].map(([streams, actions]) => ({ actions: [...actions], streams })) };
+  return {
+    change: { kind: 'role', value },
+    listed: taken.length === 0 ? [] : [{ kind: 'grants-taken', name, details: taken }],
+  };
+}
+
+function removal(kind: 'user-removed' | 'role-removed', name: string): Restricting {
+  return { change: { kind, value: { name } }, listed: [{ kind, name, details: [] }] };
+}
+
+function allows({ actions }: Grant, action: Action): boolean {
+  return actions.includes(action) || (action === 'group-consume' && actions.includes('group-admin'));
+}
+
+/** Whether one pattern matches every stream that the other does. */
+function covers(pattern: string, other: string): boolean {
+  return other.endsWith('*') ? matchesAll(pattern, other.slice(0, -1)) : matches(pattern, other);
+}

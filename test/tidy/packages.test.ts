@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { OPTIONAL_PEERS } from '../tooling/client-package/entry-points.ts';
 import { isProjectFile, operatorSources, productSources, ROOT, sources } from './sources.ts';
 
 const manifest = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as Record<string, Record<string, string>>;
@@ -19,7 +20,7 @@ function importersOf(name: string): string[] {
 describe('packages', () => {
   it('are listed in package.json, those of the product as dependencies', () => {
     const known = new Set(Object.keys(allPackages));
-    const runtime = new Set(Object.keys(manifest['dependencies'] ?? {}));
+    const runtime = new Set(Object.keys({ ...manifest['dependencies'], ...OPTIONAL_PEERS }));
     const unknown = sources.flatMap(({ path, imports }) =>
       imports
         .filter((to) => !isProjectFile(to) && !to.startsWith('node:'))
@@ -41,6 +42,11 @@ describe('imports of', () => {
       .filter(({ path }) => /^(src\/(domain|raft|web\/page)|operator\/(api|plan))\//.test(path))
       .flatMap(({ path, imports }) => imports.filter((to) => to.startsWith('node:')).map((to) => `${path} -> ${to}`));
     expect(impure).toEqual([]);
+  });
+
+  it('Emmett occur only in its adapter, which nothing imports', () => {
+    const others = productSources.filter(({ path }) => !path.startsWith('src/client/emmett/'));
+    expect(others.flatMap(({ imports }) => imports).filter((to) => to.includes('emmett'))).toEqual([]);
   });
 
   it('the RocksDB binding occur in one file', () => {

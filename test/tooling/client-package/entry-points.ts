@@ -9,10 +9,11 @@ export const CLIENT_PACKAGE = 'graveyar-client';
 export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   index: 'src/client/index.ts',
   testing: 'src/testing/index.ts',
+  emmett: 'src/client/emmett/index.ts',
 };
 
 /**
  * Packages that the application brings if it uses the subpath that imports them, with the versions
  * that work. All other packages are bundled.
  */
-export const OPTIONAL_PEERS: Readonly<Record<string, string>> = {};
+export const OPTIONAL_PEERS: Readonly<Record<string, string>> = { '@event-driven-io/emmett': '>=0.42.0' };

@@ -3,3 +3,4 @@
  */
 export { startTestStore } from './test-store.ts';
 export type { TestStore } from './test-store.ts';
+export { given } from './given.ts';

@@ -33,7 +33,7 @@ export interface Snapshot<State> {
   readonly last: Mark;
 }
 
-const TYPE = 'snapshot';
+const TYPE = '$snapshot';
 
 /** The snapshots of one command handler. */
 export class Snapshots<State> {
@@ -101,7 +101,7 @@ export class Snapshots<State> {
   async forget(streamId: string, nextCall: NextCall): Promise<number | null> {
     const { client } = this.#parts;
     const own = this.#streamOf(streamId);
-    const { lastRevision } = await client.append(own, [{ type: 'snapshot-forgotten' }], nextCall());
+    const { lastRevision } = await client.append(own, [{ type: '$snapshot-forgotten' }], nextCall());
     try {
       return await client.eraseEvents(own, [[0, lastRevision]], { ...nextCall(), reason: 'snapshots forgotten' });
     } catch (error) {

@@ -48,8 +48,9 @@ export class StateCache<State> {
     this.#warn = warn;
   }
 
-  /** Call it before a load, and pass the result to {@link set}. */
-  begin(): Origin {
+  /** Drops a state before its stream is loaded anew. Pass the result to {@link set}. */
+  begin(streamId: string): Origin {
+    this.#drop(streamId);
     return { expires: this.#clock.monotonicMillis() + this.#ageMillisMax, generation: this.#generation };
   }
 

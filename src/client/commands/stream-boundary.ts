@@ -7,7 +7,6 @@
 import type { AppendResult } from '../../domain/append.ts';
 import { WrongExpectedVersionError } from '../errors.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
-import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
 import type { Boundary, Folded, Mark, NextCall } from './boundary.ts';
@@ -60,7 +59,6 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
 
   async load(conflict?: Error): Promise<Folded<State>> {
     const wrong = conflict instanceof WrongExpectedVersionError ? conflict : null;
-    if (wrong !== null) this.#actualRevision = wrong.actualRevision;
     const { state, last } = (await this.#continued(wrong)) ?? (await this.#loadAnew());
     return this.#keep(state, last);
   }
@@ -71,8 +69,12 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
 
   async append(events: readonly (NewEvent & { readonly id: string })[], next: State): Promise<AppendResult> {
     const expectedVersion: Expected = this.#folded?.last?.revision ?? this.#actualRevision ?? 'no-stream';
+    // With `missedEvents`, a deleted stream does not match its last revision.
     const options = { ...this.#nextCall(), expectedVersion, missedEvents: typeof expectedVersion === 'number' };
-    const result = await this.#parts.client.append(this.streamId, events, options);
+    const result = await this.#parts.client.append(this.streamId, events, options).catch((error: unknown) => {
+      if (error instanceof WrongExpectedVersionError) this.#actualRevision = error.actualRevision;
+      throw error;
+    });
     if (result.duplicate || this.#parts.cache === null) return result;
     const { lastRevision: revision, lastPosition: position } = result;
     this.#keep(next, { id: events.at(-1)?.id ?? '', revision, position, erased: false });
@@ -89,7 +91,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
   async #continued(conflict: WrongExpectedVersionError | null): Promise<Omit<Read<State>, 'first'> | null> {
     const { held, last = null } = this.#folded ?? {};
     if (held?.isReusable !== true || last === null) return null;
-    const missed = (conflict as { missedEvents?: RecordedEvent[] } | null)?.missedEvents ?? [];
+    const missed = conflict?.missedEvents ?? [];
     const newest = missed.at(-1);
     if (newest === undefined || missed[0]?.revision !== last.revision + 1) return this.#read(held.take(), last);
     return { state: this.#parts.rules.afterStored(held.take(), missed), last: markOf(newest) };
@@ -97,7 +99,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
 
   async #loadAnew(): Promise<Read<State>> {
     const { client, rules, cache, snapshots } = this.#parts;
-    this.#origin = cache?.begin();
+    this.#origin = cache?.begin(this.streamId);
     const stored = (await snapshots?.read(this.streamId, this.#nextCall)) ?? null;
     const snapshot = stored?.snapshot ?? null;
     // A snapshot has too much once the stream is truncated.

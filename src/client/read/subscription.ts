@@ -32,7 +32,7 @@ export interface SubscribeOptions {
    * The store in which `after` was recorded. With another store, the subscription ends with
    * StoreChangedError, unless that was restored or forked from it behind `after`. Default: any.
    */
-  readonly store?: StoreIdentity;
+  readonly store?: StoreIdentity | null | undefined;
 }
 
 /** Finds the revision of a stream's last event at or before a position; null when there is none. */

@@ -10,7 +10,7 @@ import { Rules } from '../commands/decider.ts';
 import type { Decider } from '../commands/decider.ts';
 import type { Delivery } from '../consumer-groups/delivery.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
-import type { NewEvent } from '../new-event.ts';
+import type { AppendOptions, NewEvent } from '../new-event.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { SubscriptionTarget } from '../read/subscription-requests.ts';
@@ -18,7 +18,7 @@ import type { SubscribeOptions } from '../read/subscription.ts';
 import type { EventCodec } from './event-codec.ts';
 import type { DomainEvent, NewTypedEvent, TypedEvent } from './typed-event.ts';
 import { TypedEventStream, TypedSubscription } from './typed-reads.ts';
-import type { ChangeOptions, ClientParts } from './untyped-client.ts';
+import type { ClientParts } from './untyped-client.ts';
 
 /** One stream's part of a typed transaction. */
 export interface TypedPart<E extends DomainEvent> extends Omit<TransactionPart, 'events'> {
@@ -43,7 +43,7 @@ export class TypedClient<E extends DomainEvent> {
   async append(
     streamId: string,
     events: readonly NewTypedEvent<E>[],
-    options: ChangeOptions = {},
+    options: AppendOptions = {},
   ): Promise<AppendResult> {
     return this.#parts.client.append(streamId, this.#encodeAll(events, 'events'), options);
   }

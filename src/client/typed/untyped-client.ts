@@ -6,29 +6,23 @@ import type { TransactionOptions, TransactionPart } from '../append/transaction.
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
 import type { EraseOptions, Revisions } from '../erasure.ts';
-import type { Expected, NewEvent } from '../new-event.ts';
+import type { AppendOptions, NewEvent } from '../new-event.ts';
 import type { EventStream } from '../read/event-stream.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
 import type { SubscriptionTarget } from '../read/subscription-requests.ts';
 import type { SubscribeOptions, Subscription } from '../read/subscription.ts';
 import type { StreamMetadata, StreamMetadataState } from '../stream-metadata.ts';
 
-/** Options of a call that changes a stream. */
-export interface ChangeOptions extends CallOptions {
-  /** The state the stream must be in. Default: any. */
-  readonly expectedVersion?: Expected;
-}
-
 /** These methods have the contracts of `GraveyarClient`. */
 export interface UntypedClient {
-  append(streamId: string, events: readonly NewEvent[], options: ChangeOptions): Promise<AppendResult>;
+  append(streamId: string, events: readonly NewEvent[], options: AppendOptions): Promise<AppendResult>;
   transaction(parts: readonly TransactionPart[], options: TransactionOptions): Promise<readonly AppendResult[]>;
   readStream(streamId: string, options: ReadStreamOptions): EventStream;
   readAll(options: ReadAllOptions): EventStream;
   subscribe(target: SubscriptionTarget, options: SubscribeOptions): Subscription;
   consume(group: string, handler: Handler, options: ConsumeOptions): Worker;
   streamMetadata(streamId: string, options: CallOptions): Promise<StreamMetadataState>;
-  setStreamMetadata(streamId: string, metadata: StreamMetadata, options: ChangeOptions): Promise<number>;
+  setStreamMetadata(streamId: string, metadata: StreamMetadata, options: CallOptions): Promise<number>;
   eraseEvents(streamId: string, revisions: readonly Revisions[], options: EraseOptions): Promise<number>;
 }
 

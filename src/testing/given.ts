@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
-import { EventCodec } from '../typed/event-codec.ts';
-import type { DomainEvent, NewTypedEvent } from '../typed/typed-event.ts';
-import { Rules } from './decider.ts';
-import type { Decider } from './decider.ts';
+import { EventCodec } from '../client/typed/event-codec.ts';
+import type { DomainEvent, NewTypedEvent } from '../client/typed/typed-event.ts';
+import { Rules } from '../client/commands/decider.ts';
+import type { Decider } from '../client/commands/decider.ts';
 
 /** What a command is expected to do. */
 export interface Outcome<E extends DomainEvent> {

@@ -1,0 +1,191 @@
+// Cached states and snapshots: which calls they save, their bounds, and what removals do to them.
+import fc from 'fast-check';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { CommandHandler, CommandHandlerOptions, GraveyarClient } from '../../../../src/client/index.ts';
+import { startTestStore } from '../../../../src/testing/index.ts';
+import type { TestStore } from '../../../../src/testing/index.ts';
+import { account, moved, Overdrawn, sum, WatchedClient } from '../../../support/client/accounts.ts';
+import type { Amounts, Moved } from '../../../support/client/accounts.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+import { runs } from '../../../support/runs.ts';
+
+let store: TestStore;
+let other: GraveyarClient;
+let client: WatchedClient;
+let warnings: string[];
+
+beforeEach(async () => {
+  store = await startTestStore();
+  other = store.client;
+  warnings = [];
+  client = new WatchedClient(store.address, { onWarning: (text) => warnings.push(text) });
+});
+afterEach(async () => {
+  client.close();
+  await store.stop();
+});
+
+const handler = (options: CommandHandlerOptions): CommandHandler<number[], Amounts, Moved> =>
+  client.typed<Moved>().commandHandler({ ...account, evolveErased: (state) => [...state, 0] }, options);
+
+describe('the cache', () => {
+  it('needs one call for a command, and no read for a few missed events', async () => {
+    const accounts = handler({ cache: { streamsMax: 1 }, attemptsMax: 1 });
+    await accounts.handle('a', [1]);
+    expect(await client.callsOf(() => accounts.handle('a', [2]))).toEqual(['append a']);
+    await other.append('a', [moved(3)]);
+    expect(await client.callsOf(() => accounts.handle('a', [4]))).toEqual(['append a', 'append a']);
+    await other.append('a', Array<Moved>(2000).fill(moved(1)));
+    expect(await client.callsOf(() => accounts.handle('a', [5]))).toEqual(['append a', 'read a 3', 'append a']);
+    expect(sum(await accounts.load('a'))).toBe(2015);
+  });
+
+  it('drops the stream that was used least recently', async () => {
+    const accounts = handler({ cache: { streamsMax: 2 } });
+    for (const streamId of ['a', 'b', 'a', 'c']) await accounts.handle(streamId, [1]);
+    expect(await client.callsOf(() => accounts.handle('a', [1]))).toEqual(['append a']);
+    expect(await client.callsOf(() => accounts.handle('b', [1]))).toEqual(['read b -', 'append b']);
+  });
+
+  it('keeps erased content until its age is reached, however often it is used, or until forget', async () => {
+    // Calls send their deadline as a time of day.
+    const clock = Object.assign(new ManualClock(), { nowMicros: () => Date.now() * 1000 });
+    client.close();
+    client = new WatchedClient(store.address, { clock, discover: false });
+    const accounts = handler({ cache: { streamsMax: 1, ageMillisMax: 1000 } });
+    await accounts.handle('a', [7, 1]);
+    await other.eraseEvents('a', [0], { reason: 'r' });
+    clock.advance(999);
+    expect((await accounts.handle('a', [2])).state).toEqual([7, 1, 2]);
+    clock.advance(1);
+    expect((await accounts.handle('a', [3])).state).toEqual([0, 1, 2, 3]);
+    client.beforeAppend(async () => {
+      await other.eraseEvents('a', [1], { reason: 'r' });
+      expect(await accounts.forget('a')).toBeNull();
+    });
+    await accounts.handle('a', [4]);
+    expect(await accounts.load('a')).toEqual([0, 0, 2, 3, 4]);
+  });
+
+  it('says once that it cannot keep a state', async () => {
+    const decider = { initialState: () => String, evolve: () => String, decide: () => moved(1) };
+    const accounts = client.typed<Moved>().commandHandler(decider, { cache: { streamsMax: 1 } });
+    for (const streamId of ['a', 'a']) await accounts.handle(streamId, null);
+    expect(warnings).toEqual([expect.stringContaining('the state of stream "a" is not cached')]);
+  });
+});
+
+describe('snapshots', () => {
+  const SNAPSHOTS = 'snapshot:n:a';
+  const snapshots = { name: 'n', version: 1, every: 3 };
+  const load = (version = 1): Promise<number[]> => handler({ snapshots: { ...snapshots, version } }).load('a');
+  const kept = async (): Promise<unknown[]> =>
+    (await other.readAll({ filter: { kind: 'stream-prefix', prefix: SNAPSHOTS } }).toArray()).map((one) => one.json());
+  beforeEach(async () => {
+    await other.append('a', [1, 2, 3].map(moved));
+  });
+
+  it('are stored after enough events, replace each other, and shorten the read', async () => {
+    await load();
+    await other.append('a', [4, 5].map(moved));
+    expect(await client.callsOf(load)).toEqual([`read ${SNAPSHOTS} -`, 'read a -', 'read a 2']);
+    expect(await kept()).toMatchObject([{ state: [1, 2, 3] }]);
+    await other.append('a', [moved(6)]);
+    await load();
+    expect(await kept()).toMatchObject([{ state: [1, 2, 3, 4, 5, 6] }]);
+    expect(await client.callsOf(load)).toContain('read a 5');
+  });
+
+  it('of another version are replaced', async () => {
+    await load();
+    expect(await client.callsOf(() => load(2))).not.toContain('read a 2');
+    expect(await kept()).toMatchObject([{ version: 2 }]);
+  });
+
+  it('get the ACL of their stream', async () => {
+    await other.setStreamMetadata('a', { acl: { read: ['ann'] } });
+    await load();
+    expect((await other.streamMetadata(SNAPSHOTS)).metadata).toEqual({ maxCount: 1, acl: { read: ['ann'] } });
+  });
+
+  it.each<[string, () => Promise<unknown>, number[]]>([
+    ['a deletion', () => other.deleteStream('a'), [9]],
+    ['a truncation', () => other.setStreamMetadata('a', { truncateBefore: 1 }), [2, 3, 9]],
+    ['an erasure of all events', () => other.eraseEvents('a', 'all', { reason: 'r' }), [0, 0, 0, 9]],
+  ])('are not used after %s', async (_, remove, state) => {
+    await load();
+    await remove();
+    await other.append('a', [moved(9)]);
+    expect(await load()).toEqual(state);
+  });
+
+  it('keep an erased event until forget erases them', async () => {
+    await load();
+    await other.eraseEvents('a', [1], { reason: 'r' });
+    expect(await load()).toEqual([1, 2, 3]);
+    await other.untilErased((await handler({ snapshots }).forget('a')) ?? NaN);
+    expect(await kept()).toEqual([undefined]);
+    expect(await load()).toEqual([1, 0, 3]);
+  });
+
+  it('are not stored by a load that began before forget', async () => {
+    client.beforeAppend(async () => {
+      await other.eraseEvents('a', [1], { reason: 'r' });
+      await handler({ snapshots }).forget('a');
+    });
+    await load();
+    expect([await kept(), warnings]).toEqual([[undefined], []]);
+  });
+
+  it('fail no command when they cannot be stored or read', async () => {
+    const decider = {
+      initialState: () => new Set<number>(),
+      evolve: (all: Set<number>) => all.add(1),
+      decide: () => [],
+    };
+    const sets = client.typed<Moved>().commandHandler(decider, { snapshots });
+    for (const streamId of ['a', 'a']) await sets.handle(streamId, null);
+    await other.append(SNAPSHOTS, [{ type: 'snapshot' }]);
+    await other.deleteStream(SNAPSHOTS, { tombstone: true });
+    expect(await load()).toEqual([1, 2, 3]);
+    expect(warnings).toEqual([
+      expect.stringContaining('cannot be stored: state: is an instance of Set'),
+      expect.stringContaining('cannot be read'),
+    ]);
+  });
+});
+
+it('give the results of a plain list, among other writers, deletions, restarts and repeated ids', async () => {
+  const step = fc.record({
+    kind: fc.constantFrom('handle', 'handle', 'handle', 'handle', 'append', 'delete', 'restart'),
+    process: fc.nat(1),
+    amounts: fc.array(fc.integer({ min: -5, max: 5 }), { maxLength: 3 }),
+    commandId: fc.constantFrom(null, 'c', 'd', 'e'),
+  });
+  const options = { cache: { streamsMax: 1 }, snapshots: { name: 'n', version: 1, every: 2 } };
+  let streams = 0;
+  const property = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 25 }), async (steps) => {
+    const streamId = `s${(streams += 1)}`;
+    const handlers = new Map<number, ReturnType<typeof handler>>();
+    const [list, applied] = [[] as number[], new Set<string | null>()];
+    for (const { kind, process, amounts, commandId } of steps) {
+      if (kind === 'restart') handlers.delete(process);
+      if (kind === 'append' && list.push(3) > 0) await other.append(streamId, [moved(3)]);
+      if (kind === 'delete' && list.splice(0).length > 0)
+        await other.deleteStream(streamId).then(() => applied.clear());
+      if (kind !== 'handle') continue;
+      const accounts = handlers.get(process) ?? handler(options);
+      handlers.set(process, accounts);
+      const result = await accounts.handle(streamId, amounts, { commandId }).catch((error: unknown) => error);
+      const duplicate = commandId !== null && applied.has(commandId);
+      if (!duplicate && sum([...list, ...amounts]) < 0) {
+        expect(result).toBeInstanceOf(Overdrawn);
+        continue;
+      }
+      if (!duplicate && amounts.length > 0 && list.push(...amounts) > 0) applied.add(commandId);
+      expect(result).toMatchObject({ state: list, duplicate });
+    }
+  });
+  await fc.assert(property, { numRuns: runs(25), endOnFailure: true });
+  expect(warnings).toEqual([]);
+});

@@ -48,6 +48,9 @@ async function prepare(checkout: string, application: string): Promise<void> {
   execFileSync('git', ['init', '--quiet'], { cwd: checkout });
   execFileSync('git', ['add', '.'], { cwd: checkout });
   for (const name of ['graveyar_db', CLIENT_PACKAGE]) linkSdk(join(application, 'node_modules', name));
+  for (const name of ['zod', '@event-driven-io']) {
+    symlinkSync(join(ROOT, 'node_modules', name), join(application, 'node_modules', name));
+  }
   const kurrent = join(await projectWith('@kurrent/kurrentdb-client'), 'node_modules/@kurrent');
   symlinkSync(kurrent, join(application, 'node_modules/@kurrent'));
   symlinkSync(join(ROOT, 'node_modules/@opentelemetry'), join(application, 'node_modules/@opentelemetry'));

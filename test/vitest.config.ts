@@ -17,6 +17,7 @@ const SYSTEM = [
   'test/cli/{security/certs,serve,wrong-input}',
   'test/cluster/cassandra',
   'test/integration/{server/offered-tls,net/company-certificates,net/tls-files}',
+  'test/integration/backup/s3',
   'test/raft/conformance',
 ];
 /** With the unit tests, these cover every layer in a few minutes. All others are `long`. */

@@ -1,0 +1,112 @@
+/**
+ * One backup: brings the archive of a store up to a restorable moment, and carries out erasures.
+ */
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { TokenBucket } from '../../lib/flow/token-bucket.ts';
+import { appendRecords } from './append-records.ts';
+import type { ArchiveSource } from './append-records.ts';
+import { BackupError } from './backup-error.ts';
+import type { ArchiveIdentity } from './format/manifest.ts';
+import { gapsOf } from './moments.ts';
+import { openOrCreateArchive } from './open-archive.ts';
+import type { BackupTarget } from './target/target.ts';
+import { carryOutErasures } from './upkeep/erase-content.ts';
+import { mergeFiles } from './upkeep/merge-files.ts';
+
+/** Each round reads only what came during the one before, so few are needed. */
+const ROUNDS_MAX = 20;
+
+/** A store up to its end at one moment. */
+export interface BackupSource extends ArchiveSource {
+  readonly identity: ArchiveIdentity;
+}
+
+export interface BackupOptions {
+  readonly key: Uint8Array | null;
+  readonly clock: Clock;
+  /** Of records, before compression. Null: no limit. */
+  readonly bytesPerSecond: number | null;
+  /** Gets the number of events that were read, and how many the archive lacked. */
+  readonly onProgress: (done: number, total: number) => void;
+}
+
+/** `--json` prints these names. */
+export interface BackupReport {
+  readonly clusterId: string;
+  readonly lineage: string;
+  /** Positions of the archive, including those of removed events. */
+  readonly events: number;
+  /** How many of them this run has added, and their bytes as stored. */
+  readonly added: number;
+  readonly bytes: number;
+  /** The number of files that were rewritten without erased content. */
+  readonly erasedFiles: number;
+  readonly warnings: readonly string[];
+}
+
+/** `current` gives the store as it is at each call. The archive's end is restorable afterwards. */
+export async function createBackup(
+  current: () => Promise<BackupSource>,
+  target: BackupTarget,
+  options: BackupOptions,
+): Promise<BackupReport> {
+  const { identity } = await current();
+  const archive = await openOrCreateArchive(target, identity, options.key);
+  const start = archive.end;
+  let [added, bytes] = [0, 0];
+  // A running store may reclaim records because of events that came after the source's end.
+  for (let round = 0; round === 0 || (gapsOf(archive).at(-1)?.to ?? 0) > archive.end; round += 1) {
+    if (round === ROUNDS_MAX) {
+      const advice = 'back up again, from a member that is up to date and with a higher rate';
+      throw new BackupError('UNAVAILABLE', `the archive lacks events that explain its removed ones: ${advice}`);
+    }
+    const source = await current();
+    if (source.end < start) {
+      throw new BackupError(
+        'IDENTITY_CONFLICT',
+        `the archive has ${start} events, but the store only ${source.end}: back up a member that is up to date; if the store was rolled back, give it a new lineage with "graveyar cluster fork"`,
+      );
+    }
+    const appended = await appendRecords(archive, paced(source, start, target.signal, options));
+    [added, bytes] = [added + appended.events, bytes + appended.bytes];
+  }
+  const { rewritten, warnings } = await carryOutErasures(archive);
+  const unmerged = await mergeFiles(archive).then(
+    () => [],
+    (error: unknown) => {
+      if (error instanceof BackupError)
+        return [`the backup is complete, but small files were not merged: ${error.message}`];
+      throw error;
+    },
+  );
+  const { clusterId, lineage } = identity;
+  return {
+    clusterId,
+    lineage,
+    events: archive.end,
+    added,
+    bytes,
+    erasedFiles: rewritten,
+    warnings: [...warnings, ...unmerged],
+  };
+}
+
+/** The source at the limited rate, with reports of its progress since `start`. */
+function paced(source: ArchiveSource, start: number, signal: AbortSignal, options: BackupOptions): ArchiveSource {
+  const { clock, bytesPerSecond, onProgress } = options;
+  const bucket = bytesPerSecond === null ? null : new TokenBucket(bytesPerSecond, clock.monotonicMillis());
+  return {
+    ...source,
+    async *records(from) {
+      for await (const items of source.records(from)) {
+        const wait = bucket?.wait(clock.monotonicMillis()) ?? 0;
+        if (wait > 0) await delay(clock, wait, signal);
+        bucket?.take(items.reduce((sum, { bytes }) => sum + bytes.length, 0));
+        const last = items.at(-1);
+        if (last !== undefined) onProgress(last.firstPosition + last.count - start, source.end - start);
+        yield items;
+      }
+    },
+  };
+}

@@ -1,0 +1,92 @@
+/**
+ * Histories for tests of archives, and what an archive holds of them.
+ */
+import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
+import { changeRetention, encodeRetention, KEEP_ALL } from '../../../src/domain/removal/retention.ts';
+import { endOf, recordSource } from '../../../src/ports/record-source.ts';
+import type { RecordSource } from '../../../src/ports/record-source.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
+import { recordsIn } from '../../../src/storage/record/removed-records.ts';
+import type { PageItem } from '../../../src/storage/record/removed-records.ts';
+import type { Archive } from '../../../src/transfer/backup/archive.ts';
+import type { ArchiveIdentity } from '../../../src/transfer/backup/format/manifest.ts';
+import { proposed } from '../events.ts';
+import { Decider } from '../store/decided.ts';
+import type { Wanted } from '../store/decided.ts';
+
+export const SHOP: ArchiveIdentity = { clusterId: 'shop', lineage: 'first', ancestors: [] };
+export const KEY = Buffer.alloc(32, 7);
+export const SECOND = 1_000_000;
+
+/** Records as a leader writes them. The nth transaction has the time n seconds. */
+export class History {
+  readonly items: PageItem[] = [];
+  readonly #decider = new Decider();
+  #time = 0;
+
+  get end(): number {
+    return this.#decider.log.length;
+  }
+
+  /** One transaction, with an event for each stream. Its data is `stream:position`. */
+  append(...streamIds: readonly string[]): this {
+    const data = (streamId: string, i: number): Buffer => Buffer.from(`${streamId}:${this.end + i}`);
+    return this.#add(
+      streamIds.map((streamId, i) => ({ streamId, events: [proposed(0, { data: data(streamId, i) })] })),
+    );
+  }
+
+  /** Erases all events that the stream has. */
+  erase(streamId: string): this {
+    const data = encodeErasure({ streamId, ranges: [[0, this.#lastRevision(streamId)]], reason: '' });
+    return this.#add([{ streamId: ERASURES_STREAM, events: [proposed(0, { type: ERASURE_EVENT_TYPE, data })] }]);
+  }
+
+  delete(streamId: string): this {
+    const data = Buffer.from('{"$tb":9223372036854775807}');
+    const metadata = encodeRetention(changeRetention(KEEP_ALL, data, this.#lastRevision(streamId), this.#time));
+    return this.#add([{ streamId: `$$${streamId}`, events: [proposed(0, { type: '$metadata', data, metadata })] }]);
+  }
+
+  /** The records that exist now. */
+  source(): RecordSource {
+    const { items } = this;
+    return recordSource(async function* (from) {
+      yield await Promise.resolve(items.filter((item) => endOf(item) > from));
+    }, this.end);
+  }
+
+  #lastRevision(streamId: string): number {
+    return this.#decider.log.findLast((event) => event.streamId === streamId)?.revision ?? 0;
+  }
+
+  #add(appends: readonly Omit<Wanted, 'createdAt'>[]): this {
+    this.#time += SECOND;
+    const decided = appends.map((one, i) => ({
+      ...this.#decider.decide({ ...one, createdAt: this.#time }),
+      continues: i < appends.length - 1,
+    }));
+    this.items.push(...encodeGroup(decided).appends);
+    return this;
+  }
+}
+
+/** The data of the events that are neither removed, erased nor the store's own. */
+export function dataIn(items: readonly PageItem[]): string[] {
+  return recordsIn(items)
+    .filter(({ isSystem }) => !isSystem)
+    .flatMap((record) => Array.from({ length: record.count }, (_, i) => Buffer.from(record.event(i).data).toString()))
+    .filter((data) => data !== '');
+}
+
+/** All items of a source. */
+export async function itemsOf(source: RecordSource): Promise<PageItem[]> {
+  return (await Array.fromAsync(source.records(0))).flat();
+}
+
+/** The items in all files that the target has now, also in those that others cover. */
+export async function storedIn(archive: Archive): Promise<PageItem[]> {
+  await archive.refresh();
+  const files = archive.files.toSorted((a, b) => a.from - b.from);
+  return (await Promise.all(files.map((file) => archive.io.items(file)))).flat();
+}

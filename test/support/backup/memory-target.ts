@@ -1,0 +1,57 @@
+/**
+ * A target in memory. Each process gets its own view, whose operations a test can delay or fail.
+ */
+import { BackupError } from '../../../src/transfer/backup/backup-error.ts';
+import type { BackupTarget } from '../../../src/transfer/backup/target/target.ts';
+
+/** The files of a target, by path. */
+export type TargetFiles = Map<string, Buffer>;
+
+/** Runs before an operation takes effect. */
+export type BeforeOperation = (operation: 'list' | 'read' | 'write' | 'remove', path: string) => unknown;
+
+/** Fails the test if a file is overwritten with other bytes. A listing is not atomic. */
+export function memoryTarget(files: TargetFiles, before: BeforeOperation = () => undefined): BackupTarget {
+  const namesIn = (prefix: string): string[] =>
+    [...files.keys()].filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
+  return {
+    url: 'memory',
+    signal: new AbortController().signal,
+    async list(folder) {
+      const prefix = folder === '' ? '' : `${folder}/`;
+      const early = namesIn(prefix);
+      await before('list', folder);
+      const names = early.filter((name) => files.has(prefix + name));
+      const own = names.filter((name) => !name.includes('/'));
+      return {
+        files: own.map((name) => ({ name, bytes: files.get(prefix + name)?.length ?? 0 })),
+        folders: [...new Set(namesIn(prefix).flatMap((name) => /^([^/]+)\//.exec(name)?.[1] ?? []))],
+      };
+    },
+    async read(path, length) {
+      await before('read', path);
+      return files.get(path)?.subarray(0, length) ?? null;
+    },
+    async write(path, bytes) {
+      await before('write', path);
+      if (files.get(path)?.equals(bytes) === false) throw new Error(`${path} was overwritten`);
+      files.set(path, Buffer.from(bytes));
+    },
+    async remove(path) {
+      await before('remove', path);
+      files.delete(path);
+    },
+    prepare: () => Promise.resolve(),
+    sweep: () => Promise.resolve(),
+    oldVersions: () => Promise.resolve(null),
+    close: () => undefined,
+  };
+}
+
+/** All operations fail after the first `count`, as if the process had ended. */
+export function failingAfter(count: number): BeforeOperation {
+  let left = count;
+  return () => {
+    if (left-- <= 0) throw new BackupError('UNAVAILABLE', 'the target is away');
+  };
+}

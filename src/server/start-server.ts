@@ -189,6 +189,7 @@ interface PipelineParts {
 function openPipeline(settings: Settings, { clock, logger }: ServerContext, parts: PipelineParts): ComposedPipeline {
   const { node, contact, registry, memory, accounts } = parts;
   const { group } = DEFAULT_APPEND_OPTIONS;
+  node.store.cacheStreams(accounts.hotStreams);
   return createPipeline(meterReads(node.store, accounts.responses, clock), {
     clock,
     contact,

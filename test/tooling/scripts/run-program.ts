@@ -14,6 +14,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     failover: ['bench/failover.ts', 'time from killing the leader to the next append'],
     recovery: ['bench/recovery.ts', 'time to recover from network partitions'],
     growth: ['bench/growth.ts', 'a large store, compared with an empty one'],
+    'stream-scale': ['bench/stream-scale.ts', 'loads, appends and restarts with 1 and 10 million streams'],
     reclaim: ['bench/reclaim.ts', 'disk space freed after deletions, and the cost to appends'],
     import: ['bench/import.ts', 'a large import, and the restart after it'],
     groups: ['bench/consumer-groups/run-groups.ts', 'consumer groups'],

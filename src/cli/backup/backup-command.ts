@@ -6,12 +6,14 @@ import { addDrillCommand } from '../restore/drill-command.ts';
 import { addExtractCommand } from '../restore/extract-command.ts';
 import { addRestoreCommand } from '../restore/restore-command.ts';
 import type { Terminal } from '../terminal.ts';
+import { addCreateCommand } from './create-command.ts';
 import { addListCommand } from './list-command.ts';
 import { addPruneCommand } from './prune-command.ts';
 import { addVerifyCommand } from './verify-command.ts';
 
 /** In the order of `--help`. */
 const SUBCOMMANDS: readonly ((backup: Command, terminal: Terminal) => void)[] = [
+  addCreateCommand,
   addListCommand,
   addVerifyCommand,
   addPruneCommand,

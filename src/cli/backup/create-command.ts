@@ -1,0 +1,111 @@
+/**
+ * `graveyar backup create`: adds to an archive what it lacks of a running or a stopped store.
+ */
+import { InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
+import { parseSize } from '../../config/size.ts';
+import { ancestorsOf } from '../../domain/store-identity.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { KiB } from '../../lib/sizes.ts';
+import { counted } from '../../lib/text/quantities.ts';
+import { createBackup } from '../../transfer/backup/create-backup.ts';
+import type { BackupReport, BackupSource } from '../../transfer/backup/create-backup.ts';
+import { storePlace } from '../copy/store-place.ts';
+import { Progress } from '../progress.ts';
+import { addServerFlags } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import { grouped } from '../table.ts';
+import { write, writeJson } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { addKeyFlags, sizeText, warn, withTarget } from './archive-flags.ts';
+import type { KeyFlags } from './archive-flags.ts';
+import { RemoteStore } from './remote-store.ts';
+
+/** A server ends a call whose reader stops, and a chunk of records has about a MiB. */
+const RATE_MIN = 100 * KiB;
+
+const HELP = `
+Every backup is incremental: it adds the events that the archive lacks, and carries out new erasures in it. Run the command
+again after an interruption. A running store is read from a follower if one answers; that needs the right full-backup.
+
+Examples:
+  graveyar backup create --to /backups/shop
+  graveyar backup create --to s3://backups/shop --key-file backup.key --rate 20MiB
+  graveyar backup create --from ./data --to 's3://backups/shop?endpoint=https://s3.example.com'`;
+
+interface CreateFlags extends ServerFlags, KeyFlags {
+  readonly to: string;
+  readonly from?: string;
+  readonly rate?: number;
+}
+
+/** Adds the command. */
+export function addCreateCommand(backup: Command, terminal: Terminal): void {
+  const command = backup
+    .command('create')
+    .description('back up a running or a stopped store; only new events are added')
+    .requiredOption('--to <target>', 'where the archive is: a directory, or s3://bucket/prefix')
+    .option(
+      '--from <store>',
+      'a stopped data directory, or cql://host:port/keyspace?datacenter=name, instead of a server',
+    )
+    .option('--rate <size>', 'read at most this much in a second, for example 20MiB (default: no limit)', rateArgument);
+  addServerFlags(addKeyFlags(command))
+    .addHelpText('after', HELP)
+    .action((flags: CreateFlags) => create(flags, terminal));
+}
+
+async function create(flags: CreateFlags, terminal: Terminal): Promise<void> {
+  const { clock, stdout, stderr } = terminal;
+  const report = await withTarget(flags.to, flags, terminal, (target, key) =>
+    withSource(flags, terminal, (source) => {
+      let progress: Progress | undefined;
+      const onProgress = (done: number, total: number): void => {
+        progress ??= new Progress({ clock, stream: stderr, unit: 'events backed up' });
+        progress.update(done, total === 0 ? 1 : done / total);
+      };
+      const options = { key, clock, bytesPerSecond: flags.rate ?? null, onProgress };
+      return createBackup(source, target, options).finally(() => progress?.finish());
+    }),
+  );
+  warn(terminal, report.warnings);
+  const added = `added ${counted(report.added, 'event')} (${sizeText(report.bytes)})`;
+  if (flags.json === true) await writeJson(stdout, report);
+  else await write(stdout, `${added}; the archive of lineage ${report.lineage} has ${grouped(report.events)}\n`);
+}
+
+async function withSource(
+  flags: CreateFlags,
+  terminal: Terminal,
+  work: (source: () => Promise<BackupSource>) => Promise<BackupReport>,
+): Promise<BackupReport> {
+  const { clock, environment, interrupted } = terminal;
+  if (flags.from === undefined) {
+    const store = new RemoteStore(flags, terminal);
+    return work(async () => {
+      const currentAt = clock.nowMicros();
+      const live = await store.source();
+      const { identity, end } = live;
+      const records: BackupSource['records'] = (from) => live.records(from);
+      return { identity, end, records, consistentFrom: () => live.consistentFrom, currentAt, omitsErased: true };
+    }).finally(() => {
+      store.close();
+    });
+  }
+  if (flags.address !== undefined) throw new CommandFailure('give either --from or --address, not both', EXIT.usage);
+  const place = storePlace('--from', flags.from, environment);
+  // These load RocksDB and the CQL driver.
+  const { useSource } = await import('../copy/copy-places.ts');
+  const { forksOf, recordsOf } = await import('../../transfer/copy/stored-items.ts');
+  return useSource(place, clock, interrupted, async (stored) => {
+    const identity = { ...stored.identity, ancestors: ancestorsOf(await forksOf(stored)) };
+    return work(() => Promise.resolve({ ...recordsOf(stored), identity, omitsErased: true }));
+  });
+}
+
+function rateArgument(text: string): number {
+  const bytes = parseSize(text.replace(/\/s$/, ''));
+  if (bytes !== null && bytes >= RATE_MIN) return bytes;
+  throw new InvalidArgumentError('It must be a size like 20MiB, and at least 100KiB.');
+}

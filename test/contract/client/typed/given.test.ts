@@ -2,9 +2,9 @@
 import { AssertionError } from 'node:assert';
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { given } from '../../../src/testing/index.ts';
-import { account, moved, Overdrawn } from '../../support/client/accounts.ts';
-import { ROOT } from '../../tooling/source-tree.ts';
+import { given } from '../../../../src/testing/index.ts';
+import { account, moved, Overdrawn } from '../../../support/client/accounts.ts';
+import { ROOT } from '../../../tooling/source-tree.ts';
 
 const funded = given(account, [moved(5)]);
 

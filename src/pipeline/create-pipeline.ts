@@ -49,7 +49,7 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
   const { clock = systemClock, contact = alwaysInTouch } = options;
   const slices = new WorkSlices(clock);
   const appends = new AppendPipeline(store, { clock, slices, ...options.append });
-  const reads = createReads(store, options.read, clock, contact, slices);
+  const reads = createReads(store, options.read, clock, contact, slices, appends.gaps);
   const subscriptions = createSubscriptions(store, { ...options.subscribe, clock, contact, slices });
   let acls: StreamAcls | null = null;
   let forks: readonly ForkPoint[] | null = null;

@@ -56,6 +56,11 @@ export function fitsIntoLoad(appends: readonly StoredAppend[]): boolean {
   );
 }
 
+/** Whether a load may have this query. It does not pause between its types and tags. */
+export function isShortQuery({ items }: Query): boolean {
+  return items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0) <= 16;
+}
+
 /** The events that a load asks for. See `StreamRead`. */
 export interface StreamLoad {
   readonly streamId: string;
@@ -67,7 +72,9 @@ export interface StreamLoad {
 export interface StreamPart {
   /** -1: the stream does not exist. */
   readonly lastRevision: number;
-  /** In the direction of the load. The first and the last may have more events than it asked for. */
+  /**
+   * In the direction of the load. The first and the last may have more events than it asked for.
+   */
   readonly appends: readonly StoredAppend[];
 }
 

@@ -120,7 +120,9 @@ class ReadMeter {
     }
   }
 
-  /** Runs a load with the memory for its result. The engine limits its fetches, which are shared. */
+  /**
+   * Runs a load with the memory for its result. The engine limits its fetches, which are shared.
+   */
   async load<T>(load: () => Promise<T>): Promise<T> {
     if (!this.#budget.take(LOAD_BYTES_MAX)) await this.#wait(this.#budget, LOAD_BYTES_MAX, MEMORY);
     try {

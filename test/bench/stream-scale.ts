@@ -1,8 +1,8 @@
 /**
  * `npm run bench -- stream-scale`: whether a load, an append and a restart cost more in a store of
  * many streams. Fills the event state directly, then measures it in a new process: pipeline and
- * RocksDB within the memory plan, without gRPC and log. Prints one JSON line, with the ratios of the
- * last size to the first. `--directory` keeps the stores for the next run.
+ * RocksDB within the memory plan, without gRPC and log. Prints one JSON line, with the ratios of
+ * the last size to the first. `--directory` keeps the stores for the next run.
  *
  * npm run bench -- stream-scale [--streams 1000000,10000000] [--events 2] [--operations 50000]
  *   [--memory-mib 1024] [--directory PATH]

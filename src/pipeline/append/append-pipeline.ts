@@ -10,6 +10,7 @@
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import type { Store } from '../../ports/store.ts';
+import { QueryGaps } from '../query-gaps.ts';
 import { AbortWatch } from './abort-watch.ts';
 import { Admission } from './admission.ts';
 import { DEFAULT_APPEND_OPTIONS } from './append-options.ts';
@@ -27,6 +28,8 @@ import { PendingAppend } from './pending-append.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
 export class AppendPipeline {
+  /** Filled by loads, for the conditions that follow them. */
+  readonly gaps: QueryGaps;
   readonly #store: Store;
   readonly #options: AppendOptions;
   readonly #admission: Admission;
@@ -74,6 +77,7 @@ export class AppendPipeline {
         this.#reportLead(millis);
       },
     });
+    this.gaps = new QueryGaps(store);
     this.#conditions = new ConditionChecks(store, this.#options.conditions, this.#options, (pending) => {
       this.#decideAgain(pending);
     });
@@ -92,6 +96,8 @@ export class AppendPipeline {
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
     return new Promise((resolve, reject) => {
       const pending = new PendingAppend(append, this.#options, resolve, reject);
+      const { condition } = pending;
+      if (condition !== null) condition.checkedEnd = this.gaps.skip(condition.query.query, condition.checkedEnd);
       this.#aborts.watch(pending, signal);
       if (!pending.answered && this.#admission.admit(pending)) this.#awaken();
     });

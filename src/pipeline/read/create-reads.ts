@@ -1,7 +1,8 @@
 /**
- * Composes the stages of a read that is too long for a load (`loads.ts`): begin (bounded) -> consistency -> plan -> scan -> batches. A batch
- * is read when the caller asks for it. When the caller aborts or the server stops, the store's
- * iterator is released at once, without waiting for the caller to ask again.
+ * Composes the stages of a read that is too long for a load (`loads.ts`): begin (bounded) ->
+ * consistency -> plan -> scan -> batches. A batch is read when the caller asks for it. When the
+ * caller aborts or the server stops, the store's iterator is released at once, without waiting for
+ * the caller to ask again.
  */
 import { StoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -13,6 +14,7 @@ import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';
 import type { AllRead, EventBatch, EventPipeline, Loaded, ReadConsistency, StreamPage } from '../event-pipeline.ts';
+import { QueryGaps } from '../query-gaps.ts';
 import { awaitCatchUp, awaitConsistency } from './consistency.ts';
 import { Loads } from './loads.ts';
 import { Operations } from './operation.ts';
@@ -58,11 +60,12 @@ export function createReads(
   clock: Clock = systemClock,
   contact: Contact = alwaysInTouch,
   slices: WorkSlices = new WorkSlices(clock),
+  gaps: QueryGaps = new QueryGaps(store),
 ): Reads {
   const { readsMax, consistencyWaitMillis } = { ...defaultReadSettings, ...settings };
   const operations = new Operations('reads', readsMax);
   const parts = { store, clock, contact, waitMillis: consistencyWaitMillis };
-  const loads = new Loads(parts, operations);
+  const loads = new Loads(parts, operations, gaps);
   const consistent = (consistency: ReadConsistency, signal: AbortSignal): Promise<void> =>
     awaitConsistency(parts, consistency, signal);
 

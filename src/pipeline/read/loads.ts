@@ -6,10 +6,14 @@
  * all streams without a query.
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
+import type { Query } from '../../domain/query/query.ts';
 import { isSameStore } from '../../domain/store-identity.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
+import type { ReadDirection } from '../../ports/store.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { AllRead, Loaded, LoadedStream, StreamRead } from '../event-pipeline.ts';
+import type { QueryGaps } from '../query-gaps.ts';
 import { awaitConsistency } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
 import type { Operations } from './operation.ts';
@@ -20,10 +24,12 @@ import { SharedWait } from './shared-wait.ts';
 export class Loads {
   readonly #parts: ConsistencyParts;
   readonly #operations: Operations;
+  readonly #gaps: QueryGaps;
   readonly #waits: Readonly<Record<'linearizable' | 'local', SharedWait>>;
 
   /** Loads count as `operations`, and end when those are stopped. */
-  constructor(parts: ConsistencyParts, operations: Operations) {
+  constructor(parts: ConsistencyParts, operations: Operations, gaps: QueryGaps) {
+    this.#gaps = gaps;
     this.#parts = parts;
     this.#operations = operations;
     this.#waits = {
@@ -66,7 +72,7 @@ export class Loads {
       const from = read.from?.position ?? (direction === 'forwards' ? 0 : Number.MAX_SAFE_INTEGER);
       if (direction === 'forwards' && from > store.appliedEnd) return null;
       const filter = compileFilter(read.filter);
-      const found = await store.loadQuery(read.filter.query, from, direction);
+      const found = await this.#loadQuery(read.filter.query, from, direction);
       const hidden = found === null ? null : await visibility?.hidden(() => found.map(({ streamId }) => streamId));
       signal.throwIfAborted();
       if (found === null) return null;
@@ -75,6 +81,17 @@ export class Loads {
     } finally {
       this.#operations.leave();
     }
+  }
+
+  async #loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {
+    const { store } = this.#parts;
+    const { appliedEnd, removals } = store;
+    const found = await store.loadQuery(query, from, direction);
+    if (found === null) return null;
+    const [first, end, newest] =
+      direction === 'forwards' ? [from, appliedEnd, found.at(-1)] : [0, Math.min(appliedEnd, from + 1), found[0]];
+    this.#gaps.add(query, { from: newest === undefined ? first : newest.firstPosition + newest.count, end, removals });
+    return found;
   }
 
   /** Null: there is nothing to wait for. */

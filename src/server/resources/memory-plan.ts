@@ -18,7 +18,9 @@ export const WORKER_YOUNG_BYTES = 48 * MiB;
 /** The number of RocksDB's write buffers. */
 export const WRITE_BUFFERS = 3;
 
-/** Four tables for each of the 64 shards of RocksDB's cache, and the 10 files that it sets aside. */
+/**
+ * Four tables for each of the 64 shards of RocksDB's cache, and the 10 files that it sets aside.
+ */
 export const TABLES_MIN = 266;
 /** What RocksDB pins of an open table of 64 MiB, on average. Most have an index and no filter. */
 export const TABLE_INDEX_BYTES = MiB / 4;

@@ -26,8 +26,9 @@ export interface ScanOptions {
 /** Reads of one state. Each call sees at least all writes that settled before it. */
 export interface KeyValueReader {
   /**
-   * The values of the keys, in the same order; null for a missing key. `packed` saves scans: an entry
-   * of the stream index may then have the following ones in its value, and their keys be missing.
+   * The values of the keys, in the same order; null for a missing key. `packed` saves scans: an
+   * entry of the stream index may then have the following ones in its value, and their keys be
+   * missing.
    */
   getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]>;
 

@@ -5,8 +5,10 @@
  * entry for a page of small records instead of one for each record, and the type and tag indexes
  * refer to pages. Layout: docs/internals/FORMAT.md, "Keys". Knows nothing of engines.
  */
+import { readU32, readU64 } from './big-endian.ts';
 import type { EncodedGroup, ItemGroup } from './group.ts';
 import { RECORD_LENGTH_SIZE, splitItems } from './group.ts';
+import { decodeItem } from './removed-records.ts';
 import type { PageItem } from './removed-records.ts';
 import type { StoredAppend } from './stored-append.ts';
 
@@ -24,6 +26,8 @@ export const INLINE_PAGE_BYTES = 32 * 1024;
  * Largest distance of a record from the position of its page: it has 32 bits in the stream index.
  */
 const DISTANCE_MAX = 2 ** 32 - 1;
+/** Where each kind of item has its first position. */
+const POSITION_AT = 8;
 
 export interface Page {
   /** Position of the first event. */
@@ -56,4 +60,17 @@ export function* pagesOf(group: EncodedGroup | ItemGroup): Generator<Page> {
 /** The items in a page's bytes, as views. Throws STORAGE_CORRUPT. */
 export function itemsOfPage(bytes: Uint8Array): PageItem[] {
   return splitItems(bytes, 0);
+}
+
+/**
+ * The item of a page that begins at this position, without decoding the others. Null if there is
+ * none. Throws STORAGE_CORRUPT.
+ */
+export function itemOfPage(bytes: Uint8Array, position: number): PageItem | null {
+  for (let start = RECORD_LENGTH_SIZE; start < bytes.length;) {
+    const end = start + readU32(bytes, start - RECORD_LENGTH_SIZE);
+    if (readU64(bytes, start + POSITION_AT) === position) return decodeItem(bytes.subarray(start, end));
+    start = end + RECORD_LENGTH_SIZE;
+  }
+  return null;
 }

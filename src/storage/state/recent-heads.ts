@@ -1,6 +1,6 @@
 /**
- * The heads of recently written or loaded streams, in memory. A decision about such a stream needs no read of
- * the engine.
+ * The heads of recently written or loaded streams, in memory. A decision about such a stream needs
+ * no read of the engine.
  *
  * Invariants: a head held here equals the applied one, because {@link RecentHeads.take} replaces
  * it with each write of the state. A stream without a head here is unknown, not missing. Two

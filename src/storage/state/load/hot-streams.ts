@@ -14,6 +14,8 @@ import type { Revisions } from './load-records.ts';
 
 /** The memory of an entry besides its id and records, and of a record besides its bytes. */
 const OVERHEAD_BYTES = 400;
+/** About as many offers are remembered as the budget has room for short streams. */
+const BUDGET_PER_OFFER = 4096;
 
 interface Entry {
   /** Revisions from `first` up to the first record are removed. */
@@ -32,6 +34,8 @@ export class HotStreams {
   readonly #budget: ByteBudget;
   #young = new Generation();
   #old = new Generation();
+  #offered = new Set<string>();
+  #offeredWeight = 0;
 
   constructor(budget: ByteBudget) {
     this.#budget = budget;
@@ -46,8 +50,18 @@ export class HotStreams {
     return entry.records.filter(({ firstRevision, count }) => firstRevision <= last && firstRevision + count > first);
   }
 
-  /** Adds what `loadRecords` found for the revisions. No erasure may apply to it. */
-  add(streamId: string, { first, last }: Revisions, records: readonly StoredRecord[]): void {
+  /**
+   * Adds what `loadRecords` found for the revisions, if the stream was offered a short while ago.
+   * Otherwise cold loads would pay for a copy, and push the hot streams out. No erasure may apply.
+   */
+  offer(streamId: string, { first, last }: Revisions, records: readonly StoredRecord[]): void {
+    if (!this.#offered.has(streamId)) {
+      // Long ids count more, so that the ids take at most a 16th of the budget.
+      this.#offeredWeight += Math.max(BUDGET_PER_OFFER, 32 * streamId.length);
+      if (this.#offeredWeight > this.#budget.limit) [this.#offered, this.#offeredWeight] = [new Set<string>(), 0];
+      this.#offered.add(streamId);
+      return;
+    }
     const bytes = records.reduce((sum, record) => sum + sizeOf(record), OVERHEAD_BYTES + 2 * streamId.length);
     this.#set(streamId, { first, last, records: records.map(copyOf), bytes });
   }

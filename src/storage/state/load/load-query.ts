@@ -4,20 +4,19 @@
  */
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import type { Query } from '../../../domain/query/query.ts';
-import { fitsIntoLoad } from '../../../ports/store.ts';
+import { fitsIntoLoad, isShortQuery } from '../../../ports/store.ts';
 import type { ReadDirection } from '../../../ports/store.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { rankOf } from '../read/page-source.ts';
 import { querySource } from '../read/read-query.ts';
+import { itemsAt } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 import { loadPages } from './load-records.ts';
 
 /** The first two batches of an index have 80 pages. */
 const BATCHES_MAX = 2;
 const PAGES_MAX = 80;
-/** A load does not pause, so a query with more types and tags is streamed. */
-const WORDS_MAX = 16;
 
 export async function loadQuery(
   view: StateView,
@@ -25,13 +24,14 @@ export async function loadQuery(
   from: number,
   direction: ReadDirection,
 ): Promise<readonly StoredAppend[] | null> {
-  if (query.items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0) > WORDS_MAX) return null;
+  if (!isShortQuery(query)) return null;
   const forwards = direction === 'forwards';
   const [first, last] = forwards ? [from, view.end - 1] : [0, Math.min(from, view.end - 1)];
   if (first > last) return [];
   const positions = await findPages(view, query, first, last);
-  const items = positions === null ? null : await loadPages(view.keyValue, positions);
-  if (items === null) return null;
+  const pages = positions === null ? null : await loadPages(view.keyValue, positions);
+  if (pages === null) return null;
+  const items = [...pages].flatMap(([position, page]) => itemsAt(position, page));
   const compiled = new CompiledQuery(query);
   // Before the retentions are looked up: most records of a page belong to other streams.
   const found = recordsIn(items).filter(

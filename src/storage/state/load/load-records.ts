@@ -6,12 +6,12 @@
  * the streaming read (`../read/read-stream.ts`) tells them apart.
  */
 import type { StreamHead } from '../../../domain/append.ts';
+import { defined } from '../../../lib/assert.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
+import { itemOfPage } from '../../record/page.ts';
 import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
 import { pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
-import { itemsAt } from '../state-view.ts';
 import { PACK_ENTRIES_MAX, PLACE_BYTES } from '../stream-runs/pack.ts';
 import { decodePlace } from '../values.ts';
 import type { RecordPlace } from '../values.ts';
@@ -31,32 +31,35 @@ export async function loadRecords(
   const places = (await getPlaces(reader, streamNumber, wanted)) ?? (await scanPlaces(reader, streamNumber, wanted));
   if (places === null) return null;
   const positions = places.map(({ pagePosition }) => pagePosition).filter((one, i, all) => one !== all[i - 1]);
-  const items = await loadPages(reader, positions);
-  if (items === null) return null;
+  const pages = await loadPages(reader, positions);
+  if (pages === null) return null;
   const records: StoredRecord[] = [];
-  let at = 0;
-  for (const { firstPosition } of places) {
-    while (at < items.length && items[at]?.firstPosition !== firstPosition) at += 1;
-    const item = items[at];
-    if (item === undefined || item instanceof RemovedRange || item.streamNumber !== streamNumber) return null;
+  for (const { firstPosition, pagePosition } of places) {
+    const item = itemOfPage(defined(pages.get(pagePosition), 'a page'), firstPosition);
+    if (item === null || item instanceof RemovedRange || item.streamNumber !== streamNumber) return null;
     if (item instanceof StoredRecord) records.push(item);
   }
   return records;
 }
 
-/** The items of the pages, in order. Null if a page is missing or large. */
-export async function loadPages(reader: KeyValueReader, positions: readonly number[]): Promise<PageItem[] | null> {
+/** The bytes of the pages by position, in order. Null if a page is missing or large. */
+export async function loadPages(
+  reader: KeyValueReader,
+  positions: readonly number[],
+): Promise<ReadonlyMap<number, Uint8Array> | null> {
   const values = positions.length === 0 ? [] : await reader.getMany(positions.map(pageKey));
-  const items: PageItem[] = [];
+  const pages = new Map<number, Uint8Array>();
   for (const [i, position] of positions.entries()) {
     const value = values[i] ?? null;
     if (value === null || value.length === 0) return null;
-    items.push(...itemsAt(position, value));
+    pages.set(position, value);
   }
-  return items;
+  return pages;
 }
 
-/** Begins early enough to find the pack of the first revision, if its appends had one event each. */
+/**
+ * Begins early enough to find the pack of the first revision, if its appends had one event each.
+ */
 async function getPlaces(reader: KeyValueReader, stream: number, wanted: Revisions): Promise<RecordPlace[] | null> {
   const from = Math.max(0, wanted.first - (PACK_ENTRIES_MAX - 1));
   const keys: Uint8Array[] = [];

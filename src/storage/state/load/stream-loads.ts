@@ -67,8 +67,6 @@ export class StreamLoads {
     const { heads, retentions, erasures, reader } = this.#parts;
     let head: StreamHead | null | undefined = heads.get(streamId);
     let retention = retentions.known(streamId);
-    // A cache that took every stream would cost cold loads a copy, and lose the hot ones.
-    const isRecent = head !== undefined;
     if (head === undefined || retention === undefined) {
       const found = await this.#lookUp(streamId);
       head = heads.get(streamId) ?? found.head;
@@ -84,8 +82,8 @@ export class StreamLoads {
     const cached = this.#hot?.get(streamId, wanted) ?? null;
     const records = cached ?? (await loadRecords(reader, head, wanted));
     if (records === null || !fitsIntoLoad(records)) return null;
-    const mayCache = cached === null && isRecent && wanted.last === lastRevision && erased.of(streamId) === null;
-    if (mayCache) this.#hot?.add(streamId, wanted, records);
+    const mayCache = cached === null && wanted.last === lastRevision && erased.of(streamId) === null;
+    if (mayCache) this.#hot?.offer(streamId, wanted, records);
     const appends = await view.visible(records, head);
     if (direction === 'backwards') return { lastRevision, appends: appends.toReversed() };
     // Events that turn out to be removed do not count towards the limit.

@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
+import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import type { AllRead, StreamRead } from '../../../../src/pipeline/event-pipeline.ts';
 import { createReads } from '../../../../src/pipeline/read/create-reads.ts';
 import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../../src/ports/store.ts';
@@ -12,6 +13,7 @@ import { meterReads } from '../../../../src/storage/metered-store.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
 import { RecentHeads } from '../../../../src/storage/state/recent-heads.ts';
 import { StreamRuns } from '../../../../src/storage/state/stream-runs/stream-runs.ts';
+import { ANY, proposed } from '../../../support/events.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { collectEvents, decodeBatch } from '../../../support/pipeline/decoded-batch.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
@@ -145,6 +147,44 @@ describe('a load', () => {
   });
 });
 
+describe('the condition after a load by its query', () => {
+  const query = { items: [{ types: [], tags: ['s1'] }] };
+  const read = { from: null, limit: null, filter: { kind: 'query', query }, consistency } as const;
+
+  it.each(['forwards', 'backwards'] as const)(
+    '%s: needs no search, and still fails where it must',
+    async (direction) => {
+      const { store, scans } = await open();
+      const pipeline = createPipeline(store);
+      let ids = 1_000_000;
+      const append = (afterPosition: number): Promise<unknown> => {
+        const streams = [{ streamId: 'x', events: [proposed(ids++, { tags: ['s1'] })], expectedVersion: ANY }];
+        return pipeline.append({ streams, condition: { query, afterPosition } }, signal);
+      };
+      const failure = { code: 'APPEND_CONDITION_FAILED' };
+      await pipeline.loadAll({ ...read, direction }, signal);
+      await expect(append(80)).rejects.toMatchObject(failure);
+      scans.mockClear();
+      await append(81);
+      expect(scans).not.toHaveBeenCalled();
+      await expect(append(81)).rejects.toMatchObject(failure);
+      await pipeline.stop();
+    },
+  );
+
+  it.each([
+    ['forwards', 82, 41],
+    ['backwards', 80, 41],
+  ] as const)('%s from %i: sees the matches that the load has left out', async (direction, position, afterPosition) => {
+    const pipeline = createPipeline((await open()).store);
+    await pipeline.loadAll({ ...read, direction, from: { kind: 'position', position } }, signal);
+    const streams = [{ streamId: 'x', events: [proposed(1_000_000)], expectedVersion: ANY }];
+    const appended = pipeline.append({ streams, condition: { query, afterPosition } }, signal);
+    await expect(appended).rejects.toMatchObject({ code: 'APPEND_CONDITION_FAILED' });
+    await pipeline.stop();
+  });
+});
+
 describe('memory', () => {
   it('has a stream from its second load on, and stays within its budget', async () => {
     const { store, reads, gets } = await open();
@@ -156,7 +196,7 @@ describe('memory', () => {
     gets.mockClear();
     expect(await reads.loadStream(whole('s0'), signal)).toEqual(second);
     expect(gets).not.toHaveBeenCalled();
-    for (const id of [...STREAMS, ...STREAMS]) {
+    for (const id of STREAMS.flatMap((one) => [one, one, one])) {
       await reads.loadStream(whole(id), signal);
       expect(budget.used).toBeLessThanOrEqual(budget.limit);
     }

@@ -73,13 +73,13 @@ export class ArchiveUpkeep {
 
   async #prune({ keepMillis, prunedAt }: Pick<ArchiveCheckpoint, 'keepMillis' | 'prunedAt'>): Promise<void> {
     if (keepMillis === null) return;
-    const { clock, logger, memoryBytes } = this.#parts;
+    const { clock, logger, memoryBytes, fileBytes } = this.#parts;
     const [now, last] = [clock.nowMicros(), Math.max(prunedAt, this.prunedAt)];
     if (now - last < 1000 * Math.min(keepMillis / PRUNES_PER_WINDOW, DAY_MILLIS)) return;
     // Event times do not follow a jump of the clock at once, so a wrong clock prunes nothing new.
     const before = Math.min(now, this.#archive.lastTime) - 1000 * keepMillis;
     const streamsMax = Math.ceil(memoryBytes / STREAM_BYTES);
-    const { position, freedBytes } = await pruneArchive(this.#archive, { before, streamsMax });
+    const { position, freedBytes } = await pruneArchive(this.#archive, { before, streamsMax, fileBytes });
     this.prunedAt = now;
     if (freedBytes > 0) logger.info('archive pruned', { position, freedBytes });
   }

@@ -13,6 +13,7 @@ import type { PageItem } from '../../storage/record/removed-records.ts';
 import type { Archive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { itemsWithin, linkAt } from './chain.ts';
+import type { RecordFile } from './format/names.ts';
 import { endsTransaction } from './format/record-file.ts';
 
 /** A file ends with the first transaction that makes its records this large. */
@@ -120,9 +121,7 @@ async function* continuation(
       continue;
     }
     isCompared = true;
-    // The time of a removed range is only a lower bound.
-    const isSameTime = last?.gapTo === 0 ? first.createdAt === last.lastTime : first.createdAt >= (last?.lastTime ?? 0);
-    if (!(first instanceof RemovedRange) && (endOf(first) !== from || !isSameTime)) {
+    if (last !== undefined && !couldEnd(first, last)) {
       throw new BackupError(
         'IDENTITY_CONFLICT',
         `the store and its archive in ${archive.target.url} have different events at position ${from - 1}: the store was rolled back; give it a new lineage with "graveyar cluster fork", or use a new target`,
@@ -130,4 +129,12 @@ async function* continuation(
     }
     yield itemsWithin(items, from, source.end);
   }
+}
+
+/** Whether the item of a store can be the last one of the file. */
+function couldEnd(item: PageItem, { to, lastTime, gapTo }: RecordFile): boolean {
+  // The time of a removed range is only a lower bound. A file that is restorable ends with none.
+  const isExact = gapTo <= to;
+  if (item instanceof RemovedRange) return !isExact || item.createdAt <= lastTime;
+  return endOf(item) === to && (isExact ? item.createdAt === lastTime : item.createdAt >= lastTime);
 }

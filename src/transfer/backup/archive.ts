@@ -24,6 +24,8 @@ export class Archive {
   readonly io: ArchiveFiles;
   #files = new Map<string, RecordFile>();
   #links: Link[] | null = null;
+  /** See {@link erasedBelow}; Infinity: none is pending. Null: to be computed. */
+  #pendingFrom: number | null = null;
   #marks: readonly Mark[] = [];
   /** The newest `erased` mark that could be read. */
   #erased = { position: 0, digests: new Set() as ReadonlySet<string> };
@@ -61,12 +63,7 @@ export class Archive {
 
   /** The erasures below this position are carried out. It is {@link end} if none is pending. */
   get erasedBelow(): number {
-    let [below, erasuresEnd] = [this.#erased.position, 0];
-    for (const file of this.#files.values()) {
-      below = Math.min(below, this.erasedBelowIn(file));
-      erasuresEnd = Math.max(erasuresEnd, file.erasuresEnd);
-    }
-    return below >= erasuresEnd ? this.end : Math.min(below, this.end);
+    return Math.min((this.#pendingFrom ??= this.#findPending()), this.end);
   }
 
   /** The file has no content that an event below this position erases. */
@@ -109,6 +106,7 @@ export class Archive {
   async write(items: readonly PageItem[], provenance: Provenance): Promise<RecordFile> {
     const file = await this.io.writeItems(items, provenance);
     this.#files.set(file.name, file);
+    this.#pendingFrom = null;
     for (const written of this.#written) written.push(file);
     if (this.#links?.at(-1)?.to === file.from) this.#links.push({ file, from: file.from, to: file.to });
     else this.#links = null;
@@ -119,13 +117,14 @@ export class Archive {
   async remove(file: RecordFile): Promise<void> {
     await this.io.remove(RECORDS, file);
     this.#files.delete(file.name);
+    this.#pendingFrom = null;
   }
 
   /** Writes a mark that lists these files, and removes the older marks of its kind. */
   async setMark(facts: Omit<MarkFacts, 'erased'>, files: readonly RecordFile[] = []): Promise<void> {
     const digests = files.map(digestOf);
     const mark = await this.io.writeMark({ ...facts, erased: this.#erased.position }, digests);
-    if (mark.kind === 'erased') this.#erased = { position: mark.position, digests: new Set(digests) };
+    if (mark.kind === 'erased') this.#noteErased(mark.position, new Set(digests));
     const marks = [...this.#marks.filter(({ name }) => name !== mark.name), mark].sort(byAge);
     const older = marks.filter(({ kind }) => kind === mark.kind).slice(0, -1);
     this.#marks = marks.filter((one) => !older.includes(one));
@@ -135,6 +134,20 @@ export class Archive {
       // Credentials that cannot delete are enough to append.
       if (!isBackupError(error, 'PERMISSION_DENIED')) throw error;
     }
+  }
+
+  #findPending(): number {
+    let [below, erasuresEnd] = [this.#erased.position, 0];
+    for (const file of this.#files.values()) {
+      below = Math.min(below, this.erasedBelowIn(file));
+      erasuresEnd = Math.max(erasuresEnd, file.erasuresEnd);
+    }
+    return below >= erasuresEnd ? Infinity : below;
+  }
+
+  #noteErased(position: number, digests: ReadonlySet<string>): void {
+    this.#erased = { position, digests };
+    this.#pendingFrom = null;
   }
 
   /** Resolves with whether the listing has everything that it should. */
@@ -147,18 +160,19 @@ export class Archive {
       const files = (await this.io.list(RECORDS)).flatMap((one) => parseRecordFile(one) ?? []);
       this.#marks = marks;
       this.#files = new Map([...files, ...written].map((file) => [file.name, file]));
-      this.#links = null;
+      [this.#links, this.#pendingFrom] = [null, null];
     } finally {
       this.#written.delete(written);
     }
     const erased = this.mark('erased');
     try {
-      if (erased !== undefined) this.#erased = { position: erased.position, digests: await this.io.digests(erased) };
+      if (erased !== undefined) this.#noteErased(erased.position, await this.io.digests(erased));
     } catch (error) {
       // Without the mark, erasures are only carried out again.
       if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
     }
-    return this.end >= Math.max(this.mark('end')?.position ?? Infinity, this.links.at(-1)?.to ?? 0);
+    const { position = Infinity, erased: known = 0 } = this.mark('end') ?? {};
+    return this.end >= Math.max(position, this.links.at(-1)?.to ?? 0) && (erased?.position ?? 0) >= known;
   }
 }
 

@@ -6,7 +6,7 @@ import { Archive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { decodeManifest, encodeManifest, keyCheckOf, MANIFEST_NAME } from './format/manifest.ts';
 import type { ArchiveIdentity, Manifest } from './format/manifest.ts';
-import { folderOf, MARKS, RECORDS } from './format/names.ts';
+import { folderOf, parseRecordFile, RECORDS } from './format/names.ts';
 import type { BackupTarget } from './target/target.ts';
 
 /** The manifests of all archives in the target. Needs no key. */
@@ -70,10 +70,14 @@ async function create(target: BackupTarget, identity: ArchiveIdentity, key: Uint
   }
   const manifest = await manifestIn(target, folder);
   if (manifest !== null) return manifest;
-  throw new BackupError('UNAVAILABLE', `another process is creating ${target.url}/${folder} with another key`);
+  throw new BackupError(
+    'UNAVAILABLE',
+    `${target.url}/${folder} lacks the manifest that was just written: another process uses another key, or the endpoint is no S3 server`,
+  );
 }
 
-async function manifestIn(target: BackupTarget, folder: string): Promise<Manifest | null> {
+/** Null: the folder is no archive. */
+export async function manifestIn(target: BackupTarget, folder: string): Promise<Manifest | null> {
   const where = `${target.url}/${folder}`;
   const { files, folders } = await target.list(folder);
   const found: Manifest[] = [];
@@ -86,8 +90,8 @@ async function manifestIn(target: BackupTarget, folder: string): Promise<Manifes
   if (manifest !== null && folderOf(manifest.lineage) !== folder) {
     throw damaged(`it was renamed; its name must be ${folderOf(manifest.lineage)}`);
   }
-  // Some providers keep listing folders that are empty.
-  if (manifest === null && folders.includes(MARKS) && (await target.list(`${folder}/${RECORDS}`)).files.length > 0) {
+  const records = manifest === null && folders.includes(RECORDS) ? await target.list(`${folder}/${RECORDS}`) : null;
+  if (records?.files.some((file) => parseRecordFile(file) !== null) === true) {
     throw damaged('its manifest is missing; put it back, or remove the folder');
   }
   return manifest;

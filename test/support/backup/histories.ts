@@ -43,7 +43,12 @@ export class History {
   }
 
   delete(streamId: string): this {
-    const data = Buffer.from('{"$tb":9223372036854775807}');
+    return this.setMetadata(streamId, '{"$tb":9223372036854775807}');
+  }
+
+  /** Disregards earlier documents of the stream. */
+  setMetadata(streamId: string, document: string): this {
+    const data = Buffer.from(document);
     const metadata = encodeRetention(changeRetention(KEEP_ALL, data, this.#lastRevision(streamId), this.#time));
     return this.#add([{ streamId: `$$${streamId}`, events: [proposed(0, { type: '$metadata', data, metadata })] }]);
   }

@@ -94,7 +94,12 @@ async function list(client: S3Client, ask: Ask, Bucket: string, Prefix: string):
   let ContinuationToken: string | undefined;
   do {
     const input = { Bucket, Prefix, Delimiter: '/', ContinuationToken };
-    const page = await ask('list', 0, (abortSignal) => client.send(new ListObjectsV2Command(input), { abortSignal }));
+    const page = await ask('list', 0, async (abortSignal) => {
+      const found = await client.send(new ListObjectsV2Command(input), { abortSignal });
+      if (found.IsTruncated === true && found.NextContinuationToken === undefined)
+        throw new Error('the listing is cut');
+      return found;
+    });
     for (const { Key = '', Size = 0 } of page.Contents ?? []) {
       // Consoles create an empty object for a folder.
       if (Key !== Prefix) files.push({ name: Key.slice(Prefix.length), bytes: Size });

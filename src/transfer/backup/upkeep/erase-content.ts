@@ -10,8 +10,9 @@ import type { ErasedRevisions } from '../../../storage/state/erased-revisions.ts
 import type { Archive } from '../archive.ts';
 import { BackupError } from '../backup-error.ts';
 import type { ArchiveIdentity } from '../format/manifest.ts';
+import { folderOf } from '../format/names.ts';
 import type { RecordFile } from '../format/names.ts';
-import { listLineages, openArchive } from '../open-archive.ts';
+import { manifestIn, openArchive } from '../open-archive.ts';
 import { erasedFrom, hasAnyOf, withoutErased } from '../read-archive.ts';
 import { provenanceOf, removeCovered, replace } from './replace-files.ts';
 
@@ -32,16 +33,19 @@ export async function carryOutErasures(archive: Archive): Promise<ErasureReport>
   const erased = await erasedFrom(archive, erasedBelow);
   const warnings: string[] = [];
   let rewritten = 0;
-  for (const other of await listLineages(archive.target)) {
-    const shared = other.lineage === archive.manifest.lineage ? 0 : sharedEvents(archive.manifest, other);
-    if (shared === 0) continue;
+  for (const folder of (await archive.target.list('')).folders) {
+    if (folder === folderOf(archive.manifest.lineage)) continue;
     try {
+      const other = await manifestIn(archive.target, folder);
+      const shared = other === null ? 0 : sharedEvents(archive.manifest, other);
+      if (other === null || shared === 0) continue;
       const key = other.keyCheck === null ? null : archive.key;
       const relative = await openArchive(archive.target, { lineage: other.lineage, key });
       rewritten += (await eraseIn(relative, erased, shared, null)).rewritten;
     } catch (error) {
+      // What waiting cannot cure must not keep the content in this archive too.
       if (!(error instanceof BackupError) || error.code === 'UNAVAILABLE' || error.code === 'STORAGE_IO') throw error;
-      warnings.push(`erased events may remain in lineage ${other.lineage}, until you remove it: ${error.message}`);
+      warnings.push(`erased events may remain in lineage ${folder}, until you remove it: ${error.message}`);
     }
   }
   const own = await eraseIn(archive, erased, end, { from: erasedBelow, to: end });

@@ -9,7 +9,7 @@ import type { Archive } from '../archive.ts';
 import { MissingFile } from '../backup-error.ts';
 import { itemsWithin, linkAt } from '../chain.ts';
 import type { RecordFile } from '../format/names.ts';
-import { gapsOf, lastRestorableAt } from '../moments.ts';
+import { lastRestorableAt } from '../moments.ts';
 import { hasAnyOf } from '../read-archive.ts';
 import { carryOutErasures } from './erase-content.ts';
 import { mergeFiles } from './merge-files.ts';
@@ -24,6 +24,8 @@ export interface PruneOptions {
   /** Moments from this time on stay restorable. In microseconds. */
   readonly before: number;
   readonly streamsMax?: number;
+  /** For merges. */
+  readonly fileBytes?: number;
 }
 
 export interface PruneReport {
@@ -46,8 +48,6 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
   const position = await archive.retrying(() => lastRestorableAt(archive, before));
   let rewritten = 0;
   for await (const rules of removalRules(archive, position, streamsMax)) {
-    // Another process prunes up to a later moment. Rules from its files would remove too much.
-    if (gapsOf(archive).some(({ from, to }) => from < position && position < to)) break;
     const mayHave = hasAnyOf(archive, rules.streamIds);
     for (let next = 0; next < position;) {
       next = await archive.retrying(async () => {
@@ -58,7 +58,7 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
       });
     }
   }
-  await mergeFiles(archive);
+  await mergeFiles(archive, options.fileBytes);
   await archive.io.sweep();
   const versions = rewritten === 0 ? null : await archive.target.oldVersions();
   if (versions !== null) warnings.add(versions);

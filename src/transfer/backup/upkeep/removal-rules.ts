@@ -13,7 +13,11 @@ import type { PageItem } from '../../../storage/record/removed-records.ts';
 import { keyText, retentionKey } from '../../../storage/state/keys.ts';
 import { Retentions, retentionsIn } from '../../../storage/state/retentions.ts';
 import type { Archive } from '../archive.ts';
+import type { RecordFile } from '../format/names.ts';
 import { hasAnyOf, storedItems } from '../read-archive.ts';
+
+/** Reads the wanted files below the moment. */
+type Read = (isWanted: (file: RecordFile) => boolean | Promise<boolean>) => AsyncIterable<readonly PageItem[]>;
 
 /** The rules for some of the streams that have metadata. */
 export interface RemovalRules {
@@ -28,11 +32,19 @@ export interface RemovalRules {
  * the archive again.
  */
 export async function* removalRules(archive: Archive, end: number, streamsMax: number): AsyncGenerator<RemovalRules> {
+  /** Files that another process has pruned up to a later moment. Rules from them remove too much. */
+  const overtaken = new Set<string>();
+  const read: Read = (isWanted) =>
+    storedItems(archive, 0, end, (file) => {
+      if (file.gapFrom < end && end < file.gapTo) overtaken.add(file.name);
+      return isWanted(file);
+    });
   for (let after: string | null = ''; after !== null;) {
-    const { retentions, last, now } = await retentionsAfter(archive, end, after, streamsMax);
+    const { retentions, last, now } = await retentionsAfter(read, after, streamsMax);
     after = last;
     if (retentions.size === 0) return;
-    const streams = await streamStates(archive, end, retentions);
+    const streams = await streamStates(archive, read, retentions);
+    if (overtaken.size > 0) return;
     const leftOf = (item: PageItem): PageItem => {
       const stream = item instanceof RemovedRange ? undefined : streams.get(item.streamId);
       if (item instanceof RemovedRange || stream === undefined) return item;
@@ -53,12 +65,12 @@ export async function* removalRules(archive: Archive, end: number, streamsMax: n
 /** The states of the streams with these encoded retentions, and of their metadata streams. */
 async function streamStates(
   archive: Archive,
-  end: number,
+  read: Read,
   encoded: ReadonlyMap<string, Uint8Array>,
 ): Promise<ReadonlyMap<string, StreamState>> {
   const wanted = new Set([...encoded.keys()].flatMap((streamId) => [streamId, metadataStreamOf(streamId)]));
   const heads = new Map<string, StreamHead>();
-  for await (const items of storedItems(archive, 0, end, hasAnyOf(archive, wanted))) {
+  for await (const items of read(hasAnyOf(archive, wanted))) {
     for (const item of items) {
       if (item instanceof RemovedRange || !wanted.has(item.streamId)) continue;
       const { streamId, streamNumber, firstRevision, count } = item;
@@ -83,8 +95,7 @@ async function streamStates(
 
 /** The retentions of the first streams whose ids follow `after`. `last`: null if those are all. */
 async function retentionsAfter(
-  archive: Archive,
-  end: number,
+  read: Read,
   after: string,
   streamsMax: number,
 ): Promise<{
@@ -95,7 +106,7 @@ async function retentionsAfter(
   const retentions = new Map<string, Uint8Array>();
   let last: string | null = null;
   let now = 0;
-  for await (const items of storedItems(archive, 0, end)) {
+  for await (const items of read(() => true)) {
     now = Math.max(now, items.at(-1)?.createdAt ?? 0);
     for (const [streamId, value] of retentionsIn(recordsIn(items))) {
       // A copy, because the value is a view of the whole file.

@@ -9,6 +9,7 @@ import type { Archive } from '../archive.ts';
 import { isBackupError, MissingFile } from '../backup-error.ts';
 import { MARKS, parseMark, parseRecordFile, RECORDS } from '../format/names.ts';
 import type { RecordFile } from '../format/names.ts';
+import { gapsOf } from '../moments.ts';
 
 const READS_MAX = 3;
 
@@ -74,6 +75,8 @@ export async function verifyArchive(
   const { files, end } = archive;
   const problems = [...findings.values()].filter((finding) => finding !== null);
   findMissing(archive, problems, notes);
+  if ((gapsOf(archive).at(-1)?.to ?? 0) > end)
+    notes.push('its end is not restorable: a backup runs, or was interrupted');
   if (archive.erasedBelow < end) notes.push('erasures are pending: the archiver or the next backup carries them out');
   return { files: files.length, bytes: files.reduce((sum, { bytes }) => sum + bytes, 0), events: end, problems, notes };
 }

@@ -93,13 +93,24 @@ describe('appending', () => {
     expect(await appendRecords(archive, sample().source())).toMatchObject({ events: 3, files: 1 });
   });
 
-  it('refuses a store that was rolled back and has grown again', async () => {
-    const [archive, files] = await archived(sample());
-    const before = new Map(files);
-    const other = new History().append('a').append('a', 'b', 'c').append('x', 'y', 'z').append('a');
-    await expect(appendRecords(archive, other.source())).rejects.toThrow('different events at position 6');
-    expect(files).toEqual(before);
-  });
+  it.each([false, true])(
+    'refuses a store that was rolled back and has grown again (reclaimed: %s)',
+    async (reclaimed) => {
+      const history = sample();
+      if (reclaimed) history.items[0] = RemovedRange.of(0, 1, SECOND);
+      const [archive, files] = await archived(history, null, 10_000);
+      const before = new Map(files);
+      const [earlier, later] = [
+        new History().append('a').append('a', 'b', 'c').append('x', 'y', 'z').append('a'),
+        new History(),
+      ];
+      for (let i = 0; i < 9; i += 1) later.append('a');
+      for (const other of [earlier, later]) {
+        await expect(appendRecords(archive, other.source())).rejects.toThrow('different events at position 6');
+      }
+      expect(files).toEqual(before);
+    },
+  );
 
   it('leaves no stream id or data readable under a key', async () => {
     const history = new History().append('visible-name');

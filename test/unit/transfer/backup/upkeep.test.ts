@@ -1,5 +1,7 @@
 // Merging, erasing and pruning an archive.
 import { describe, expect, it } from 'vitest';
+import type { StoredRecord } from '../../../../src/storage/record/record.ts';
+import { stubOf } from '../../../../src/storage/record/removed-records.ts';
 import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';
 import type { ArchiveIdentity } from '../../../../src/transfer/backup/format/manifest.ts';
@@ -9,6 +11,7 @@ import { readArchive } from '../../../../src/transfer/backup/read-archive.ts';
 import { carryOutErasures } from '../../../../src/transfer/backup/upkeep/erase-content.ts';
 import { mergeFiles } from '../../../../src/transfer/backup/upkeep/merge-files.ts';
 import { pruneArchive } from '../../../../src/transfer/backup/upkeep/prune-archive.ts';
+import { replace } from '../../../../src/transfer/backup/upkeep/replace-files.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../../support/backup/histories.ts';
 import { failingAfter, memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';
@@ -127,8 +130,13 @@ describe('an erasure', () => {
     const sibling = await archived(files, thrice(), fork('sibling', 1));
     const stranger = await archived(files, thrice(), { ...SHOP, lineage: 'unrelated' });
     await archived(files, thrice(), fork('locked', 1), Buffer.alloc(32));
-    const { warnings } = await carryOutErasures(await archived(files, thrice().erase('a'), fork('child', 2), KEY));
-    expect(warnings).toEqual([expect.stringMatching(/may remain in lineage locked.*another key/)]);
+    const child = await archived(files, thrice().erase('a'), fork('child', 2), KEY);
+    files.set(`newer/manifest.${'0'.repeat(32)}`, Buffer.from('{"format":2}'));
+    const { warnings } = await carryOutErasures(child);
+    expect(warnings).toEqual([
+      expect.stringMatching(/may remain in lineage locked.*another key/),
+      expect.stringMatching(/lineage newer.*format 2/),
+    ]);
     const left = await Promise.all([parent, sibling, stranger].map(async (one) => dataIn(await storedIn(one))));
     expect(left).toEqual([['a:2'], ['a:1', 'a:2'], ['a:0', 'a:1', 'a:2']]);
   });
@@ -166,6 +174,25 @@ describe('pruning', () => {
 
   it('is completed after an interruption at any operation', () =>
     interruptAndRepeat(deleted(), (archive) => pruneArchive(archive, { before: 5 * SECOND }), ['c:0', 'a:6']));
+
+  it('takes no rules from files that another process has pruned further', async () => {
+    // Without its second document, the stream seems to keep one event.
+    const history = new History().append('a').setMetadata('a', '{"$maxCount":1}').setMetadata('a', '{}');
+    history.append('a').append('a').setMetadata('a', '{}');
+    const files: TargetFiles = new Map();
+    const other = await archived(files, history);
+    const second = other.links[2]?.file.name ?? '';
+    let hasRun = false;
+    const target = memoryTarget(files, async (operation, path) => {
+      if (hasRun || operation !== 'read' || !path.endsWith(second)) return;
+      hasRun = true;
+      const stub = stubOf(history.items[2] as StoredRecord, true);
+      await replace(other, [stub], { generation: 1, erasedBelow: 0, consistentFrom: 6 });
+    });
+    const archive = await openOrCreateArchive(target, SHOP, null);
+    expect(await pruneArchive(archive, { before: 5 * SECOND })).toMatchObject({ position: 5, rewritten: 0 });
+    expect(dataIn(await storedIn(archive))).toEqual(['a:0', 'a:3', 'a:4']);
+  });
 
   it('stops a reader whose moment it takes away', async () => {
     const files: TargetFiles = new Map();

@@ -5,22 +5,15 @@
  * Invariants: the source is not changed. The target is completed only when it has every event of a
  * stopped source, and all of them were read back and compared. A run may end at any moment.
  */
-import { itemsBehind } from '../../storage/state/repeated-records.ts';
-import { joinGroup } from '../../storage/record/group.ts';
-import { StoredRecord, verifyRecord } from '../../storage/record/record.ts';
-import { batchesOf, endOf } from '../../ports/record-source.ts';
-import type { RecordSink, RecordSource } from '../../ports/record-source.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import type { RecordSource } from '../../ports/record-source.ts';
+import { verifyRecord } from '../../storage/record/record.ts';
+import { recordsIn } from '../../storage/record/removed-records.ts';
 import { appendFork, forkedAt } from '../own-events.ts';
+import { addMissing } from './add-missing.ts';
 import { CopyRefused } from './ports.ts';
 import type { CopyPurpose, CopySource, CopyTarget } from './ports.ts';
 import { recordsOf } from './stored-items.ts';
 import { verifyCopy } from './verify-copy.ts';
-
-/** Below the size at which a CQL database needs several writes for a group. */
-const GROUP_BYTES = 384 * 1024;
-/** A long removed range ends its group: a CQL log finds a page by the start of its group. */
-const GROUP_POSITIONS = 4096;
 
 export interface CopyOptions {
   /** Leave the target incomplete, so that a later run can add newer events. */
@@ -77,7 +70,8 @@ export async function copyStore(
       });
     // Do not append to a target whose history differs from the source's.
     await verifyCopy(pair, Math.max(0, resumedAt - 1), resumedAt, () => undefined);
-    if (forked === null) await addMissing(recordsOf(source), target, options);
+    const onProgress = (done: number, total: number): void => options.onProgress('copied', done, total);
+    if (forked === null) await addMissing(checked(recordsOf(source)), target, { ...options, onProgress });
     await target.flush();
     const { hasErasures } = await verify(target.verified, end);
     // New erasures may cover content that an earlier run has copied.
@@ -110,22 +104,15 @@ async function checkSource(source: CopySource, { partial, events }: CopyOptions)
   await source.assertStopped();
 }
 
-/** Adds the records that the sink lacks. */
-export async function addMissing(
-  source: RecordSource,
-  sink: RecordSink,
-  options: Pick<CopyOptions, 'signal' | 'onProgress' | 'groupBytes'>,
-): Promise<void> {
-  const { signal, onProgress, groupBytes = GROUP_BYTES } = options;
-  const from = sink.tail().nextPosition;
-  const isFull = (last: PageItem, bytes: number): boolean =>
-    bytes >= groupBytes || endOf(last) - sink.tail().nextPosition >= GROUP_POSITIONS;
-  onProgress('copied', 0, source.end - from);
-  for await (const items of batchesOf(source, from, isFull)) {
-    signal.throwIfAborted();
-    for (const item of items) if (item instanceof StoredRecord) verifyRecord(item);
-    const { nextPosition, lastCreatedAt } = sink.tail();
-    await sink.add(itemsBehind(joinGroup(items), nextPosition, lastCreatedAt));
-    onProgress('copied', sink.tail().nextPosition - from, source.end - from);
-  }
+/** Records have no checksum in a store, so each is decoded. */
+function checked(source: RecordSource): RecordSource {
+  return {
+    end: source.end,
+    async *records(from) {
+      for await (const items of source.records(from)) {
+        for (const record of recordsIn(items)) verifyRecord(record);
+        yield items;
+      }
+    },
+  };
 }

@@ -25,6 +25,12 @@ import { CopyRefused, encodeNote, verifiedIn } from './ports.ts';
 import type { CopyPurpose, CopyTarget } from './ports.ts';
 import { storedView } from './stored-items.ts';
 
+/**
+ * Below the size at which the database needs several writes for a group. A long removed range ends
+ * its group, because the log finds a page by the start of its group.
+ */
+const GROUPS_END_AT = { bytes: 384 * 1024, positions: 4096 };
+
 /** Rejects with CopyRefused, and as `ask` does. The caller closes the connection. */
 export async function openCqlTarget(
   tables: CqlTables,
@@ -55,6 +61,7 @@ export async function openCqlTarget(
   };
   return {
     identity,
+    groupsEndAt: GROUPS_END_AT,
     state,
     verified,
     tail: () => state.tail(),

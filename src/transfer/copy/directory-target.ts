@@ -22,6 +22,9 @@ import { singleVoter } from '../../cluster/recover-log.ts';
 import { encodeNote, verifiedIn } from './ports.ts';
 import type { CopyPurpose, CopyTarget } from './ports.ts';
 
+/** Large, because each write costs a head and a pack for every stream that it touches. */
+const GROUPS_END_AT = { bytes: 4 * 1024 * 1024, positions: Infinity };
+
 /** Creates the directory if need be. Rejects with CopyRefused, and as `DataDirectory.open` does. */
 export async function openDirectoryTarget(path: string, purpose: CopyPurpose): Promise<CopyTarget> {
   const note = textFile(nodeFileSystem, path, COPY_FILE);
@@ -49,6 +52,7 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
     const { clusterId, lineage } = decodeConfiguration(defined(state.confState, 'the configuration of a copy'));
     return {
       identity: { clusterId: defined(clusterId, 'its cluster'), lineage: defined(lineage, 'its lineage') },
+      groupsEndAt: GROUPS_END_AT,
       state,
       verified: Math.min(verified, state.appliedEnd),
       tail: () => state.tail(),

@@ -32,6 +32,8 @@ export interface CopySource {
 /** A store being written. No server starts on it before {@link CopyTarget.complete}. */
 export interface CopyTarget extends RecordSink {
   readonly identity: StoreIdentity;
+  /** A group ends when it has this many bytes or positions. */
+  readonly groupsEndAt: { readonly bytes: number; readonly positions: number };
   /** Only for reading. */
   readonly state: EventState;
   /** The events below this position were verified by an earlier run. */

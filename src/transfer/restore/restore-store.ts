@@ -13,7 +13,8 @@ import type { StoredRecord } from '../../storage/record/record.ts';
 import type { Archive } from '../backup/archive.ts';
 import { resolveMoment } from '../backup/moments.ts';
 import { readArchive, recordsOfStreams } from '../backup/read-archive.ts';
-import { addMissing } from '../copy/copy-store.ts';
+import { addMissing } from '../copy/add-missing.ts';
+import type { AddOptions } from '../copy/add-missing.ts';
 import { CopyRefused } from '../copy/ports.ts';
 import type { CopyPurpose, CopyTarget } from '../copy/ports.ts';
 import { appendFork, forkedAt } from '../own-events.ts';
@@ -23,15 +24,10 @@ import type { Restriction } from './restrictions.ts';
 /** The events up to a time in microseconds, or below a position. Null: the newest moment. */
 export type WantedMoment = Parameters<typeof resolveMoment>[1];
 
-export interface RestoreOptions extends Pick<CopyPurpose, 'member'> {
+export interface RestoreOptions extends AddOptions, Pick<CopyPurpose, 'member'> {
   readonly moment: WantedMoment;
   /** Default: that of the archive. The lineage is new in any case. */
   readonly clusterId?: string | undefined;
-  readonly signal: AbortSignal;
-  /** Reports how many events this run has added, and its total. */
-  readonly onProgress: (done: number, total: number) => void;
-  /** A group ends when it has this size. */
-  readonly groupBytes?: number;
 }
 
 /** The result of a restore. `--json` prints these names. */
@@ -79,8 +75,7 @@ export async function restoreStore(
       );
     }
     if (forked === null) {
-      const onProgress = (_: string, done: number, total: number): void => options.onProgress(done, total);
-      await addMissing(readArchive(archive, position), target, { ...options, onProgress });
+      await addMissing(readArchive(archive, position), target, options);
       await appendFork(target, parent, position, await forksBehind(archive, position));
     }
     const erasures = await keepErasures(ownRecords(archive, position), target, signal);

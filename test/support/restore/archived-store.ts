@@ -22,7 +22,7 @@ import type { CopyPurpose, CopyTarget } from '../../../src/transfer/copy/ports.t
 import { ownEvent } from '../../../src/transfer/own-events.ts';
 import { restoreStore } from '../../../src/transfer/restore/restore-store.ts';
 import type { RestoreReport, WantedMoment } from '../../../src/transfer/restore/restore-store.ts';
-import { MemoryTarget } from './memory-target.ts';
+import { memoryTarget } from '../backup/memory-target.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { reclaimerOf } from '../store/state-twins.ts';
@@ -58,7 +58,7 @@ export class ArchivedStore {
   static async open(given?: EventState): Promise<ArchivedStore> {
     const state = given ?? (await openState());
     const store = MemoryStore.over(state);
-    const archive = await openOrCreateArchive(new MemoryTarget(), { ...store.identity, ancestors: [] }, null);
+    const archive = await openOrCreateArchive(memoryTarget(new Map()), { ...store.identity, ancestors: [] }, null);
     return new ArchivedStore(state, store, archive);
   }
 
@@ -149,6 +149,7 @@ export async function restoreInMemory(archive: Archive, moment: WantedMoment): P
     Promise.resolve({
       identity: kept ?? archive.manifest,
       state,
+      groupsEndAt: { bytes: 2000, positions: Infinity },
       verified: 0,
       tail: () => state.tail(),
       add: (group) => state.applyRecords(group).then(done),

@@ -25,7 +25,8 @@ them new revisions, positions and times, so subscribers get them again.
 ${MOMENT_HELP}
 
 A deleted stream takes its events back at once. A truncated one still knows their ids and would skip them: save its newer
-events, delete it, and import both files. A tombstoned name is closed for good: choose another with --as.
+events, delete it, and import both files. Before that, lift a wrong maximum count or age by importing the first line alone.
+A tombstoned name is closed for good: choose another with --as.
 
 Example:
   graveyar backup extract orders-1 --from /mnt/backups --at "10min ago" > orders-1.ndjson
@@ -76,6 +77,11 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
     } else if (stream === streamId && now.state === 'open') {
       notes.push(
         'note: import skips the events that a stream has had since it was last deleted; --help says what to do',
+      );
+    }
+    if (stream === streamId && (now.maxCount ?? Infinity) < (then.maxCount ?? Infinity)) {
+      notes.push(
+        'note: its maximum count is lower now, and would remove imported events: import the first line alone first',
       );
     }
     terminal.stderr.write(`${notes.join('\n')}\n`);

@@ -20,6 +20,7 @@ export async function buildPage(): Promise<Map<string, Uint8Array>> {
     entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'main.css'],
     loader: { '.html': 'copy', '.svg': 'copy' },
     footer: { js: `/*! Contains ${LIBRARIES.join(' and ')}.\n\n${licenses.join('\n')}*/` },
+    external: ['icon.svg'],
     bundle: true,
     minify: true,
     format: 'esm',

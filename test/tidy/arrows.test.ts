@@ -54,6 +54,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'lib',
   ],
   web: ['grpc', 'wire', 'security', 'ports', 'domain', 'net', 'lib', 'telemetry'],
+  'web/page': ['security', 'config', 'domain', 'lib'],
   client: ['wire', 'domain', 'net', 'lib'],
   exit: ['config', 'domain', 'net'],
   // The composition roots.
@@ -179,11 +180,11 @@ describe('imports', () => {
     expect([...folders].filter((folder) => folder !== 'main.ts' && !(folder in ARROWS))).toEqual([]);
   });
 
-  it('name existing files, with the extension .ts', () => {
+  it('name existing files, with the extension .ts or .tsx', () => {
     const broken = sources.flatMap(({ path, imports }) =>
       imports
         .filter(isProjectFile)
-        .filter((to) => !to.endsWith('.ts') || !existsSync(`${ROOT}/${to}`))
+        .filter((to) => !/\.tsx?$/.test(to) || !existsSync(`${ROOT}/${to}`))
         .map((to) => `${path} -> ${to}`),
     );
     expect(broken).toEqual([]);

@@ -11,17 +11,25 @@ const BACKSLASH = 0x5c;
  * counts.
  */
 export function rawMembers(text: string): ReadonlyMap<string, string> {
-  const members = new Map<string, string>();
-  let at = skip(text, text.indexOf('{') + 1);
-  while (at < text.length && text[at] !== '}') {
-    const nameEnd = stringEnd(text, at);
-    const name = JSON.parse(text.slice(at, nameEnd)) as string;
-    const start = skip(text, skip(text, nameEnd) + 1);
+  return new Map(rawChildren(text, Infinity).map(([name, value]) => [JSON.parse(name ?? '""') as string, value]));
+}
+
+/**
+ * The first `limit` members of the object, or items of the array, in `text`: the raw text of each
+ * name, or null, and of each value.
+ */
+export function rawChildren(text: string, limit: number): (readonly [string | null, string])[] {
+  const children: (readonly [string | null, string])[] = [];
+  const opening = text.search(/[{[]/);
+  let at = skip(text, opening + 1);
+  while (children.length < limit && at < text.length && text[at] !== '}' && text[at] !== ']') {
+    const name = text[opening] === '{' ? text.slice(at, stringEnd(text, at)) : null;
+    const start = name === null ? at : skip(text, skip(text, at + name.length) + 1);
     const end = valueEnd(text, start);
-    members.set(name, text.slice(start, end).trimEnd());
+    children.push([name, text.slice(start, end).trimEnd()]);
     at = text[end] === ',' ? skip(text, end + 1) : end;
   }
-  return members;
+  return children;
 }
 
 function skip(text: string, at: number): number {

@@ -1,6 +1,54 @@
 /**
- * Starts the page.
+ * Starts the page: the login if the member asks for one, and then the frame. It keeps asking who
+ * the user is, and so notices changed roles and a member that is gone.
  */
 import { render } from 'preact';
+import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { ApiError, get, unless } from './core/api.ts';
+import { SessionContext, sessionOf } from './core/rights.ts';
+import type { Me } from './core/shapes.ts';
+import { useFeed } from './core/use-load.ts';
+import { Frame } from './frame.tsx';
+import { Login } from './login.tsx';
+import { Await, Notice } from './parts/states.tsx';
+import { sleep } from './time.ts';
 
-render(<h1>graveyar_db</h1>, document.body);
+const ASK_MILLIS = 3_000;
+
+/** Shows null and ends when a login is needed, because each refusal is audited. */
+async function followUser(signal: AbortSignal, show: (me: Me | null) => void): Promise<void> {
+  for (;;) {
+    const me = await get<Me>('me', {}, signal).catch(unless('UNAUTHENTICATED'));
+    show(me);
+    if (me === null) return;
+    await sleep(ASK_MILLIS, signal);
+  }
+}
+
+function Page(): VNode {
+  const me = useFeed(followUser, null);
+  const session = useMemo(() => me.value && sessionOf(me.value), [JSON.stringify(me.value)]);
+  const isGone = me.error instanceof ApiError && me.error.status === 0;
+  const gone = isGone && (
+    <Notice tone="bad" title={`The member at ${location.host} does not answer`}>
+      What you see may be out of date. The page continues by itself when the member is back. In a cluster, the other
+      members serve this page too, and elect a new leader if this one led.
+    </Notice>
+  );
+  if (!session) {
+    return (
+      <main class="alone stack">
+        {gone}
+        <Await on={me}>{() => <Login />}</Await>
+      </main>
+    );
+  }
+  return (
+    <SessionContext.Provider value={session}>
+      <Frame gone={gone} />
+    </SessionContext.Provider>
+  );
+}
+
+render(<Page />, document.body);

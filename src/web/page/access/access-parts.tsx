@@ -1,0 +1,79 @@
+/**
+ * What the views of users, roles and tokens share.
+ */
+import type { ComponentChildren, VNode } from 'preact';
+import { get, send } from '../core/api.ts';
+import type { Query } from '../core/api.ts';
+import { useSession } from '../core/rights.ts';
+import type { Role, User } from '../core/shapes.ts';
+import { useLoad } from '../core/use-load.ts';
+import type { Loaded } from '../core/use-load.ts';
+import { Action } from '../parts/dialog.tsx';
+import { Notice } from '../parts/states.tsx';
+import { Text } from '../parts/text.tsx';
+
+export interface Token {
+  readonly id: string;
+  readonly user: string;
+  readonly description: string;
+  readonly expiresAt: string;
+}
+
+export interface Access {
+  readonly users: readonly User[];
+  readonly roles: readonly Role[];
+  readonly tokens: readonly Token[];
+}
+
+/** Loads the users and one more list. It does not poll, because each call is audited. */
+export function useAccess<List extends 'roles' | 'tokens'>(list: List): Loaded<Pick<Access, 'users' | List>> {
+  return useLoad(async (signal) => {
+    const [users, other] = await Promise.all([
+      get<Pick<Access, 'users'>>('users', {}, signal),
+      get<Pick<Access, List>>(list, {}, signal),
+    ]);
+    return { ...users, ...other } as Pick<Access, 'users' | List>;
+  }, list);
+}
+
+/** Says so if the member does not enforce what these views show. */
+export function NotEnforced(): VNode | null {
+  return useSession().authentication ? null : (
+    <Notice tone="plain" title="Authentication is off, so everybody has full access">
+      Users, roles and tokens take effect when the server starts with <code>--authentication</code>.
+    </Notice>
+  );
+}
+
+interface RemoveProps {
+  verb: 'Remove' | 'Revoke';
+  what: string;
+  path: string;
+  query: Query;
+  /** What is lost. */
+  children: ComponentChildren;
+}
+
+/** The action that removes a user, a role or a token. */
+export function Remove({ verb, what, path, query, children }: RemoveProps): VNode {
+  const run = (): Promise<string> => send('DELETE', `${path}/-`, query).then(() => `${verb}d ${what}`);
+  return (
+    <Action danger label={verb} title={<Text of={`${verb} ${what}?`} />} run={run}>
+      <p>{children}</p>
+    </Action>
+  );
+}
+
+/** Names in a row. */
+export function Chips({ names }: { names: readonly string[] }): VNode {
+  return (
+    <span class="chips">
+      {names.map((name) => (
+        <span class="chip">
+          <Text of={name} />
+        </span>
+      ))}
+      {names.length === 0 && <span class="note">none</span>}
+    </span>
+  );
+}

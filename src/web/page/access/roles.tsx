@@ -1,0 +1,107 @@
+/**
+ * The roles and their grants, which are written as in the CLI.
+ */
+import type { VNode } from 'preact';
+import { ACTIONS, ALL_STREAMS } from '../../../security/role.ts';
+import { send } from '../core/api.ts';
+import { parseList } from '../core/format.ts';
+import type { Role } from '../core/shapes.ts';
+import { CommandButton } from '../parts/copy.tsx';
+import { Action } from '../parts/dialog.tsx';
+import { Field } from '../parts/form.tsx';
+import type { Values } from '../parts/form.tsx';
+import { Heading } from '../parts/heading.tsx';
+import { Await } from '../parts/states.tsx';
+import { Table } from '../parts/table.tsx';
+import { Badge, Text } from '../parts/text.tsx';
+import { Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
+
+/** The view. */
+export function Roles(): VNode {
+  const loaded = useAccess('roles');
+  return (
+    <>
+      <Heading title="Roles">
+        <CommandButton command={{ verb: 'roles list' }} />
+        {loaded.value && <EditRole roles={loaded.value.roles} />}
+      </Heading>
+      <NotEnforced />
+      <Await on={loaded}>
+        {({ roles, users }) => {
+          const holders = (role: Role): string[] =>
+            users.flatMap((user) => (user.roles.includes(role.name) ? [user.name] : []));
+          const actions = (role: Role): VNode => (
+            <div class="buttons">
+              <EditRole roles={roles} role={role} />
+              <Remove verb="Remove" what={`the role ${role.name}`} path="roles" query={{ name: role.name }}>
+                Its holders (<Text of={holders(role).join(', ') || 'no user at the moment'} />) lose these grants at
+                once: <Text of={grantLines(role).join('; ') || 'none'} />.
+              </Remove>
+            </div>
+          );
+          return (
+            <Table
+              label="Roles"
+              rows={roles}
+              keyOf={({ name }) => name}
+              columns={[
+                ['Name', ({ name }) => <Text of={name} />, 'lead'],
+                [
+                  'Grants',
+                  (role) =>
+                    grantLines(role).map((line) => (
+                      <div>
+                        <Text of={line} />
+                      </div>
+                    )),
+                ],
+                ['Users', (role) => <Chips names={holders(role)} />],
+                ['Actions', (role) => (role.builtIn ? <Badge>built in</Badge> : actions(role)), 'actions'],
+              ]}
+            />
+          );
+        }}
+      </Await>
+    </>
+  );
+}
+
+function EditRole({ role, roles }: { role?: Role; roles: readonly Role[] }): VNode {
+  const run = async (values: Values): Promise<string> => {
+    const name = role?.name ?? values('name');
+    if (role === undefined && roles.some((other) => other.name === name))
+      throw new Error(`the role ${name} exists: edit it instead`);
+    const lines = values('grants')
+      .split(/\r?\n/)
+      .filter((line) => line.trim() !== '');
+    const grants = lines.map((line) => {
+      const [, actions = line, streams = ALL_STREAMS] = /^(.*?) on (.+)$/s.exec(line) ?? [];
+      return { actions: parseList(actions), streams };
+    });
+    await send('PUT', 'roles/-', { name }, { grants });
+    return `Saved the role ${name}`;
+  };
+  const hint = `One on each line. Actions: ${ACTIONS.join(', ')}. The actions users and cluster-admin are as powerful as the role admin.`;
+  return (
+    <Action
+      label={role ? 'Edit' : 'New role'}
+      button="Save"
+      title={role ? <Text of={`Edit ${role.name}`} /> : 'New role'}
+      run={run}
+    >
+      {role === undefined && <Field label="Name" name="name" required />}
+      <Field
+        label="Grants"
+        name="grants"
+        rows={5}
+        value={role && grantLines(role).join('\n')}
+        placeholder="read, append on orders-*"
+        hint={hint}
+      />
+    </Action>
+  );
+}
+
+function grantLines({ grants }: Role): string[] {
+  return grants.map(({ actions, streams }) => `${actions.join(', ')} on ${streams}`);
+}

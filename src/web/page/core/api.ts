@@ -1,0 +1,112 @@
+/**
+ * Calls the HTTP API of the member that served the page. The credentials stay in this tab.
+ */
+import { refresh } from './refresh.ts';
+
+type Value = string | number | boolean | null | undefined;
+/** Parameters of a URL. A list repeats its name; empty values and `false` are left out. */
+export type Query = Readonly<Record<string, Value | readonly string[]>>;
+
+const CREDENTIALS = 'graveyar-credentials';
+/** The server's own deadline is 30 seconds. */
+const ANSWER_MILLIS = 35_000;
+/** The server sends a comment every 15 seconds. */
+const SILENCE_MILLIS = 40_000;
+
+/** A call has failed. `status` is that of HTTP, or 0 if the member did not answer. */
+export class ApiError extends Error {
+  readonly status: number;
+  readonly code: string;
+
+  constructor(status: number, code: string, message: string) {
+    super(message);
+    this.status = status;
+    this.code = code;
+  }
+}
+
+/** Whether a read may succeed if it is repeated. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof ApiError && [0, 429, 502, 503, 504].includes(error.status);
+}
+
+/** For `catch`: turns errors with these codes into null. */
+export function unless(...codes: string[]): (error: unknown) => null {
+  return (error) => {
+    if (error instanceof ApiError && codes.includes(error.code)) return null;
+    throw error;
+  };
+}
+
+/** Sets the header Authorization of all later calls; null signs out. */
+export function setCredentials(header: string | null): void {
+  if (header === null) sessionStorage.removeItem(CREDENTIALS);
+  else sessionStorage.setItem(CREDENTIALS, header);
+  refresh();
+}
+
+/** The query of a URL with its question mark, or nothing. */
+export function queryText(query: Query): string {
+  const pairs = Object.entries(query).flatMap(([name, values]) =>
+    [values ?? ''].flat().flatMap((value) => (value === '' || value === false ? [] : [[name, String(value)]])),
+  );
+  return pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`;
+}
+
+/** Reads. Rejects with an {@link ApiError}. */
+export function get<T>(path: string, query: Query, signal?: AbortSignal, authorization?: string): Promise<T> {
+  return call(path + queryText(query), { signal: signal ?? null }, authorization);
+}
+
+/** Changes something. Names go into the query, because a path cannot hold "." and "..". */
+export function send<T>(method: string, path: string, query: Query, body?: object): Promise<T> {
+  return call(path + queryText(query), { method, body: body === undefined ? null : JSON.stringify(body) });
+}
+
+/**
+ * Subscribes, and yields the data of the unnamed Server-Sent Events that have arrived, or nothing
+ * for other messages. Ends when the connection does. EventSource cannot send credentials.
+ */
+export async function* subscribe(path: string, query: Query, signal: AbortSignal): AsyncGenerator<string[]> {
+  const closed = new AbortController();
+  try {
+    const response = await request(path + queryText(query), { signal: AbortSignal.any([signal, closed.signal]) });
+    const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+    for (let rest = ''; reader !== undefined;) {
+      const silence = AbortSignal.timeout(SILENCE_MILLIS);
+      silence.onabort = () => closed.abort();
+      const { done, value } = await reader.read().catch(() => ({ done: true, value: '' }));
+      silence.onabort = null;
+      if (done) return;
+      const messages = (rest + value).split('\n\n');
+      rest = messages.pop() ?? '';
+      yield messages.flatMap((message) =>
+        /(^|\n)event:/.test(message) ? [] : (/(?:^|\n)data:(.*)/s.exec(message)?.[1] ?? []),
+      );
+    }
+  } finally {
+    closed.abort();
+  }
+}
+
+async function call<T>(url: string, init: RequestInit, authorization?: string): Promise<T> {
+  const signal = AbortSignal.any([AbortSignal.timeout(ANSWER_MILLIS), ...(init.signal ? [init.signal] : [])]);
+  const response = await request(url, { ...init, signal }, authorization);
+  return (await response.json().catch(noAnswer)) as T;
+}
+
+async function request(url: string, init: RequestInit, given?: string): Promise<Response> {
+  const authorization = given ?? sessionStorage.getItem(CREDENTIALS);
+  const headers = { 'content-type': 'application/json', ...(authorization === null ? {} : { authorization }) };
+  const response = await fetch(`api/v1/${url}`, { ...init, headers }).catch(noAnswer);
+  if (response.ok) return response;
+  // Credentials that were refused are not sent again: the server delays those who guess.
+  const isStored = authorization !== null && authorization === sessionStorage.getItem(CREDENTIALS);
+  if (response.status === 401 && isStored) setCredentials(null);
+  const { error } = (await response.json().catch(() => ({}))) as { error?: { code: string; message: string } };
+  throw new ApiError(response.status, error?.code ?? '', error?.message ?? `the answer was HTTP ${response.status}`);
+}
+
+function noAnswer(): never {
+  throw new ApiError(0, '', 'the member does not answer');
+}

@@ -1,0 +1,48 @@
+/**
+ * The URL is the state: `#/view?name=value`. The fragment works under any path of a proxy, and
+ * keeps the names of streams out of its logs.
+ */
+import { useEffect, useState } from 'preact/hooks';
+import { queryText } from './api.ts';
+import type { Query } from './api.ts';
+
+export interface Route {
+  readonly view: string;
+  readonly params: URLSearchParams;
+}
+
+/** The address of a view. */
+export function link(view: string, query: Query = {}): string {
+  return `#/${view}${queryText(query)}`;
+}
+
+/** The current address with some parameters changed; null removes one. */
+export function here(changes: Query): string {
+  const { view, params } = currentRoute();
+  return link(view, {
+    ...Object.fromEntries([...params.keys()].map((name) => [name, params.getAll(name)])),
+    ...changes,
+  });
+}
+
+/** Goes to an address. `replace` adds no step to the browser's history. */
+export function go(address: string, how: 'assign' | 'replace' = 'assign'): void {
+  location[how](address);
+}
+
+/** The current route. */
+export function useRoute(): Route {
+  const [route, setRoute] = useState(currentRoute);
+  useEffect(() => {
+    const update = (): void => setRoute(currentRoute());
+    addEventListener('hashchange', update);
+    update();
+    return () => removeEventListener('hashchange', update);
+  }, []);
+  return route;
+}
+
+function currentRoute(): Route {
+  const [, view = '', query = ''] = /^#\/([^?]*)(.*)/.exec(location.hash) ?? [];
+  return { view, params: new URLSearchParams(query) };
+}

@@ -1,0 +1,123 @@
+/**
+ * The parts of the HTTP API's answers that the page uses. `proto/graveyar/v1` describes the fields.
+ */
+import type { StreamAcl } from '../../../domain/removal/metadata-document.ts';
+import type { Grant } from '../../../security/role.ts';
+
+export interface Me {
+  readonly authentication: boolean;
+  readonly user?: string;
+  readonly by?: string;
+  readonly roles: readonly string[];
+  readonly administrator: boolean;
+  readonly grants: readonly Grant[];
+  readonly endpoint: string;
+  readonly tls: boolean;
+  readonly storage: string;
+}
+
+/** With `payloads=text`. A length is given only if the payload was cut. */
+export interface StoredEvent {
+  readonly id: string;
+  readonly type: string;
+  readonly contentType: string;
+  readonly tags: readonly string[];
+  readonly streamId: string;
+  readonly revision: number;
+  readonly position: number;
+  readonly createdAt: string;
+  readonly erased: boolean;
+  readonly dataText?: string;
+  readonly dataBase64?: string;
+  readonly dataBytes?: number;
+  readonly metadataText?: string;
+  readonly metadataBase64?: string;
+}
+
+export interface EventPage {
+  readonly events: readonly StoredEvent[];
+  readonly next?: number;
+}
+
+export interface Metadata {
+  readonly maxCount?: number | undefined;
+  readonly maxAgeSeconds?: number | undefined;
+  readonly truncateBefore?: number | undefined;
+  readonly acl?: { readonly [List in keyof StreamAcl]?: readonly string[] } | undefined;
+  readonly custom?: string;
+}
+
+export interface Member {
+  readonly id: number;
+  readonly name: string;
+  readonly clientAddress: string;
+  readonly role: string;
+  readonly active?: boolean;
+  readonly matchIndex?: number;
+  readonly caughtUp?: boolean;
+  readonly quarantine: string;
+  readonly disk?: { readonly level: string; readonly freeBytes: number; readonly reserveBytes: number };
+  readonly version?: string;
+}
+
+export interface ClusterState {
+  readonly clusterId: string;
+  readonly memberId: number;
+  readonly term: number;
+  readonly leaderId?: number;
+  readonly events: number;
+  readonly members: readonly Member[];
+  readonly quarantine: string;
+  readonly risks: readonly string[];
+  readonly archive?: {
+    readonly target: string;
+    readonly oldestUnarchivedMillis: number;
+    readonly error: string;
+  };
+}
+
+export interface Server {
+  readonly name: string;
+  readonly version: string;
+  readonly startedAt: string;
+  readonly now: string;
+  readonly notReady: string | null;
+  readonly certificates: readonly { readonly for: string; readonly expiresAt: string; readonly usable: boolean }[];
+}
+
+export interface Filter {
+  readonly streamPrefix?: string;
+  readonly typePrefix?: string;
+  readonly streamRegex?: string;
+  readonly typeRegex?: string;
+  readonly query?: { readonly items: readonly { readonly types: string[]; readonly tags: string[] }[] };
+}
+
+export interface Group {
+  readonly name: string;
+  readonly source: {
+    readonly streamId?: string;
+    readonly all?: { readonly filter?: Filter; readonly includeSystem: boolean };
+  };
+  readonly settings: { readonly strategy: string; readonly retriesMax: number };
+  readonly consumers: readonly { readonly name: string; readonly inFlight: number }[];
+  readonly inFlight: number;
+  readonly delayed: number;
+  readonly parked: number;
+  readonly lagEvents: number;
+  readonly lagMillis: number;
+  readonly lagIsUpperBound: boolean;
+  readonly stall?: { readonly message: string };
+}
+
+export interface Role {
+  readonly name: string;
+  readonly grants: readonly Grant[];
+  readonly builtIn: boolean;
+}
+
+export interface User {
+  readonly name: string;
+  readonly roles: readonly string[];
+  readonly hasPassword: boolean;
+}

@@ -1,0 +1,117 @@
+/**
+ * The frame around all views: navigation, the user, toasts, and the event that the URL names.
+ */
+import type { ComponentChildren, FunctionComponent, VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { Audit } from './access/audit.tsx';
+import { Roles } from './access/roles.tsx';
+import { Tokens } from './access/tokens.tsx';
+import { Users } from './access/users.tsx';
+import { setCredentials } from './core/api.ts';
+import { useSession } from './core/rights.ts';
+import type { Session } from './core/rights.ts';
+import { link, useRoute } from './core/route.ts';
+import type { Route } from './core/route.ts';
+import { AllEvents } from './events/all-events.tsx';
+import { Append } from './events/append.tsx';
+import { EventDrawer } from './events/event-drawer.tsx';
+import { GroupView } from './groups/group.tsx';
+import { Groups } from './groups/groups.tsx';
+import { Overview } from './overview/overview.tsx';
+import { TOAST } from './parts/dialog.tsx';
+import { Heading } from './parts/heading.tsx';
+import { Empty } from './parts/states.tsx';
+import { Text } from './parts/text.tsx';
+import { Stream } from './streams/stream.tsx';
+import { Streams } from './streams/streams.tsx';
+
+type View = FunctionComponent<Route>;
+
+/** The entries of the navigation: address, label, who may see it, and the view. */
+const VIEWS: readonly [string, string, (session: Session) => boolean, View][] = [
+  ['overview', 'Overview', ({ may }) => may('cluster-read'), Overview],
+  ['streams', 'Streams', ({ maySome }) => maySome('read'), Streams],
+  ['events', 'All events', ({ maySome }) => maySome('read'), AllEvents],
+  ['append', 'Append', ({ maySome }) => maySome('append'), Append],
+  ['groups', 'Consumer groups', ({ may }) => may('group-consume'), Groups],
+  ['users', 'Users', ({ may }) => may('users'), Users],
+  ['roles', 'Roles', ({ may }) => may('users'), Roles],
+  ['tokens', 'Tokens', ({ may }) => may('users'), Tokens],
+  ['audit', 'Audit trail', ({ administrator }) => administrator, Audit],
+];
+/** Views that links lead to. An ACL may allow them without any grant, so the server decides. */
+const DETAILS = new Map<string, View>([
+  ['stream', Stream],
+  ['group', GroupView],
+  ['append', Append],
+]);
+
+/** The frame. `gone` says that the member does not answer. */
+export function Frame({ gone }: { gone: ComponentChildren }): VNode {
+  const session = useSession();
+  const route = useRoute();
+  const offered = VIEWS.filter(([, , isOffered]) => isOffered(session));
+  const view = route.view || offered[0]?.[0] || '';
+  const Shown = DETAILS.get(view) ?? offered.find(([name]) => name === view)?.[3] ?? Missing;
+  const [stream, revision] = [route.params.get('stream'), route.params.get('revision')];
+  return (
+    <div class={gone ? 'frame gone' : 'frame'}>
+      <header>
+        <a class="brand" href="#/">
+          graveyar_db
+        </a>
+        <nav aria-label="Views">
+          {offered.map(([name, label]) => (
+            <a key={name} href={link(name)} aria-current={(name === view || name === `${view}s`) && 'page'}>
+              {label}
+            </a>
+          ))}
+        </nav>
+        <div class="user">
+          <span class="note">
+            {session.authentication ? <Text of={session.user ?? ''} /> : 'Authentication is off'}
+          </span>
+          {session.authentication && session.by !== 'certificate' && (
+            <button onClick={() => setCredentials(null)}>Sign out</button>
+          )}
+        </div>
+      </header>
+      <main class="stack">
+        {gone}
+        <Shown key={`${view} ${route.params.get('name') ?? ''}`} {...route} />
+        {stream !== null && revision !== null && <EventDrawer stream={stream} revision={revision} />}
+        <Toast />
+      </main>
+    </div>
+  );
+}
+
+function Missing({ view }: Route): VNode {
+  const isKnown = view === '' || VIEWS.some(([name]) => name === view);
+  return (
+    <>
+      <Heading title={isKnown ? 'Not allowed' : 'Not found'} />
+      <Empty title={isKnown ? 'Your roles do not allow this view' : 'There is no such view'}>
+        <p>{isKnown ? 'An administrator can give you a role that does.' : 'Choose one from the navigation.'}</p>
+      </Empty>
+    </>
+  );
+}
+
+function Toast(): VNode {
+  const [toast, setToast] = useState<CustomEvent<string> | null>(null);
+  useEffect(() => {
+    const show = (event: Event): void => setToast(event as CustomEvent<string>);
+    document.addEventListener(TOAST, show);
+    return () => document.removeEventListener(TOAST, show);
+  }, []);
+  return (
+    <div role="status" class="toast">
+      {toast && (
+        <p key={toast.timeStamp} onAnimationEnd={() => setToast(null)}>
+          <Text of={toast.detail} />
+        </p>
+      )}
+    </div>
+  );
+}

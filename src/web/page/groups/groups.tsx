@@ -1,0 +1,110 @@
+/**
+ * The list of consumer groups, and the words for their state.
+ */
+import type { VNode } from 'preact';
+import { get } from '../core/api.ts';
+import { age, grouped } from '../core/format.ts';
+import { useSession } from '../core/rights.ts';
+import { here, link } from '../core/route.ts';
+import type { Route } from '../core/route.ts';
+import type { Group } from '../core/shapes.ts';
+import { useLoad } from '../core/use-load.ts';
+import { CommandButton, CommandLine } from '../parts/copy.tsx';
+import { Heading } from '../parts/heading.tsx';
+import { Await, Empty } from '../parts/states.tsx';
+import { Pager, Table } from '../parts/table.tsx';
+import { Badge, Text } from '../parts/text.tsx';
+
+const POLL_MILLIS = 2_000;
+
+/** The view. */
+export function Groups({ params }: Route): VNode {
+  const { may } = useSession();
+  const after = params.get('after');
+  const loaded = useLoad(
+    (signal) => get<{ groups: Group[]; more: boolean }>('groups', { after }, signal),
+    after,
+    POLL_MILLIS,
+  );
+  return (
+    <>
+      <Heading title="Consumer groups">
+        <CommandButton command={{ verb: 'groups list' }} />
+      </Heading>
+      <Await on={loaded}>
+        {({ groups, more }) => (
+          <>
+            {groups.length === 0 ? (
+              <Empty title="There are no consumer groups">
+                <p>A consumer group shares events among its consumers, and parks those that keep failing.</p>
+                {may('group-admin') && (
+                  <CommandLine
+                    command={{ verb: 'groups create', name: 'billing', flags: { 'stream-prefix': 'orders-' } }}
+                  />
+                )}
+              </Empty>
+            ) : (
+              <Table
+                label="Consumer groups"
+                rows={groups}
+                keyOf={({ name }) => name}
+                columns={[
+                  [
+                    'Name',
+                    ({ name }) => (
+                      <a href={link('group', { name })}>
+                        <Text of={name} />
+                      </a>
+                    ),
+                    'lead',
+                  ],
+                  ['State', (group) => <GroupState group={group} />],
+                  ['Events', (group) => <Text of={sourceText(group)} />],
+                  ['Consumers', ({ consumers }) => grouped(consumers.length), 'number'],
+                  ['Lag', lagText, 'number'],
+                  ['Oldest waiting', ({ lagMillis }) => (lagMillis === 0 ? '–' : age(lagMillis)), 'number'],
+                  [
+                    'Parked',
+                    ({ parked }) => (parked === 0 ? '0' : <Badge tone="warning">{grouped(parked)}</Badge>),
+                    'number',
+                  ],
+                ]}
+              />
+            )}
+            <Pager
+              to={{
+                First: after !== null && here({ after: null }),
+                Next: more && here({ after: groups.at(-1)?.name }),
+              }}
+            />
+          </>
+        )}
+      </Await>
+    </>
+  );
+}
+
+/** The number of events that wait. */
+export function lagText({ lagEvents, lagIsUpperBound }: Group): string {
+  return `${lagIsUpperBound ? 'at most ' : ''}${grouped(lagEvents)}`;
+}
+
+/** Which events a consumer group delivers. */
+export function sourceText({ source: { streamId, all } }: Group): string {
+  const { streamPrefix, typePrefix, streamRegex, typeRegex, query } = all?.filter ?? {};
+  const items = query?.items.map(({ types, tags }) => [...types, ...tags.map((tag) => `#${tag}`)].join(' '));
+  const kinds = [
+    streamId && `stream ${streamId}`,
+    streamPrefix && `streams ${streamPrefix}*`,
+    typePrefix && `types ${typePrefix}*`,
+    streamRegex && `streams /${streamRegex}/`,
+    typeRegex && `types /${typeRegex}/`,
+    items?.join(' or '),
+  ];
+  return kinds.find(Boolean) ?? 'all';
+}
+
+function GroupState({ group: { stall, consumers } }: { group: Group }): VNode {
+  if (stall !== undefined) return <Badge tone="bad">stalled</Badge>;
+  return consumers.length === 0 ? <Badge>no consumers</Badge> : <Badge tone="good">running</Badge>;
+}

@@ -1,0 +1,146 @@
+/**
+ * The overview: problems first, then figures, members and the last hour.
+ */
+import type { VNode } from 'preact';
+import { counted } from '../../../lib/text/quantities.ts';
+import { ApiError, get } from '../core/api.ts';
+import { age, grouped, size } from '../core/format.ts';
+import { useSession } from '../core/rights.ts';
+import { link } from '../core/route.ts';
+import type { ClusterState, Group, Member, Server } from '../core/shapes.ts';
+import { useLoad } from '../core/use-load.ts';
+import { FirstAppend } from '../events/append.tsx';
+import { CommandButton, CommandLine } from '../parts/copy.tsx';
+import { Heading } from '../parts/heading.tsx';
+import { Await, Notice } from '../parts/states.tsx';
+import { Table } from '../parts/table.tsx';
+import { Badge, Facts, Text } from '../parts/text.tsx';
+import { Charts } from './charts.tsx';
+import { problemsOf } from './problems.ts';
+import type { Health } from './problems.ts';
+
+const POLL_MILLIS = 2_000;
+/** Counting the lag of consumer groups costs the leader more. */
+const GROUPS_POLL_MILLIS = 15_000;
+const LEADER_MILLIS = 3_000;
+
+/** The view. */
+export function Overview(): VNode {
+  const mayList = useSession().may('group-consume');
+  const loaded = useLoad(loadHealth, null, POLL_MILLIS);
+  const listed = useLoad(
+    async (signal) => (mayList ? get<{ groups: Group[] }>('groups', { pageSize: 1_000 }, signal) : null),
+    mayList,
+    GROUPS_POLL_MILLIS,
+  );
+  return (
+    <>
+      <Heading title="Overview">
+        <CommandButton command={{ verb: 'cluster status' }} />
+      </Heading>
+      <Await on={loaded}>
+        {(value) => {
+          const health = { ...value, groups: listed.value?.groups ?? [] };
+          return (
+            <>
+              {loaded.error === undefined && <Problems health={health} />}
+              {health.state.events === 0 && <FirstAppend title="The store is empty" />}
+              <Figures {...health} />
+              <Members {...health} />
+              <Charts member={health.server.name} />
+            </>
+          );
+        }}
+      </Await>
+    </>
+  );
+}
+
+async function loadHealth(signal: AbortSignal): Promise<Omit<Health, 'groups'>> {
+  const ofLeader = get<{ members: Member[] }>('cluster/members', { timeoutMillis: LEADER_MILLIS }, signal).catch(
+    (error: unknown) => {
+      if (error instanceof ApiError && error.status >= 500) return null;
+      throw error;
+    },
+  );
+  const [{ state }, server, listed] = await Promise.all([
+    get<{ state: ClusterState }>('cluster', {}, signal),
+    get<Server>('server', {}, signal),
+    ofLeader,
+  ]);
+  const hasLeader = listed?.members.some(({ role }) => role === 'leader') === true;
+  return { state, server, members: hasLeader ? listed.members : null };
+}
+
+function Problems({ health }: { health: Health }): VNode {
+  const problems = problemsOf(health);
+  const count = health.members?.length ?? 0;
+  return (
+    <>
+      {problems.every(({ tone, group }) => tone === 'warning' && group !== undefined) && (
+        <Notice tone="good" title={count === 1 ? 'The server is healthy' : `All ${count} members are healthy`} />
+      )}
+      {problems.map(({ tone, title, advice, command, group }) => (
+        <Notice key={title} tone={tone} title={<Text of={title} />}>
+          <Text of={advice} />{' '}
+          {group !== undefined && <a href={link('group', { name: group })}>Show the consumer group</a>}
+          {command && <CommandLine command={command} />}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+function Figures({ state: { events, term, archive }, members, server }: Health): VNode {
+  const leader = members?.find(({ role }) => role === 'leader');
+  const waited = archive?.oldestUnarchivedMillis ?? 0;
+  const archived = waited < 10_000 ? 'Up to date' : `${age(waited)} behind`;
+  return (
+    <Facts
+      as="tiles"
+      of={[
+        ['Events', grouped(events), 'appended so far'],
+        ['Leader', <Text of={leader?.name ?? 'None'} />, `term ${grouped(term)}`],
+        archive
+          ? ['Archive', archive.error === '' ? archived : 'Failing', <Text of={archive.target} />]
+          : ['Archive', 'Off', 'set --archive-to for backups'],
+        ['Version', server.version, `up for ${age(Date.parse(server.now) - Date.parse(server.startedAt))}`],
+      ]}
+    />
+  );
+}
+
+function Members({ state, members }: Health): VNode | null {
+  const last = members?.find(({ role }) => role === 'leader')?.matchIndex;
+  const rows = members ?? state.members;
+  if (rows.length === 0) return null;
+  const lag = ({ matchIndex }: Member): string =>
+    last === undefined || matchIndex === undefined ? '–' : counted(Math.max(0, last - matchIndex), 'entry', 'entries');
+  return (
+    <Table
+      label="Members"
+      rows={rows}
+      keyOf={({ id }) => id}
+      columns={[
+        [
+          'Member',
+          ({ id, name }) => [<Text of={name} />, id === state.memberId && <span class="note"> serves this page</span>],
+          'lead',
+        ],
+        ['State', (member) => (members === null ? <Badge>unknown</Badge> : <MemberState {...member} />)],
+        ['Role', ({ role }) => (members === null && role === 'leader' ? 'voter' : role)],
+        ['Address', ({ clientAddress }) => <Text of={clientAddress} />],
+        ['Lag', lag, 'number'],
+        ['Disk free', ({ disk }) => (disk ? size(disk.freeBytes) : '–'), 'number'],
+        ['Version', ({ version }) => <Text of={version ?? '–'} />],
+      ]}
+    />
+  );
+}
+
+function MemberState({ quarantine, active, caughtUp, disk }: Member): VNode {
+  if (quarantine !== '') return <Badge tone="bad">quarantined</Badge>;
+  if (active === false) return <Badge tone="bad">down</Badge>;
+  if (disk !== undefined && disk.level !== 'ample') return <Badge tone="bad">disk full</Badge>;
+  return caughtUp === false ? <Badge tone="warning">behind</Badge> : <Badge tone="good">healthy</Badge>;
+}

@@ -1,0 +1,147 @@
+/**
+ * What is wrong with a store, in plain words, and what to do about it. Pure, and independent of the
+ * DOM.
+ */
+import { counted } from '../../../lib/text/quantities.ts';
+import type { Command } from '../core/command.ts';
+import { age, size } from '../core/format.ts';
+import type { ClusterState, Group, Member, Server } from '../core/shapes.ts';
+
+const CERTIFICATE_WARNING_MILLIS = 30 * 86_400_000;
+const ARCHIVE_WARNING_MILLIS = 60_000;
+/** More would hide the rest of the overview. */
+const GROUPS_MAX = 3;
+
+export interface Health {
+  readonly state: ClusterState;
+  /** As the leader sees them. Null: no leader has answered. */
+  readonly members: readonly Member[] | null;
+  readonly server: Server;
+  readonly groups: readonly Group[];
+}
+
+export interface Problem {
+  readonly tone: 'bad' | 'warning';
+  readonly title: string;
+  readonly advice: string;
+  readonly command?: Command;
+  /** The consumer group that it is about. */
+  readonly group?: string;
+}
+
+const bad = (title: string, advice: string, rest: Partial<Problem> = {}): Problem => ({
+  tone: 'bad',
+  title,
+  advice,
+  ...rest,
+});
+const warning = (title: string, advice: string, rest: Partial<Problem> = {}): Problem =>
+  bad(title, advice, { tone: 'warning', ...rest });
+
+/** All problems, the bad ones first. */
+export function problemsOf(health: Health): Problem[] {
+  const { state, members, server, groups } = health;
+  const problems = [
+    ...ofCluster(health),
+    ...(members ?? []).flatMap(ofMember),
+    ...ofArchive(state),
+    ...ofCertificates(server),
+    ...groups.flatMap(ofGroup).toSorted(badFirst).slice(0, GROUPS_MAX),
+  ];
+  return problems.toSorted(badFirst);
+}
+
+function badFirst(one: Problem, other: Problem): number {
+  return Number(other.tone === 'bad') - Number(one.tone === 'bad');
+}
+
+function ofCluster({ state, members, server }: Health): Problem[] {
+  if (state.clusterId === '') {
+    const command = { verb: 'cluster bootstrap' };
+    return [bad('This member belongs to no cluster yet', 'Add it to one, or create one from it:', { command })];
+  }
+  const voters = state.members.filter(({ role }) => role !== 'learner').length;
+  const versions = new Set(members?.flatMap(({ version }) => version ?? []));
+  const notReady = state.quarantine || server.notReady;
+  return [
+    members === null &&
+      bad(
+        'There is no leader, so appends wait or fail',
+        `An election takes a few seconds. If it lasts longer, start the members that are down, and check the network between them: ${Math.floor(voters / 2) + 1} of ${counted(voters, 'voter')} must reach each other.`,
+      ),
+    notReady !== null &&
+      (members !== null || state.quarantine !== '') &&
+      bad(`${server.name} does not serve clients`, `The reason: ${notReady}. Use another member meanwhile.`),
+    versions.size > 1 &&
+      warning('The members run different versions', 'Finish the upgrade: new features wait for the last member.'),
+    state.risks.length > 0 &&
+      warning(
+        'Other machines can reach this member, and it is not secured',
+        `It runs with --insecure (${state.risks.join(', ')}). Set up TLS and authentication; begin with:`,
+        {
+          command: { verb: 'certs create --help' },
+        },
+      ),
+  ].filter((problem) => problem !== false);
+}
+
+function ofMember({ name, quarantine, active, caughtUp, disk }: Member): Problem[] {
+  if (quarantine === 'diverged-log') {
+    const advice =
+      'It may have acknowledged events that the others lack. Stop it, and copy its data directory before you let it rejoin.';
+    return [bad(`${name} is quarantined: its log has diverged`, advice)];
+  }
+  if (quarantine !== '') {
+    const advice = 'It cannot trust its data, so it serves no clients. Give it a new copy from the others:';
+    return [bad(`${name} is quarantined (${quarantine})`, advice, { command: { verb: 'cluster rejoin', name } })];
+  }
+  if (active === false) {
+    return [
+      bad(
+        `${name} does not answer`,
+        'The store works while a majority of the voters is up. Start this member, or check its log and its network.',
+      ),
+    ];
+  }
+  if (disk !== undefined && disk.level !== 'ample') {
+    const advice = `It has ${size(disk.freeBytes)} free, and reserves ${size(disk.reserveBytes)}. Appends fail unless a majority has free space. Enlarge the disk, or delete streams.`;
+    return [bad(`The disk of ${name} is full`, advice)];
+  }
+  return caughtUp === false
+    ? [
+        warning(
+          `${name} is behind`,
+          'It catches up by itself. If its lag keeps growing, check its disk and its network.',
+        ),
+      ]
+    : [];
+}
+
+function ofArchive({ archive }: ClusterState): Problem[] {
+  if (archive === undefined) return [];
+  if (archive.error !== '')
+    return [bad('Archiving fails', `New events have no backup until you remove the cause: ${archive.error}`)];
+  if (archive.oldestUnarchivedMillis < ARCHIVE_WARNING_MILLIS) return [];
+  return [
+    warning(
+      `The archive is ${age(archive.oldestUnarchivedMillis)} behind`,
+      `Check the leader's log, and its connection to ${archive.target}.`,
+    ),
+  ];
+}
+
+function ofCertificates({ name, certificates, now }: Server): Problem[] {
+  return certificates.flatMap(({ for: purpose, expiresAt, usable }) => {
+    const [left, subject] = [Date.parse(expiresAt) - Date.parse(now), `The certificate of ${name} for ${purpose}`];
+    const advice = 'Replace its files; the member reads them again without a restart.';
+    if (left <= 0) return [bad(`${subject} has expired`, advice)];
+    if (!usable) return [bad(`${subject} cannot be used`, `Its log says why. ${advice}`)];
+    return left < CERTIFICATE_WARNING_MILLIS ? [warning(`${subject} expires in ${age(left)}`, advice)] : [];
+  });
+}
+
+function ofGroup({ name: group, stall, parked }: Group): Problem[] {
+  if (stall !== undefined) return [bad(`The consumer group ${group} is stalled`, stall.message, { group })];
+  const title = `The consumer group ${group} has ${counted(parked, 'parked event')}`;
+  return parked === 0 ? [] : [warning(title, 'Remove the cause, and then replay or discard them.', { group })];
+}

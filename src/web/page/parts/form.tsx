@@ -1,0 +1,116 @@
+/**
+ * Forms that change something: they show the server's error, and keep what the user typed.
+ */
+import type { ComponentChildren, VNode } from 'preact';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ApiError } from '../core/api.ts';
+import { Notice } from './states.tsx';
+import { Text } from './text.tsx';
+
+/** The text of a form's field; empty if it has none. */
+export type Values = (name: string) => string;
+
+export interface FormProps {
+  /** A function sees the fields as the user types. */
+  children: ComponentChildren | ((values: Values) => ComponentChildren);
+  submit: (values: Values, data: FormData) => Promise<void>;
+  button: string;
+  danger?: boolean | undefined;
+  /** Further buttons. */
+  beside?: (values: Values) => ComponentChildren;
+}
+
+/** Reads the fields of a form. */
+export function valuesOf(data: FormData): Values {
+  return (name) => {
+    const value = data.get(name);
+    return typeof value === 'string' ? value : '';
+  };
+}
+
+/** A form with its button. */
+export function Form({ children, submit, button, danger = false, beside }: FormProps): VNode {
+  const form = useRef<HTMLFormElement>(null);
+  const [data, setData] = useState(new FormData());
+  const [state, setState] = useState<'busy' | Error | null>(null);
+  const read = (): FormData => new FormData(form.current ?? undefined);
+  useLayoutEffect(() => setData(read()), [state]);
+  const run = async (): Promise<void> => {
+    setState('busy');
+    const current = read();
+    try {
+      await submit(valuesOf(current), current);
+      setState(null);
+    } catch (error) {
+      setState(error as Error);
+    }
+  };
+  const onSubmit = (event: Event): void => {
+    event.preventDefault();
+    if (state !== 'busy') void run();
+  };
+  return (
+    <form class="stack" ref={form} onSubmit={onSubmit} onInput={() => setData(read())}>
+      {typeof children === 'function' ? (children as (values: Values) => ComponentChildren)(valuesOf(data)) : children}
+      {state instanceof Error && (
+        <Notice tone="bad" title={<Text of={state.message} />}>
+          {state instanceof ApiError &&
+            [0, 503, 504].includes(state.status) &&
+            'It may or may not have taken effect. Try again.'}
+        </Notice>
+      )}
+      <div class="buttons">
+        {beside?.(valuesOf(data))}
+        <button class={danger ? 'danger solid' : 'solid'} aria-busy={state === 'busy'}>
+          {button}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+interface FieldProps {
+  label: string;
+  name: string;
+  /** Replaces what the user has typed whenever it changes. */
+  value?: string | number | undefined;
+  hint?: string | undefined;
+  placeholder?: string;
+  required?: boolean;
+  type?: 'password';
+  autocomplete?: string;
+  /** Makes it a text area. */
+  rows?: number;
+}
+
+/** An input with its label. */
+export function Field({ label, value = '', hint, rows, type, ...rest }: FieldProps): VNode {
+  const id = useId();
+  useLayoutEffect(() => {
+    const input = document.getElementById(id) as HTMLInputElement;
+    if (input.value !== String(value)) input.value = String(value);
+  }, [value]);
+  const shared = { id, autocomplete: 'off', autocapitalize: 'off', spellcheck: false, ...rest } as const;
+  const described = hint === undefined ? {} : { 'aria-describedby': `${id}-hint` };
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {rows === undefined ? (
+        <input {...shared} {...described} type={(type ?? 'text') as 'text'} />
+      ) : (
+        <textarea {...shared} {...described} rows={rows} />
+      )}
+      {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+/** A checkbox with its label. Its value in the form is empty unless it is checked. */
+export function Check(props: { name: string; value?: string; checked?: boolean; children: ComponentChildren }): VNode {
+  return (
+    <label class="check">
+      <input type="checkbox" name={props.name} value={props.value ?? 'yes'} defaultChecked={props.checked} />
+      <span>{props.children}</span>
+    </label>
+  );
+}

@@ -1,0 +1,62 @@
+/**
+ * Tables, and the links between their pages. On a phone, each row becomes a small card.
+ */
+import type { ComponentChildren, VNode } from 'preact';
+
+/** A title, the cell of a row, and the classes of the cells. `false` leaves the column out. */
+export type Column<Row> = readonly [string, (row: Row) => ComponentChildren, string?] | false;
+
+interface TableProps<Row> {
+  label: string;
+  rows: readonly Row[];
+  /** Unique among the rows. */
+  keyOf: (row: Row, at: number) => string | number;
+  columns: readonly Column<Row>[];
+}
+
+const DISABLED = { role: 'link', 'aria-disabled': true } as const;
+
+/** A table. */
+export function Table<Row>({ label, rows, keyOf, columns }: TableProps<Row>): VNode {
+  const shown = columns.filter((column) => column !== false);
+  return (
+    <div class="card table">
+      <table aria-label={label}>
+        <thead>
+          <tr>
+            {shown.map(([title, , classes]) => (
+              <th class={classes}>
+                <span>{title}</span>
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row, at) => (
+            <tr key={keyOf(row, at)}>
+              {shown.map(([title, cell, classes]) => (
+                <td class={classes} data-title={title}>
+                  {cell(row)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+/** Links to other pages, by their labels. One without an address is disabled. */
+export function Pager({ to }: { to: Readonly<Record<string, string | false>> }): VNode | null {
+  if (Object.values(to).every((address) => address === false)) return null;
+  return (
+    <div class="pager">
+      {Object.entries(to).map(([label, address]) => (
+        <a key={label} class="button" {...(address === false ? DISABLED : { href: address })}>
+          {label}
+        </a>
+      ))}
+    </div>
+  );
+}

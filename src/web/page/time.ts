@@ -1,0 +1,19 @@
+/**
+ * The only file of the page that starts timers.
+ */
+
+/** Resolves after `millis`. Rejects with the signal's reason if it is aborted first. */
+export function sleep(millis: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const abort = (): void => {
+      clearTimeout(timer);
+      reject(signal.reason as Error);
+    };
+    const timer = setTimeout(() => {
+      signal.removeEventListener('abort', abort);
+      resolve();
+    }, millis);
+    signal.addEventListener('abort', abort, { once: true });
+  });
+}

@@ -1,0 +1,104 @@
+// The parts of the page that need no browser: commands, input, and the words for problems.
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import { rawChildren } from '../../../../src/lib/text/raw-members.ts';
+import { commandLine } from '../../../../src/web/page/core/command.ts';
+import { listText, parseCount, parseList } from '../../../../src/web/page/core/format.ts';
+import type { ClusterState, Member, Server } from '../../../../src/web/page/core/shapes.ts';
+import { problemsOf } from '../../../../src/web/page/overview/problems.ts';
+
+const ODD = [
+  "it's",
+  '$(exit 1)`x`!',
+  '~',
+  '=a',
+  'a b*',
+  '\\n',
+  'a\nb',
+  "\u001b[2J'\\\t",
+  'é\u202e𝄞',
+  'a,b',
+  ' a',
+  '[]',
+];
+
+describe('a command', () => {
+  it.each(ODD)('gives %j to the program as it is, and shows no control character', (text) => {
+    const line = commandLine({ verb: 'append', name: text, flags: { tag: [text, `-${text}`], none: '' }, input: text });
+    expect(line.replaceAll('\n', '')).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
+    const output = execFileSync('bash', ['-c', `graveyar() { printf '%s\\0' "$@"; cat; }\n${line}`], {
+      encoding: 'utf8',
+    });
+    expect(output.split('\0')).toEqual(['append', text, '--tag', text, `--tag=-${text}`, text]);
+  });
+});
+
+describe('input', () => {
+  it.each(ODD)('keeps the name %j in a list', (name) => {
+    for (const names of [[name], [name, 'b']]) expect(parseList(listText(names))).toEqual(names);
+  });
+
+  it('takes numbers only while they are exact', () => {
+    expect(parseCount('9,007,199,254,740,991', 'x')).toBe(Number.MAX_SAFE_INTEGER);
+    for (const text of ['9007199254740992', '1,5', '1e3', '-1']) expect(() => parseCount(text, 'x')).toThrow('x must');
+  });
+});
+
+it('splits JSON into its raw children, up to a limit', () => {
+  expect(rawChildren(' [1.10 , "a]\\"",{"b":[]},4]', 3)).toEqual([
+    [null, '1.10'],
+    [null, '"a]\\""'],
+    [null, '{"b":[]}'],
+  ]);
+  expect(rawChildren('{"a" : 1,"a":[2] }', 3)).toEqual([
+    ['"a"', '1'],
+    ['"a"', '[2]'],
+  ]);
+  expect(rawChildren('[ ]', 3)).toEqual([]);
+});
+
+describe('problems', () => {
+  const now = '2026-12-01T00:00:00Z';
+  const titles = (changes: {
+    member?: Partial<Member>;
+    state?: Partial<ClusterState>;
+    server?: Partial<Server>;
+  }): string[] => {
+    const members = [{ id: 1, name: 'a', clientAddress: '', role: 'leader', quarantine: '', ...changes.member }];
+    const state = {
+      clusterId: 'c',
+      memberId: 1,
+      term: 1,
+      events: 0,
+      members,
+      quarantine: '',
+      risks: [],
+      ...changes.state,
+    };
+    const server = { name: 'a', version: '', startedAt: now, now, notReady: null, certificates: [], ...changes.server };
+    return problemsOf({ state, members, server, groups: [] }).map(({ title }) => title);
+  };
+  const archive = (oldestUnarchivedMillis: number, error = '') => ({
+    state: { archive: { target: 't', oldestUnarchivedMillis, error } },
+  });
+  const certificate = (expiresAt: string) => ({
+    server: { certificates: [{ for: 'clients', expiresAt, usable: true }] },
+  });
+
+  it.each([
+    [{}, undefined],
+    [{ member: { quarantine: 'damaged' } }, 'a is quarantined (damaged)'],
+    [{ member: { caughtUp: false } }, 'a is behind'],
+    [{ member: { disk: { level: 'full', freeBytes: 0, reserveBytes: 1 } } }, 'The disk of a is full'],
+    [{ state: { risks: ['no-client-tls'] } }, 'Other machines can reach this member, and it is not secured'],
+    [{ state: { clusterId: '' } }, 'This member belongs to no cluster yet'],
+    [archive(59_999), undefined],
+    [archive(60_000), 'The archive is 60 seconds behind'],
+    [archive(0, 'denied'), 'Archiving fails'],
+    [certificate('2026-12-31T00:00:00Z'), undefined],
+    [certificate('2026-12-30T00:00:00Z'), 'The certificate of a for clients expires in 29 days'],
+    [certificate(now), 'The certificate of a for clients has expired'],
+  ])('%j: %s', (changes, title) => {
+    expect(titles(changes)).toEqual(title === undefined ? [] : [title]);
+  });
+});

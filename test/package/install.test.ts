@@ -56,11 +56,12 @@ async function serve(main: string, env: Environment): Promise<ServerProcess> {
   return server;
 }
 
-async function appendAndRead(main: string, env: Environment, { address }: ServerProcess): Promise<void> {
+async function appendAndRead(main: string, env: Environment, { address, metricsUrl }: ServerProcess): Promise<void> {
   const graveyar = (...args: string[]): Promise<string> => run(scratch.path, env, main, ...args, '--address', address);
   await graveyar('append', 'orders-1', '--type', 'placed', '--data', '{"total":7}');
   expect(await graveyar('read', 'orders-1')).toContain('{"total":7}');
   await expect(graveyar('read', 'orders-2')).rejects.toMatchObject({ code: 10 });
+  expect(await (await fetch(`${metricsUrl}/main.js`)).text()).toContain('Append an event');
 }
 
 beforeAll(async () => {

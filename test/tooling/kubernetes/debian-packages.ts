@@ -1,6 +1,6 @@
 /**
- * Installs the Debian packages that a node needs, if they are missing. Starts none of their
- * services.
+ * Installs Debian packages, such as those that a node needs, if they are missing. Starts none of
+ * their services.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
@@ -24,13 +24,16 @@ const SERVICE_POLICY = '/usr/sbin/policy-rc.d';
 /** Throws, naming the missing packages, if they cannot be installed. */
 export function ensureNodePackages(): void {
   const missing = Object.entries(PACKAGES).flatMap(([name, file]) => (existsSync(file) ? [] : [name]));
+  installPackages('a Kubernetes node', missing);
+}
+
+/** Installs the packages that `what` needs. Throws, naming them, if it cannot. */
+export function installPackages(what: string, missing: readonly string[]): void {
   if (missing.length === 0) return;
   if (process.getuid?.() !== 0 || !existsSync('/usr/bin/apt-get')) {
-    throw new Error(
-      `a Kubernetes node needs these Debian packages: ${missing.join(', ')}. Install them, or run this as root`,
-    );
+    throw new Error(`${what} needs these Debian packages: ${missing.join(', ')}. Install them, or run this as root`);
   }
-  console.log(`installing the packages of a Kubernetes node: ${missing.join(', ')}`);
+  console.log(`installing the packages of ${what}: ${missing.join(', ')}`);
   const ownPolicy = !existsSync(SERVICE_POLICY);
   if (ownPolicy) writeFileSync(SERVICE_POLICY, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
   try {

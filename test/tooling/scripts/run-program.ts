@@ -20,6 +20,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     groups: ['bench/consumer-groups/run-groups.ts', 'consumer groups'],
     kurrent: ['bench/kurrent.ts', 'the KurrentDB API, compared with our own'],
     security: ['bench/security.ts', 'the cost of TLS, tokens and JWTs'],
+    page: ['bench/page.ts', 'the web page: its size, its cost to appends, and its memory in a live tail'],
     'worst-delay': ['bench/worst-delay/worst-delay.ts', 'how long one caller can delay the appends of others'],
     cql: ['bench/cql/run-cql-bench.ts', 'the CQL engine on three Cassandra nodes'],
     stages: ['bench/stages.ts', 'processor time of each stage of an append, with and without workers'],

@@ -11,7 +11,7 @@ import { check, test } from './steps.ts';
 import type { Counts } from './steps.ts';
 
 const SYSTEM_NOTICE = `These tests need Debian, root, Java 17, Maven, Go and openssl. Where it is missing, they install:
-  - with apt-get: libatomic1 and the programs of a Kubernetes node (containerd, runc, iptables, ...)
+  - with apt-get: libatomic1, Chromium, and the programs of a Kubernetes node (containerd, runc, iptables, ...)
   - into ~/.cache/graveyar-db and the caches of Maven and Go: Cassandra, etcd, Kubernetes and Helm
 They mount small file systems, create network namespaces and run pods. A whole run takes half an hour.`;
 

@@ -1,14 +1,12 @@
 /**
  * What the metrics port of a server serves: metrics and probes, the page and the HTTP API.
  */
-import { hostname } from 'node:os';
 import { clientAddressOf } from '../config/advertised.ts';
-import { risksOf } from '../config/exposure.ts';
 import type { Settings } from '../config/settings.ts';
 import type { CallHandlers } from '../grpc/calls/start-call.ts';
 import { BUILD } from '../lib/build-info.ts';
 import type { Clock } from '../lib/clock.ts';
-import { isEverywhere, parseHostPort, printHostPort } from '../net/host-port.ts';
+import { isEverywhere, printHostPort } from '../net/host-port.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { optionalTls } from '../net/tls/optional-tls.ts';
 import type { ClusterAdmin } from '../ports/cluster-admin.ts';
@@ -19,11 +17,11 @@ import type { Logger } from '../telemetry/logger.ts';
 import { createMemberMetrics } from '../telemetry/metrics/member-metrics.ts';
 import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { History } from '../web/history.ts';
-import type { WebPolicy } from '../web/request-guard.ts';
 import { WebHandler } from '../web/web-handler.ts';
 import type { ServerTls } from './access/open-tls.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { Readiness } from './readiness.ts';
+import { webPolicy } from './web-policy.ts';
 
 interface MonitoringParts {
   readonly logger: Logger;
@@ -113,31 +111,4 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
 export function pageAddress({ web, tlsCertificate }: Settings, { host, port }: BoundAddress): string | undefined {
   const address = printHostPort({ host: isEverywhere(host) ? '127.0.0.1' : host, port });
   return web === 'off' ? undefined : `${tlsCertificate === null ? 'http' : 'https'}://${address}/`;
-}
-
-/** Who gets the page and the HTTP API with these settings. */
-export function webPolicy(settings: Settings): WebPolicy {
-  const { web, webHosts, insecure, authentication, kubernetesPod, kubernetesPodIp } = settings;
-  // Network policies admit scrapers to this port, who need not be clients of the store.
-  const isInPod = kubernetesPod !== null || kubernetesPodIp !== null;
-  const isProtected = risksOf({ ...settings, host: '::' }).every((risk) => risk === 'no-member-tls');
-  const only = 'the page and the HTTP API answer only on loopback';
-  let whyOnlyLoopback =
-    isProtected || insecure
-      ? null
-      : `${only}; for other machines, set up TLS and --authentication, or accept the risk with --insecure`;
-  if (web === 'loopback' || (web === 'auto' && isInPod)) whyOnlyLoopback = `${only}; forward the port, or set --web on`;
-  const names = [
-    hostname(),
-    settings.metricsHost,
-    parseHostPort(clientAddressOf(settings))?.host ?? '',
-    ...(webHosts ?? []),
-  ];
-  const hosts = new Set(names.filter((name) => name !== '' && !isEverywhere(name)).map((name) => name.toLowerCase()));
-  return {
-    whyOnlyLoopback,
-    needsTls: settings.tlsCertificate !== null && !settings.tlsOptional,
-    authentication,
-    hosts,
-  };
 }

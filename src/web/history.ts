@@ -100,7 +100,7 @@ export class History {
           0,
         );
     const appends = this.#registry.seriesOf('append_seconds')[0]?.[1];
-    const reads = calls(({ method = '' }) => /\/Read(Stream|All)$|Streams\/Read$/.test(method));
+    const reads = calls(({ method = '' }) => /\/Read(Stream|All)$|Streams\/Read$|^shared load$/.test(method));
     return {
       millis: this.#clock.monotonicMillis(),
       counts: [appliedEnd, calls(() => true), reads, calls(({ code = '' }) => ERROR_CODES.includes(code))],

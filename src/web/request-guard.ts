@@ -17,8 +17,9 @@ export interface WebPolicy {
   readonly needsTls: boolean;
   /** Whether callers must authenticate. A name that is not ours gains nothing then. */
   readonly authentication: boolean;
-  /** Further host names of this server, in lower case. */
-  readonly hosts: ReadonlySet<string>;
+  /** The names of this machine, and those of `--web-hosts`, in lower case. */
+  readonly ownHosts: ReadonlySet<string>;
+  readonly webHosts: ReadonlySet<string>;
 }
 
 /** Null: the request may pass. */
@@ -32,7 +33,11 @@ export function guardRequest(request: IncomingMessage, isApi: boolean, policy: W
   if (!isLocal && policy.whyOnlyLoopback !== null) return forbidden(policy.whyOnlyLoopback);
   const name = parseHostPort(host.toLowerCase(), 80)?.host ?? '';
   const isOurs =
-    isLoopback(name) || name.endsWith('.localhost') || policy.hosts.has(name) || (!isLocal && isIP(name) !== 0);
+    isLoopback(name) ||
+    name.endsWith('.localhost') ||
+    policy.ownHosts.has(name) ||
+    policy.webHosts.has(name) ||
+    (!isLocal && isIP(name) !== 0);
   // With TLS, a browser has checked the name against the certificate.
   const isEncrypted = 'encrypted' in socket;
   if (!isOurs && !policy.authentication && !isEncrypted && !policy.needsTls) {
@@ -52,10 +57,10 @@ export function guardRequest(request: IncomingMessage, isApi: boolean, policy: W
     : null;
 }
 
-function isOwnOrigin(origin: string, host: string, { hosts }: WebPolicy): boolean {
+function isOwnOrigin(origin: string, host: string, { webHosts }: WebPolicy): boolean {
   const url = URL.parse(origin);
   if (url === null) return false;
   if (url.host === URL.parse(`${url.protocol}//${host}`)?.host) return true;
   // A proxy has replaced the header Host. Another port of the same name is another site.
-  return hosts.has(url.hostname) && url.hostname !== parseHostPort(host.toLowerCase(), 80)?.host;
+  return webHosts.has(url.hostname) && url.hostname !== parseHostPort(host.toLowerCase(), 80)?.host;
 }

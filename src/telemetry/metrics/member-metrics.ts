@@ -1,6 +1,5 @@
 /**
- * Metrics of the cluster as this member sees it, which are the same on every engine. Alerts use
- * them, because `up` depends on how a store is scraped.
+ * Which members answer. Prometheus's `up` lacks a member whose pod is gone.
  */
 import { Gauge } from 'prom-client';
 import { METRIC_PREFIX } from './metrics-registry.ts';
@@ -8,22 +7,11 @@ import type { MetricsRegistry } from './metrics-registry.ts';
 
 /** What is used of a `ClusterStatus`. */
 interface SeenCluster {
-  readonly memberId: number;
-  readonly leaderId: number | null;
   readonly members: readonly { readonly name: string; readonly active: boolean | null }[];
 }
 
-/** Registers the metrics. `status` is called for each scrape. */
+/** Registers the metric. `status` is called for each scrape. */
 export function createMemberMetrics({ registry }: MetricsRegistry, status: () => SeenCluster): void {
-  new Gauge({
-    name: `${METRIC_PREFIX}leader`,
-    help: '1 while this member leads.',
-    registers: [registry],
-    collect() {
-      const { leaderId, memberId } = status();
-      this.set(Number(leaderId === memberId));
-    },
-  });
   new Gauge({
     name: `${METRIC_PREFIX}member_active`,
     help: 'On the leader, for each member: 1 if it has answered within an election timeout.',

@@ -14,6 +14,8 @@ import { tap } from '../../support/net/wiretap.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import { AUDIENCE, keySetOf, SigningKey } from '../../support/security/signing-key.ts';
 import { testTls } from '../../support/test-certificate.ts';
+import { basic } from '../../support/web/api-client.ts';
+import { webOfTest } from '../../support/web/web-of-test.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
 
 const EVENT = { type: 't' };
@@ -158,6 +160,40 @@ const HELD: Readonly<Record<string, () => Promise<void>>> = {
     expect(() => loadSettings({ flags: {}, environment: {}, file })).toThrow(expect.objectContaining({ problems }));
   },
 
+  'runs a web site that a user visits': async () => {
+    for (const required of [true, false]) {
+      const { api } = await webOfTest(await startSecured({}, { required }));
+      // A proxy or a client certificate may log in whatever the browser sends.
+      const browser = api.with(basic(ADMIN));
+      for (const headers of [
+        { origin: 'http://evil.example' },
+        { origin: 'null' },
+        { 'sec-fetch-site': 'cross-site' },
+      ]) {
+        expect(await browser.with(headers).failure('POST /streams/s/events', { events: [EVENT] })).toMatch(/^403/);
+      }
+      const rebound = api.with({ host: 'evil.example', origin: 'http://evil.example' });
+      expect((await rebound.send('GET /events')).status).toBe(required ? 401 : 403);
+      const { json, headers } = await browser.send('GET /events');
+      expect(json).toEqual({ events: [] });
+      expect(Object.keys(headers).filter((name) => /^(set-cookie|access-control-)/.test(name))).toEqual([]);
+      expect(headers['content-security-policy']).toContain("frame-ancestors 'none'");
+    }
+  },
+
+  'writes HTML into events or names': async () => {
+    const { api } = await webOfTest(await startSecured());
+    const admin = api.with(basic(ADMIN));
+    await admin.ok('POST /streams/%3Cb%3E/events', {
+      events: [{ ...EVENT, dataText: '<script>', contentType: 'text/html' }],
+    });
+    for (const line of ['GET /streams/%3Cb%3E/events', 'GET /streams/%3Ci%3E/events']) {
+      const { headers } = await admin.send(line);
+      expect(headers).toMatchObject({ 'content-type': 'application/json', 'x-content-type-options': 'nosniff' });
+      expect(headers['content-security-policy']).toMatch(/^default-src 'none'; script-src 'self';(?!.*unsafe)/);
+    }
+  },
+
   'listens on the network': async () => {
     const { cert, key } = testTls;
     for (const tls of [null, fixedTls({ cert, key, ca: null })]) {
@@ -180,6 +216,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'has a certificate of another authority': 'test/integration/server/forged-certificates.test.ts',
   'is a member of another cluster': 'test/integration/peer/peer-transport.test.ts',
   "has the operator's token": 'test/unit/security/authentication/operator-token.test.ts',
+  'may scrape the metrics': 'test/unit/web/request-guard.test.ts',
   'sends endless or broken requests': 'test/abuse/abuse.test.ts',
 };
 

@@ -1,0 +1,121 @@
+// Every route of the HTTP API on a follower of a real cluster, with a worker thread, TLS and users.
+// The client checks each answer against the OpenAPI description that the server serves.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { defined } from '../../src/lib/assert.ts';
+import { openApiJson } from '../../src/web/api/openapi.ts';
+import { ROUTES } from '../../src/web/api/routes.ts';
+import { eventually } from '../support/eventually.ts';
+import { startCluster } from '../support/processes/cluster-processes.ts';
+import type { ClusterNode } from '../support/processes/cluster-processes.ts';
+import { runInProcess } from '../support/processes/in-process.ts';
+import { ADMIN } from '../support/security/secured-service.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { ApiClient, basic } from '../support/web/api-client.ts';
+
+const ORDER = { events: [{ type: 'order-placed', data: { total: 10 } }] };
+
+async function useStreams(api: ApiClient): Promise<void> {
+  await api.ok('POST /streams/a/events', ORDER);
+  await api.ok('POST /transactions', { appends: ['b', 'c'].map((streamId) => ({ streamId, ...ORDER })) });
+  expect(await api.ok('GET /streams?prefix=b')).toMatchObject({ streams: [{ streamId: 'b' }] });
+  expect(await api.ok('GET /streams/a/revision?time=2020-01-01T00:00:00Z')).toEqual({ revision: 0 });
+  const metadata = { maxCount: 5, acl: { read: ['ann'], write: [] }, custom: '{"n":12345678901234567890}' };
+  await api.ok('PUT /streams/a/metadata', { metadata, expectedVersion: 'no-stream' });
+  expect(await api.ok('GET /streams/a/metadata')).toEqual({ metadata, revision: 0, deleted: false });
+  await api.ok('POST /streams/a/erase-events', { ranges: [{ from: 0, to: 0 }], reason: 'asked' });
+  expect(await api.ok('GET /streams/a/events')).toMatchObject({ events: [{ erased: true }] });
+  const { position } = await api.ok<{ position: number }>('POST /streams/b/erase', { reason: 'asked' });
+  expect((await api.ok(`GET /erasures/${position}`))['members']).toHaveLength(3);
+  await api.ok('DELETE /streams/c');
+  expect(await api.ok('GET /events')).toMatchObject({ events: [{ streamId: 'a' }] });
+  await api.live('/streams/a/live');
+}
+
+async function useAccounts(api: ApiClient): Promise<void> {
+  await api.ok('PUT /roles/orders', { grants: [{ actions: ['read'], streams: 'orders-*' }] });
+  await api.ok('PUT /users/ann', { password: 'first password', roles: ['orders'] });
+  await api.ok('POST /password', { name: 'ann', currentPassword: 'first password', newPassword: 'second password' });
+  expect((await api.ok('GET /users'))['users']).toContainEqual({ name: 'ann', roles: ['orders'], hasPassword: true });
+  expect((await api.send('GET /roles')).text).toContain('orders-*');
+  const { secret, token } = await api.ok<{ secret: string; token: { id: string } }>('POST /tokens', { user: 'ann' });
+  const ann = api.with({ authorization: `Bearer ${secret}` });
+  expect(await ann.ok('GET /me')).toMatchObject({ user: 'ann', by: 'token', grants: [{ streams: 'orders-*' }] });
+  expect(await ann.failure('POST /streams/orders-1/events', ORDER)).toMatch(/^403 PERMISSION_DENIED/);
+  expect(await api.ok('GET /tokens')).toEqual({ tokens: [token] });
+  const until = await ann.live('/streams/orders-1/live');
+  for (const path of [`tokens/${token.id}`, 'users/ann', 'roles/orders']) await api.ok(`DELETE /${path}`);
+  expect((await until('failure')).at(-1)?.data).toContain('no longer valid');
+  await eventually('the audit', async () => (await api.send('GET /audit')).text.includes('RemoveRole'));
+}
+
+it('serves every route on a follower, and live events go on at another member when the leader dies', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  await runInProcess([
+    'certs',
+    'create',
+    join(path, 'certs'),
+    ...[1, 2, 3].flatMap((at) => ['--member', `node-${at}`]),
+  ]);
+  const read = (name: string): Buffer => readFileSync(join(path, 'certs/admin', name));
+  const tls = { ca: read('ca.crt'), cert: read('tls.crt'), key: read('tls.key') };
+  const cluster = await startCluster(path, 3, {
+    flags: (name) => ['--tls-directory', join(path, 'certs', name), '--workers', '1', '--audit-retention', '1h'],
+    environment: { GRAVEYAR_AUTHENTICATION: 'true', GRAVEYAR_ADMIN_PASSWORD: ADMIN.password },
+    client: { tls, credentials: ADMIN },
+  });
+  onTestFinished(() => cluster.stop());
+  const apiOf = async ({ process }: ClusterNode): Promise<ApiClient> =>
+    new ApiClient(String((await process?.serving)?.['page']), tls).with(basic(ADMIN));
+  const leader = await cluster.leader();
+  const follower = defined(
+    cluster.nodes.find((node) => node !== leader),
+    'a follower',
+  );
+  const api = await apiOf(follower);
+  await eventually('the follower', async () => (await fetch(`${follower.process?.metricsUrl ?? ''}/readyz`)).ok);
+  expect((await api.send('GET /openapi.json')).text.trim()).toBe(openApiJson());
+  await useStreams(api);
+  await useAccounts(api);
+
+  await api.ok('POST /groups', { name: 'g', source: { streamId: 'd' }, settings: { strategy: 'round-robin' } });
+  await api.ok('PATCH /groups/g', { settings: { retriesMax: 0 } });
+  await api.ok('POST /streams/d/events', { events: [...ORDER.events, ...ORDER.events] });
+  const stopping = new AbortController();
+  const worker = cluster
+    .client()
+    .consume('g', () => Promise.reject(new Error('no stock')), { signal: stopping.signal });
+  await eventually('parked events', async () => (await api.send('GET /groups/g')).text.includes('"parked":2'));
+  stopping.abort();
+  await worker.finished;
+  const parked = await api.ok<{ events: { id: number }[] }>('GET /groups/g/parked?pageSize=1');
+  expect(parked).toMatchObject({ events: [{ reason: 'no stock', event: ORDER.events[0] }], more: true });
+  expect(await api.ok('POST /groups/g/parked/replay', { selection: { ids: [parked.events[0]?.id] } })).toEqual({
+    count: 1,
+  });
+  expect(await api.ok('POST /groups/g/parked/discard')).toEqual({ count: 1 });
+  expect(await api.ok('GET /groups')).toMatchObject({
+    groups: [{ settings: { strategy: 'round-robin', retriesMax: 0 } }],
+  });
+  await api.ok('DELETE /groups/g');
+
+  expect(await api.ok('GET /cluster')).toMatchObject({ state: { role: 'follower' } });
+  expect((await api.ok('GET /cluster/members'))['members']).toHaveLength(3);
+  expect(await api.ok('GET /server')).toMatchObject({
+    name: follower.name,
+    certificates: [{ for: 'clients' }, { for: 'members' }],
+  });
+  await eventually('a sample', async () => (await api.ok<{ time: number[] }>('GET /history')).time.length > 0);
+
+  const { id = '' } = (await (await (await apiOf(leader)).live('/events/live?end'))('caughtUp')).at(-1) ?? {};
+  await leader.kill();
+  const again = { events: [{ type: 'late', id: '00000000-0000-4000-8000-000000000001' }] };
+  await eventually('a new leader', async () => (await api.send('POST /streams/e/events', again)).status === 200);
+  const until = await api.with({ 'last-event-id': id }).live('/events/live?end');
+  expect((await until('message')).at(-1)?.data).toContain('"type":"late"');
+  expect([...ApiClient.succeeded].sort()).toEqual(ROUTES.map(({ verb, path }) => `${verb} ${path}`).sort());
+  await follower.stop();
+  expect((await until('failure')).at(-1)?.data).toContain('NOT_SERVING');
+});

@@ -1,0 +1,38 @@
+// The scanner accepts exactly what JSON.parse accepts.
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { skipSpace, valueEnd } from '../../../src/web/json/json-scanner.ts';
+import { runs } from '../../support/runs.ts';
+
+function scans(text: string): boolean {
+  const bytes = Buffer.from(text);
+  const end = valueEnd(bytes, skipSpace(bytes, 0));
+  return end >= 0 && skipSpace(bytes, end) === bytes.length;
+}
+
+function parses(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+it('agrees with JSON.parse on JSON with a small change', () => {
+  const piece = fc.constantFrom('', ...'{}[]",:\\ \n\t\u000101-+.eEué'.split(''), 'null', '\\u12');
+  const changed = fc.tuple(fc.json(), fc.nat(), fc.nat(1), piece).map(([text, place, cut, added]) => {
+    const at = place % (text.length + 1);
+    return text.slice(0, at) + added + text.slice(at + cut);
+  });
+  const pieces = fc.array(piece, { maxLength: 7 }).map((all) => all.join(''));
+  fc.assert(
+    fc.property(fc.oneof(changed, pieces), (text) => scans(text) === parses(text)),
+    { numRuns: runs(10_000) },
+  );
+});
+
+it('takes any depth', () => {
+  const deep = `${'[{"a":'.repeat(50_000)}1${'}]'.repeat(50_000)}`;
+  expect([scans(deep), scans(`${deep.slice(0, -1)}}`)]).toEqual([true, false]);
+});

@@ -77,6 +77,16 @@ serviceMonitor:
   interval: ''
   labels: {}
 
+alerts:
+  enabled: false
+  labels: {}
+  manualUrl: ''
+
+dashboard:
+  enabled: false
+  labels:
+    grafana_dashboard: '1'
+
 networkPolicy:
   enabled: true
   clients: []

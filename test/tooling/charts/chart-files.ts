@@ -1,6 +1,6 @@
 /**
- * Generates files of the charts: the definition of the custom resource, the schemas of values, and
- * the tables of values in the READMEs. Returns their content without writing it.
+ * Generates files of the charts: the definition of the custom resource, the dashboard, the schemas
+ * of values, and their tables in the READMEs. Returns their content without writing it.
  */
 import { readFileSync } from 'node:fs';
 import { format } from 'prettier';
@@ -8,6 +8,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { customResourceDefinition } from '../../../operator/api/custom-resource-definition.ts';
 import { clusterValues } from './cluster-values.ts';
+import { dashboard } from './dashboard.ts';
 import { operatorValues } from './operator-values.ts';
 import { valuesTable } from './values-table.ts';
 import type { ValuesSchema } from './values-table.ts';
@@ -22,6 +23,7 @@ export async function chartFiles(root: string): Promise<Map<string, string>> {
   const files = new Map<string, string>();
   const definition = JSON.stringify(customResourceDefinition());
   files.set('charts/graveyar-db-operator/files/graveyarclusters.json', await json(definition));
+  files.set('charts/graveyar-db/files/dashboard.json', await json(JSON.stringify(dashboard())));
   for (const [name, values] of Object.entries(CHARTS)) {
     const folder = `charts/${name}`;
     const schema = valuesSchema(values);

@@ -62,6 +62,19 @@ export const clusterValues = z
         labels: labels.describe('Labels of the ServiceMonitor, for the selector of your Prometheus.'),
       })
       .describe('Metrics for the Prometheus Operator.'),
+    alerts: z
+      .object({
+        enabled: z.boolean().describe('Create a PrometheusRule with the alerts. Requires serviceMonitor.enabled.'),
+        labels: labels.describe('Labels of the PrometheusRule, for the selector of your Prometheus.'),
+        manualUrl: z.string().describe('URL of the folder docs, for the links of alerts. Default: they are paths.'),
+      })
+      .describe('Alert rules for the Prometheus Operator.'),
+    dashboard: z
+      .object({
+        enabled: z.boolean().describe('Create a ConfigMap with the Grafana dashboard.'),
+        labels: labels.describe("Labels of the ConfigMap, for Grafana's sidecar."),
+      })
+      .describe('The dashboard for Grafana.'),
     networkPolicy: z
       .object({
         enabled: z
@@ -70,7 +83,9 @@ export const clusterValues = z
         clients: networkPolicyPeers.describe(
           'NetworkPolicy peers that may connect to the client port, in addition to the operator. Default: all.',
         ),
-        metrics: networkPolicyPeers.describe('NetworkPolicy peers that may connect to the metrics port. Default: all.'),
+        metrics: networkPolicyPeers.describe(
+          'NetworkPolicy peers that may connect to the metrics port, where they get neither the page nor the HTTP API. Default: all.',
+        ),
       })
       .describe('Network access to the members.'),
     test: z

@@ -1,0 +1,24 @@
+{{- if (.Values.alerts).enabled }}
+{{- if not .Values.serviceMonitor.enabled }}
+{{- fail "alerts.enabled needs serviceMonitor.enabled: without the metrics, the rules report that there is no leader" }}
+{{- end }}
+{{- $cluster := include "graveyar-db.cluster" . }}
+{{- $selector := printf "namespace=%q,job=\"%s-peers\"" .Release.Namespace $cluster }}
+{{- $rules := .Files.Get "files/alerts.yaml" | replace "job=\"graveyar\"" $selector | fromYaml }}
+{{- range (first $rules.groups).rules }}
+{{- $_ := set .labels "namespace" $.Release.Namespace }}
+{{- $_ = set .labels "graveyar_cluster" $cluster }}
+{{- if $.Values.alerts.manualUrl }}
+{{- $_ = set .annotations "runbook_url" (printf "%s/%s" (trimSuffix "/" $.Values.alerts.manualUrl) (trimPrefix "docs/" .annotations.runbook_url)) }}
+{{- end }}
+{{- end }}
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ $cluster }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- merge (dict) (default (dict) .Values.alerts.labels) (include "graveyar-db.labels" . | fromYaml) | toYaml | nindent 4 }}
+spec:
+  {{- toYaml $rules | nindent 2 }}
+{{- end }}

@@ -1,5 +1,6 @@
 # One image for the server and the operator. Build: docker build -t graveyar_db .
-# Server:   docker run -p 127.0.0.1:4000:4000 -v graveyar-data:/data graveyar_db serve --insecure
+# Server:   docker run -p 127.0.0.1:4000-4001:4000-4001 -v graveyar-data:/data graveyar_db serve --insecure
+#           The page is then at http://127.0.0.1:4001/.
 #           For other machines, mount certificates that the user 65532 can read, and replace --insecure
 #           by --tls-directory.
 # Operator: the same image with the command `node /app/dist/operator/main.js`, which its chart sets.

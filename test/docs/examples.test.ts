@@ -21,7 +21,7 @@ const applicationPages = listFiles().filter((path) => path.startsWith('docs/appl
 const comparable = (text: string): string =>
   text
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z|[\da-f]{8}-[\da-f-]{27}/g, '…')
-    .replace(/(position |^ +)\d+/gm, '$1…')
+    .replace(/(position |osition":|^ +)\d+/gm, '$1…')
     .replace(/\s+/g, ' ')
     .trim();
 

@@ -20,8 +20,13 @@ import { ConsumerGroupsService } from '../../../src/wire/gen/graveyar/v1/consume
 import * as store from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { HealthService } from '../../../src/wire/gen/grpc/health/v1/health.ts';
 import { ServerReflectionService } from '../../../src/wire/gen/grpc/reflection/v1/reflection.ts';
+import { hasBody, ROUTES } from '../../../src/web/api/routes.ts';
+import type { Route } from '../../../src/web/api/routes.ts';
 import { EVENT_MESSAGE } from '../../support/grpc/append-message.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
+import type { SecuredService } from '../../support/security/secured-service.ts';
+import { basic } from '../../support/web/api-client.ts';
+import { webOfTest } from '../../support/web/web-of-test.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
 
 const { EventStoreService } = store;
@@ -230,24 +235,71 @@ function failingGroups(): ConsumerGroups {
   return groups as ConsumerGroups;
 }
 
-async function scene(): Promise<{ client: Client }> {
-  const { as, address } = await startSecured({
+async function scene(): Promise<{ client: Client; service: SecuredService }> {
+  const service = await startSecured({
     cluster: { admin: admin(), forwardTls: null },
     groups: failingGroups(),
   });
-  const client = new Client(address, credentials.createInsecure());
+  const client = new Client(service.address, credentials.createInsecure());
   onTestFinished(() => client.close());
-  const { access } = as();
+  const { access } = service.as();
   const actions = ['read', 'append', 'delete', 'erase', 'metadata', 'group-admin'];
   await access.setRole('owner', [{ actions, streams: 'own-*' }]);
   await access.setRole('backup', [{ actions: ['backup'], streams: '*' }]);
   for (const user of USERS) {
     await access.setUser(user, { password: `password of ${user}`, roles: user === 'nobody' ? [] : [user] });
   }
-  return { client };
+  return { client, service };
+}
+
+/** Routes of the HTTP API that have no row above. All others have the row of their method. */
+const HTTP_ONLY: Readonly<Record<string, string>> = {
+  '/me': 'a a a a a a a a',
+  '/server': CLUSTER.status,
+  '/history': CLUSTER.status,
+  '/audit': 'd d d d d d d a',
+  '/events/live': OF_STREAMS.readAll,
+};
+const ROWS: Readonly<Record<string, string>> = { ...OF_STREAMS, ...CLUSTER, ...GROUPS, ...ACCESS };
+
+/** The line and the body of a request that is valid if it is about a stream. */
+function httpRequest(route: Route, streamId: string): [string, string | undefined] {
+  const events = [{ type: 't' }];
+  const bodies: Readonly<Record<string, object>> = {
+    events: { events },
+    transactions: { appends: [{ streamId, events }] },
+    metadata: { metadata: {} },
+    erase: { reason: 'r' },
+    'erase-events': { all: true, reason: 'r' },
+  };
+  const path = route.path.replace('{streamId}', streamId).replace(/\{\w+\}/, '1');
+  const query = route.answer === 'revision' ? '?time=2020-01-01T00:00:00Z' : '';
+  const body = JSON.stringify(bodies[path.split('/').at(-1) ?? ''] ?? {});
+  return [`${route.verb} ${path}${query}`, hasBody(route) ? body : undefined];
 }
 
 describe('the matrix of methods and roles', () => {
+  it('is what the HTTP API does, which lets nobody in without credentials', async () => {
+    const { api } = await webOfTest((await scene()).service);
+    for (const route of ROUTES) {
+      const name = route.method.replace(/.*\/(.)/, (_, first: string) => first.toLowerCase());
+      const expected = HTTP_ONLY[route.path] ?? ROWS[name] ?? '';
+      const streams = STREAMS.slice(0, expected.indexOf(' '));
+      const groups: string[] = [];
+      for (const username of USERS) {
+        const caller = api.with(basic({ username, password: `password of ${username}` }));
+        let letters = '';
+        for (const stream of streams) {
+          const { statusCode } = (await caller.open(...httpRequest(route, stream))).destroy();
+          letters += statusCode === 403 ? 'd' : statusCode === 400 && streams.length > 1 ? 'i' : 'a';
+        }
+        groups.push(letters);
+      }
+      expect(groups.join(' '), `${route.verb} ${route.path}`).toBe(expected);
+      expect((await api.send(...httpRequest(route, 'own-1'))).status, route.path).toBe(401);
+    }
+  });
+
   it('has every method of every service of our own API', () => {
     // The compatible API has rules and a test of its own: test/contract/kurrent/rights.test.ts.
     const paths = globSync('proto/**/*.proto', { cwd: ROOT, exclude: ['proto/kurrent/**'] });

@@ -151,8 +151,11 @@ export class GraveyarClient {
   typed<E extends JsonEvent<E>, Old extends DomainEvent = never>(
     options: NoInfer<TypedOptions<E, Old>> = {},
   ): TypedClient<E> {
-    const { clock, deadlineMillis } = this.#caller.settings;
-    return new TypedClient({ client: this, clock, deadlineMillis, warn: this.#warn }, new EventCodec<E>(options));
+    const { clock, deadlineMillis, traces } = this.#caller.settings;
+    return new TypedClient(
+      { client: this, clock, deadlineMillis, traces, warn: this.#warn },
+      new EventCodec<E>(options),
+    );
   }
 
   /**

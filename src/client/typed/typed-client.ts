@@ -11,6 +11,8 @@ import type { Decider } from '../commands/decider.ts';
 import type { Delivery } from '../consumer-groups/delivery.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
 import type { AppendOptions, NewEvent } from '../new-event.ts';
+import { defineProjection, Projection } from '../projections/projection.ts';
+import type { ProjectionOptions } from '../projections/projection.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { SubscriptionTarget } from '../read/subscription-requests.ts';
@@ -93,6 +95,14 @@ export class TypedClient<E extends DomainEvent> {
     options: CommandHandlerOptions = {},
   ): CommandHandler<State, Command, E> {
     return new CommandHandler(this.#parts, new Rules(decider, this.#codec), options);
+  }
+
+  /** Keeps a read model up to date. Throws InvalidArgumentError for invalid options. */
+  projection<Tx>(options: ProjectionOptions<E, Tx>): Projection {
+    return new Projection(
+      this.#parts,
+      defineProjection(options, (event) => this.#codec.decode(event)),
+    );
   }
 
   /** Validates and encodes an event for an untyped call, such as the append of a session. */

@@ -27,7 +27,7 @@ export interface UntypedClient {
 }
 
 /** A client with its settings. */
-export interface ClientParts extends Pick<ClientSettings, 'clock' | 'deadlineMillis'> {
+export interface ClientParts extends Pick<ClientSettings, 'clock' | 'deadlineMillis' | 'traces'> {
   readonly client: UntypedClient;
   /** Reports a problem that fails no call. */
   readonly warn: (message: string) => void;

@@ -6,8 +6,8 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts } from '../../support/processes/free-ports.ts';
-import { listening, PeerProcess } from './peer-process.ts';
-import type { RunningPeer } from './peer-process.ts';
+import { listening, PeerProcess } from '../../support/processes/peer-process.ts';
+import type { RunningPeer } from '../../support/processes/peer-process.ts';
 
 const run = promisify(execFile);
 

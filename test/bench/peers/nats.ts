@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { buildPrograms } from '../../tooling/kubernetes/go-programs.ts';
 import type { GoModule } from '../../tooling/kubernetes/go-programs.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
-import { listening, PeerProcess } from './peer-process.ts';
-import type { RunningPeer } from './peer-process.ts';
+import { listening, PeerProcess } from '../../support/processes/peer-process.ts';
+import type { RunningPeer } from '../../support/processes/peer-process.ts';
 
 /** Built once, because Debian's version does not support `sync_interval: always`. */
 export const NATS: GoModule = {

@@ -6,19 +6,18 @@
  * npm run bench -- peers [--of appends|loads] [--only TEXT]… [--seconds 2] [--rounds 3]
  *   [--warm-up 10] [--streams 1000000] [--json]
  */
-import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs, promisify } from 'node:util';
+import { parseArgs } from 'node:util';
 import { defined } from '../../../src/lib/assert.ts';
 import { pause } from '../../support/within.ts';
+import { installPackages } from '../../tooling/kubernetes/debian-packages.ts';
 import { childUsage } from '../child-usage.ts';
 import { size } from './loading/data.ts';
 import { measure, serversMillis } from './measure.ts';
 import type { Figures, Servers } from './measure.ts';
-import type { RunningPeer } from './peer-process.ts';
-import { POSTGRES_VERSIONS } from './postgres.ts';
+import type { RunningPeer } from '../../support/processes/peer-process.ts';
 import { COMPARISONS, SYSTEMS } from './systems.ts';
 import type { Case, Comparison, SystemName } from './systems.ts';
 
@@ -62,7 +61,7 @@ const directory = mkdtempSync(join(tmpdir(), 'graveyar-peers-'));
 // PostgreSQL runs as a user of its own.
 chmodSync(directory, 0o755);
 
-await installPackages();
+if (cases.has('etcd')) installPackages('etcd', existsSync('/usr/bin/etcdctl') ? [] : ['etcd-server', 'etcd-client']);
 try {
   for (const [system, ofSystem] of cases) await startAndWarmUp(system, ofSystem);
   for (let round = 1; round <= rounds; round++) {
@@ -81,22 +80,6 @@ if (!values.json) {
   console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: |');
 }
 for (const comparison of comparisons) print(comparison);
-
-/** Installs the Debian packages that are needed and missing. */
-async function installPackages(): Promise<void> {
-  const needed = [
-    ['etcd', '/usr/bin/etcd', 'etcd-server'],
-    ['etcd', '/usr/bin/etcdctl', 'etcd-client'],
-    ['postgres', POSTGRES_VERSIONS, 'postgresql'],
-    ['filled postgres', POSTGRES_VERSIONS, 'postgresql'],
-  ] as const;
-  const missing = needed.flatMap(([system, path, name]) => (cases.has(system) && !existsSync(path) ? name : []));
-  if (missing.length === 0) return;
-  console.error(`installing ${missing.join(', ')}`);
-  for (const args of [['update'], ['install', '-y', '--no-install-recommends', ...missing]]) {
-    await promisify(execFile)('apt-get', args, { timeout: 300_000 });
-  }
-}
 
 async function startAndWarmUp(system: SystemName, ofSystem: readonly Case[]): Promise<void> {
   console.error(`starting ${system}, and warming it up`);

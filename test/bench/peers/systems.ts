@@ -9,8 +9,8 @@ import { startOne, startSecured, startThree } from './loading/our-stores.ts';
 import * as theirs from './loading/their-loads.ts';
 import type { Load, Shape } from './measure.ts';
 import { startNats } from './nats.ts';
-import type { RunningPeer } from './peer-process.ts';
-import { insertEvents, startPostgres } from './postgres.ts';
+import type { RunningPeer } from '../../support/processes/peer-process.ts';
+import { insertEvents, startEventTable } from './postgres.ts';
 import { etcdPut, ourAppend } from './prepared-requests.ts';
 import { startUmaDb, umaDbAppend } from './umadb.ts';
 
@@ -21,7 +21,7 @@ export const SYSTEMS = {
   nats: startNats,
   one: () => startOurs(1),
   umadb: startUmaDb,
-  postgres: startPostgres,
+  postgres: startEventTable,
   'filled one': startOne,
   'filled secured': startSecured,
   'filled three': startThree,

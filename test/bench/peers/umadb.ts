@@ -10,8 +10,8 @@ import { promisify } from 'node:util';
 import { encodeFields } from '../../support/kurrent/sample-calls.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { cacheDirectory, createOnce } from '../../tooling/kubernetes/go-programs.ts';
-import { listening, PeerProcess } from './peer-process.ts';
-import type { RunningPeer } from './peer-process.ts';
+import { listening, PeerProcess } from '../../support/processes/peer-process.ts';
+import type { RunningPeer } from '../../support/processes/peer-process.ts';
 import { KEYS, PAYLOAD } from './prepared-requests.ts';
 import type { PreparedCall } from './raw-http2.ts';
 

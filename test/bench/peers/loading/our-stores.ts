@@ -12,7 +12,7 @@ import { ClusterNode, ClusterProcesses } from '../../../support/processes/cluste
 import { freePorts } from '../../../support/processes/free-ports.ts';
 import { graveyarArguments, startServerProcess } from '../../../support/processes/server-process.ts';
 import { testTls } from '../../../support/test-certificate.ts';
-import type { RunningPeer } from '../peer-process.ts';
+import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { PAYLOAD } from '../prepared-requests.ts';
 import { copyFilled, writeAll } from './data.ts';
 

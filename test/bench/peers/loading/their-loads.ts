@@ -11,8 +11,9 @@ import { encodeFields } from '../../../support/kurrent/sample-calls.ts';
 import type { Fields } from '../../../support/kurrent/sample-calls.ts';
 import { repeatCall } from '../clients.ts';
 import type { Load } from '../measure.ts';
-import type { RunningPeer } from '../peer-process.ts';
-import { poolOf, startPostgres } from '../postgres.ts';
+import type { RunningPeer } from '../../../support/processes/peer-process.ts';
+import { poolOf } from '../../../support/processes/postgres.ts';
+import { startEventTable } from '../postgres.ts';
 import { PAYLOAD } from '../prepared-requests.ts';
 import { startUmaDb } from '../umadb.ts';
 import { anyStream, checked, copyFilled, EVENTS_EACH, HOT_STREAMS, size, writeAll } from './data.ts';
@@ -26,7 +27,7 @@ const UNIQUE_VIOLATION = '23505';
 
 export async function startFilledPostgres(directory: string): Promise<RunningPeer> {
   await copyFilled('postgres', directory, async (own) => {
-    const server = await startPostgres(own);
+    const server = await startEventTable(own);
     const pool = poolOf(server.address, 1);
     try {
       await pool.query(FILL.replaceAll('$1', String(size.streams)).replace('$2', '$1'), [PAYLOAD]);
@@ -36,7 +37,7 @@ export async function startFilledPostgres(directory: string): Promise<RunningPee
       await server.end();
     }
   });
-  return startPostgres(directory);
+  return startEventTable(directory);
 }
 
 /** Prepared statements, on as many connections as there are calls in flight. */

@@ -1,0 +1,65 @@
+// Projections in memory and in SQLite. `cluster/read-models.test.ts` has PostgreSQL.
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient, memoryDatabase, sqliteDatabase } from '../../../src/client/index.ts';
+import { projectionSuite } from '../../support/read-models/suite.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+describe('a projection in memory', () => {
+  projectionSuite(() => {
+    const list: number[] = [];
+    const database = memoryDatabase(list);
+    return Promise.resolve({
+      open: () => database,
+      reset: (tx: number[]) => tx.splice(0),
+      add: (tx: number[], position) => tx.push(position),
+      list: () => list,
+    });
+  });
+});
+
+describe('a projection in SQLite', () => {
+  projectionSuite<DatabaseSync>(async () => {
+    const directory = await temporaryDirectory();
+    onTestFinished(directory.remove);
+    const connect = (): DatabaseSync => {
+      const connection = new DatabaseSync(join(directory.path, 'model.db'));
+      connection.exec('pragma journal_mode = wal; pragma synchronous = off');
+      return connection;
+    };
+    const reader = connect();
+    return {
+      open: () => sqliteDatabase(connect()),
+      reset: (tx) => tx.exec('drop table if exists list; create table list (position integer)'),
+      add: (tx, position) => tx.prepare('insert into list values (?)').run(position),
+      list: () =>
+        reader
+          .prepare('select position from list order by rowid')
+          .all()
+          .map((row) => Number(row['position'])),
+    };
+  });
+});
+
+it.each([
+  [{ batchSize: 0 }, 'options.batchSize'],
+  [{ takeOverMillis: 0 }, 'options.takeOverMillis'],
+  [{ database: new DatabaseSync(':memory:') }, 'options.database.checkpoint'],
+  [{ reset: undefined }, 'options.reset'],
+  [{ stream: 'in' }, 'options.stream'],
+  [{ filter: { prefix: 'in' } }, 'filter.kind'],
+])('refuses the options %j', (wrong, field) => {
+  using client = new GraveyarClient('127.0.0.1:1');
+  const nothing = (): void => undefined;
+  const options = {
+    name: 'n',
+    database: memoryDatabase({}),
+    reset: nothing,
+    handle: nothing,
+    batchSize: 1,
+    takeOverMillis: 1,
+  };
+  client.typed().projection(options);
+  expect(() => client.typed().projection({ ...options, ...(wrong as object) })).toThrow(`${field}: `);
+});

@@ -1,0 +1,35 @@
+/**
+ * The read model of the suite in PostgreSQL. Run as a program, it projects into it until it is
+ * killed: `postgres-list.ts URL ADDRESSES`.
+ */
+import pg from 'pg';
+import { GraveyarClient, postgresDatabase } from '../../../src/client/index.ts';
+import type { Projection } from '../../../src/client/index.ts';
+import type { ListDatabase } from './suite.ts';
+
+export function postgresList(pool: pg.Pool): ListDatabase<pg.PoolClient> {
+  const select = 'select position from list order by number';
+  return {
+    open: () => postgresDatabase(pool),
+    reset: (tx) => tx.query('drop table if exists list; create table list (number serial, position integer)'),
+    add: (tx, position) => tx.query('insert into list (position) values ($1)', [position]),
+    list: async () => (await pool.query<{ position: number }>(select)).rows.map(({ position }) => position),
+  };
+}
+
+export function listProjection(client: GraveyarClient, pool: pg.Pool): Projection {
+  const { reset, add } = postgresList(pool);
+  const database = postgresDatabase(pool);
+  return client.typed().projection({
+    name: 'list',
+    database,
+    reset,
+    handle: ({ position }, tx) => add(tx, position),
+    takeOverMillis: 500,
+  });
+}
+
+if (import.meta.main) {
+  const [connectionString = '', addresses = ''] = process.argv.slice(2);
+  await listProjection(new GraveyarClient(addresses.split(',')), new pg.Pool({ connectionString })).run();
+}

@@ -34,12 +34,12 @@ async function runChaos(
 
 describe(`chaos, CHAOS_SEED=${seed}`, () => {
   it.for([
-    { nodes: '1', minutes: '0.2' },
-    { nodes: '3', minutes: '0.6' },
-  ])('survives with $nodes nodes', { timeout: 900_000 }, async ({ nodes, minutes }) => {
+    { nodes: '1', minutes: '0.2', more: [] },
+    { nodes: '3', minutes: '0.6', more: ['--archive'] },
+  ])('survives with $nodes nodes', { timeout: 900_000 }, async ({ nodes, minutes, more }) => {
     const directory = mkdtempSync(join(tmpdir(), 'graveyar-chaos-'));
     try {
-      const { code, output } = await runChaos(directory, '--nodes', nodes, '--minutes', minutes);
+      const { code, output } = await runChaos(directory, '--nodes', nodes, '--minutes', minutes, ...more);
       expect(code, output).toBe(0);
       const report = JSON.parse(readFileSync(join(directory, 'report.json'), 'utf8')) as Report;
       expect(report.violations).toEqual([]);

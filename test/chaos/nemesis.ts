@@ -28,6 +28,8 @@ export interface NemesisOptions {
   readonly store: StoreUnderTest;
   /** Default: those of a Raft cluster. */
   readonly faults?: readonly Fault[] | undefined;
+  /** Further faults. */
+  readonly more?: readonly Fault[];
   readonly random: SeededRandom;
   readonly millis: number;
   /** Only faults whose name or description contains this. */
@@ -49,7 +51,7 @@ const REST_MICROS = 1_000_000;
 export async function runNemesis(options: NemesisOptions): Promise<FaultReport[]> {
   const { store, random, millis, onEvent } = options;
   const faults = new Map(
-    (options.faults ?? [...processFaults, ...networkFaults, ...membershipFaults])
+    [...(options.faults ?? [...processFaults, ...networkFaults, ...membershipFaults]), ...(options.more ?? [])]
       .filter((fault) => `${fault.name} ${FAULTS[fault.name]}`.includes(options.only) && fault.possible(store))
       .map((fault) => [fault.name, fault]),
   );

@@ -18,7 +18,7 @@ import type { RunReport } from './run.ts';
 
 const USAGE = `usage: npm run chaos -- [--minutes <number>] [--seed <number>] [--nodes 1|3|5] [--clients <count>]
                         [--directory <path>] [--network namespaces|proxy|loopback] [--only <part of a fault's name>]
-                        [--peer-tls]`;
+                        [--peer-tls] [--archive]`;
 /** Time besides the faults: start, last recovery, reading all logs, checking. */
 const EXTRA_MILLIS = 10 * 60_000;
 const NETWORKS = ['namespaces', 'proxy', 'loopback'] as const;
@@ -33,6 +33,7 @@ const { values } = parseArgs({
     network: { type: 'string', default: 'namespaces' },
     only: { type: 'string', default: '' },
     'peer-tls': { type: 'boolean', default: false },
+    archive: { type: 'boolean', default: false },
     within: { type: 'string' },
   },
 });
@@ -61,6 +62,7 @@ function outside(kind: NetworkKind): Promise<number> {
   const command = [fileURLToPath(import.meta.url), '--minutes', values.minutes, '--seed', String(seed)];
   command.push('--nodes', values.nodes, '--clients', values.clients, '--directory', directory, '--only', values.only);
   if (values['peer-tls']) command.push('--peer-tls');
+  if (values.archive) command.push('--archive');
   return enterNetwork({ kind, hosts: nodes, command, millis: minutes * 60_000 + EXTRA_MILLIS });
 }
 
@@ -82,6 +84,7 @@ async function inside(name: string): Promise<number> {
       clients,
       only: values.only,
       peerTls: values['peer-tls'],
+      archive: values.archive,
       onEvent,
     });
     printTable(report);

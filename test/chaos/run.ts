@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { eventually } from '../support/eventually.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
+import { judgeArchive, loseTarget, untilArchived } from './archive.ts';
 import type { Fault } from './faults/fault.ts';
 import { judgeHistory } from './judge.ts';
 import { runSdkClients } from '../support/client/sdk-clients.ts';
@@ -34,6 +35,8 @@ export interface RunOptions {
   readonly only: string;
   /** Whether members talk over mutual TLS. Default: false. */
   readonly peerTls?: boolean;
+  /** Whether the members archive continuously. Default: false. */
+  readonly archive?: boolean;
   readonly onEvent: (text: string) => void;
   /** Servers without data directories, to use instead of a Raft cluster. */
   readonly store?: StoreUnderTest;
@@ -77,7 +80,12 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
   const { directory, network, nodes, millis, seed, onEvent } = options;
   const random = new SeededRandom(seed);
   const smallDiskBytes = (192 + Math.ceil(millis / 60_000) * 64) * MiB;
-  const flags = options.peerTls === true ? [...FLAGS, ...(await peerTlsFlags(options))] : FLAGS;
+  const target = targetOf(options);
+  const flags = [
+    ...FLAGS,
+    ...(options.peerTls === true ? await peerTlsFlags(options) : []),
+    ...(target === null ? [] : ['--archive-to', target]),
+  ];
   const store = options.store ?? new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags });
   const recorder = new Recorder(join(directory, 'history.jsonl'));
   const connect = (): GraveyarClient => new GraveyarClient(store.addresses);
@@ -86,6 +94,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     await store.start(START_MILLIS);
     onEvent('serving');
     await createGroup(connect());
+    if (target !== null) await untilArchived(store, 1);
     const faults = await underLoad(options, store, recorder, random, crowd);
     const logs = await readFinalLogs(store.members, directory);
     const [log = []] = logs.values();
@@ -94,9 +103,13 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     const ends = Array.from(events, ([stream, { length }]) => ({ stream, events: length }));
     await crowd.finish(ends, RECOVERY_MILLIS);
     violations.push(...crowd.violations.map((text) => `consumer group: ${text}`));
+    const lost = target === null ? [] : ((await untilArchived(store, (log.at(-1)?.position ?? 0) + 1))?.lost ?? []);
+    const wasFull = faults.some(({ name, times }) => name === 'fullDisk' && times > 0);
+    if (lost.length > 0 && !wasFull) violations.push(`archive: it has lost the moments ${JSON.stringify(lost)}`);
     for (const name of await store.stop()) violations.push(`${name} did not stop after SIGTERM`);
     violations.push(...store.members.flatMap(({ unexpectedEnds }) => unexpectedEnds));
     if (options.store === undefined) violations.push(...(await checkDirectories(store)));
+    if (target !== null) violations.push(...(await judgeArchive(target, log)));
     const { lines } = recorder;
     return {
       faults,
@@ -115,6 +128,10 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     store.unmount();
     await recorder.close();
   }
+}
+
+function targetOf({ archive = false, directory }: RunOptions): string | null {
+  return archive ? join(directory, 'archive') : null;
 }
 
 /** Creates one certificate for all members. */
@@ -157,7 +174,9 @@ async function underLoad(
   consuming.catch(() => undefined);
   try {
     // A client that fails ends the run at once.
-    const nemesis = untilInUse(recorder, crowd).then(() => runNemesis({ ...options, store, random }));
+    const target = targetOf(options);
+    const more = target === null ? [] : [loseTarget(target)];
+    const nemesis = untilInUse(recorder, crowd).then(() => runNemesis({ ...options, store, random, more }));
     const faults = await Promise.race([nemesis, clients.then(() => Promise.reject(new Error('the clients stopped')))]);
     await store.heal();
     await store.waitUntilServing(RECOVERY_MILLIS);

@@ -16,6 +16,7 @@ import { runOrderedSession, runSharedAppends } from '../support/client/session-r
 import { runLoads } from '../support/pipeline/load-runs.ts';
 import { cqlNodes, reclaimingNode } from '../support/pipeline/load-subjects.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
+import * as archive from './archive-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
 import { tornFlushLeavesNothing } from './storage-scenarios.ts';
 
@@ -280,4 +281,9 @@ export const SCENARIOS = {
   'time never goes back': timeNeverGoesBack,
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
   'nodes share a CQL database': () => seeded(simulateStore, 120),
+  'reclaiming waits for the archive': archive.reclaimingWaits,
+  'lost moments are told': archive.lossesAreTold,
+  'a leader without a target loses nothing': archive.mistakenLeaderLosesNothing,
+  'an erasure reaches the archive': archive.erasureReachesArchive,
+  'a rollback is noticed': archive.rollbackIsNoticed,
 } as const;

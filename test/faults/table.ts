@@ -2,6 +2,7 @@
  * All planted faults. Each must be caught (`npm run test:faults`). Add a row for each new rule of
  * the core or the log.
  */
+import { ARCHIVE_FAULTS } from './planted/archive-faults.ts';
 import { CORE_FAULTS } from './planted/core-faults.ts';
 import { CLIENT_FAULTS } from './planted/client-faults.ts';
 import { CQL_FAULTS } from './planted/cql-faults.ts';
@@ -23,4 +24,5 @@ export const FAULTS: readonly PlantedFault[] = [
   ...GROUP_FAULTS,
   ...CLIENT_FAULTS,
   ...CQL_FAULTS,
+  ...ARCHIVE_FAULTS,
 ];

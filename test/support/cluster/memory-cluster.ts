@@ -37,6 +37,9 @@ export class MemoryCluster {
   readonly skews = new Map<string, number>();
   /** By name: the feature level of members opened later, if not that of this version. */
   readonly levels = new Map<string, number>();
+  /** By name: the settings and the client address of members opened later, if they differ. */
+  readonly ownSettings = new Map<string, Partial<DriverSettings>>();
+  readonly clientAddresses = new Map<string, string>();
   /** For members opened later; see `OpenReplicatedStoreOptions`. */
   healsItself = false;
   readonly #settings: Partial<DriverSettings>;
@@ -90,9 +93,9 @@ export class MemoryCluster {
       beginning,
       name,
       peerAddress: address,
-      clientAddress: `${address}:client`,
+      clientAddress: this.clientAddresses.get(name) ?? `${address}:client`,
       transport: this.network.transport(address),
-      settings: this.#settings,
+      settings: { ...this.#settings, ...this.ownSettings.get(name) },
       logger: this.#logger,
       featureLevel: this.levels.get(name) ?? FEATURE_LEVEL,
       healsItself: this.healsItself,

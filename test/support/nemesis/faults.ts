@@ -38,6 +38,7 @@ export const FAULTS = {
   setBack: 'a disk that is set back to an older state',
   replaceWiped: 'lost disk: removed, rejoined as a learner, promoted',
   replaceWipedAtOnce: 'lost disk: rejoined as a learner, replaced the lost member in one step',
+  loseTarget: 'the target of the archive is away, and kill -9 of the leader meanwhile',
 
   // Servers over a CQL database.
   crashLeader: 'kill -9 of the leader',

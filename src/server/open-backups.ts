@@ -59,7 +59,7 @@ export function openBackups(settings: Settings, parts: BackupParts): ServedBacku
     own === null || url === null
       ? null
       : startArchiver({
-          ...{ ...common, own, memoryBytes: memory.snapshots },
+          ...{ ...common, own, memoryBytes: memory.archive },
           openTarget: (signal) => openTarget(url, { clock, signal, environment }),
           readKey: async () => (keyFile === null ? null : readKeyFile(keyFile)),
         });

@@ -273,9 +273,9 @@ function grpcServer(
 }
 
 /** Plans the memory. Throws when it is too small for the workers. */
-function shareMemory({ memoryLimit, workers }: Settings): MemoryPlan {
+function shareMemory({ memoryLimit, workers, archiveTo }: Settings): MemoryPlan {
   const total = memoryLimit ?? availableMemory();
-  return planMemory(total, countWorkers(workers, total));
+  return planMemory(total, countWorkers(workers, total), archiveTo !== null);
 }
 
 /** Plans the file descriptors. Throws when the limit on open files is too low to serve. */

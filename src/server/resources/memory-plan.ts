@@ -66,6 +66,8 @@ export interface MemoryPlan {
   readonly erasures: number;
   /** Events that wait for the consumers of groups. */
   readonly consumerGroups: number;
+  /** Files of the archive that are being written, merged or pruned. 0 without `--archive-to`. */
+  readonly archive: number;
   /** Unused buffers that have not been collected yet, in each thread. */
   readonly garbage: number;
   /**
@@ -80,6 +82,8 @@ export interface MemoryPlan {
 const AT_REST = 160 * MiB;
 /** Beyond this much, parts with a quarter of the shares have reached their maximum. */
 const SPARE_FROM = 1_600 * MiB;
+/** The AWS SDK, which an archiver may load. */
+const ARCHIVER_AT_REST = 32 * MiB;
 const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */
 const YOUNG_PART = 1 / 32;
@@ -101,8 +105,11 @@ export function isMemoryLimited(setting: number | null): boolean {
 }
 
 /** Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. */
-export function planMemory(total: number, workers = 0): MemoryPlan {
-  const free = Math.max(total - AT_REST - workers * WORKER_BYTES, MEMORY_LIMIT_MIN - AT_REST);
+export function planMemory(total: number, workers = 0, archives = false): MemoryPlan {
+  const fixed = AT_REST + workers * WORKER_BYTES + (archives ? ARCHIVER_AT_REST : 0);
+  const spare = Math.max(total - fixed, MEMORY_LIMIT_MIN - AT_REST);
+  const archive = archives ? Math.floor(Math.min(64 * MiB, spare / 10)) : 0;
+  const free = spare - archive;
   const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
   const tableIndexes = Math.max(share(4, 64 * MiB), Math.floor((free - SPARE_FROM) / 5));
   const plan: MemoryPlan = {
@@ -123,6 +130,7 @@ export function planMemory(total: number, workers = 0): MemoryPlan {
     idFilters: share(5, 128 * MiB),
     erasures: share(2, 32 * MiB),
     consumerGroups: share(2, 64 * MiB),
+    archive,
     garbage: Math.floor(share(9, 4_096 * MiB) / (workers + 1)),
     semiSpace: Math.floor(Math.min(SEMI_SPACE_MAX, (total * YOUNG_PART) / 2) / MiB) * MiB,
     calls: Math.floor(share(5, 512 * MiB) / CALL_BYTES),

@@ -26,6 +26,12 @@ describe('the memory plan', () => {
     expect(AT_REST + sum + 2 * semiSpace).toBeLessThan(plan.total);
   });
 
+  it('takes the memory of an archiver from the other parts', () => {
+    const plan = planMemory(1_024 * MiB, 0, true);
+    expect([plan.archive, planMemory(1_024 * MiB).archive]).toEqual([64 * MiB, 0]);
+    expect(plan.requests).toBe(planMemory((1_024 - 64 - 32) * MiB).requests);
+  });
+
   it('keeps no more tables open than their indexes have memory for', () => {
     // 10 million streams of five small events fill 310 tables.
     expect(planMemory(1_024 * MiB).tables).toBeGreaterThan(400);

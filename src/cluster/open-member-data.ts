@@ -141,7 +141,7 @@ function beyondRepair({ path }: DataPlaces, damage: StoreError, hasTransport: bo
     ? '; if the cluster has other members, start this one with an empty data directory, --join and --join-token-file instead'
     : '';
   const advice =
-    `run "graveyar check ${path}" to see the damage, and restore the directory from a backup or another copy${rejoin}. ` +
+    `run "graveyar check ${path}" to see the damage, and use another copy of the directory, or run "graveyar backup restore" into a new one${rejoin}. ` +
     'Do not delete or truncate files in it: acknowledged events would be lost';
   const message = `the data in ${path} is damaged, and no other member is known that has it: ${findingOf(damage)}; ${advice}`;
   return new StoreError('STORAGE_CORRUPT', message, { path, advice }, { cause: damage });

@@ -4,7 +4,7 @@
 import { isStoreError, StoreError } from '../domain/errors.ts';
 
 const ADVICE =
-  'stop the server, run "graveyar check" on the data directory, and restore this member from a backup or from another member';
+  'stop the server, run "graveyar check" on the data directory, and let this member rejoin its cluster, or run "graveyar backup restore" into a new directory';
 
 /**
  * Returns a STORAGE_CORRUPT error. `place` names what was being read ("record at position 7"),

@@ -5,7 +5,8 @@
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { findingOf } from '../corruption.ts';
 
-const ADVICE = 'repair the keyspace with the tools of the database; if the error remains, restore it from a backup';
+const ADVICE =
+  'repair the keyspace with the tools of the database; if the error remains, run "graveyar backup restore" into a new keyspace';
 
 /** Replaces the advice of a STORAGE_CORRUPT error. Returns other errors unchanged. */
 export function withDatabaseAdvice(error: unknown): unknown {

@@ -48,7 +48,7 @@ async function inspect(directory: DataDirectory, reader: KeyValue): Promise<Omit
   }
   const { index, nextPosition } = meta.applied;
   const { problems, lastIndex } = await inspectRaftLog(nodeFileSystem, logPath, identity.logId, { index });
-  const advice = 'copy the data directory of another member, or a backup';
+  const advice = 'copy the data directory of another member, or run "graveyar backup restore"';
   if (problems[0] !== undefined) throw new StoreError('STORAGE_CORRUPT', problems[0], { path: logPath, advice });
   const mayLag = members.some(({ id }) => id !== identity.memberId);
   return {

@@ -115,7 +115,7 @@ function expectClear(refusal: string[] | StoreError): void {
   expect(refusal).toMatchObject({ code: 'STORAGE_CORRUPT' });
   const { message } = refusal as StoreError;
   expect(message).toContain(directory);
-  expect(message).toMatch(/restore the data directory from a backup/);
+  expect(message).toMatch(/run "graveyar backup restore" into a new directory/);
   expect(message).toMatch(/rejoin with an empty data directory/);
 }
 

@@ -120,7 +120,7 @@ async function refuseContent(fileSystem: FileSystem, path: string): Promise<void
   const names = await fileSystem.list(path);
   const unexpected = names.find((name) => !HARMLESS_NAMES.has(name));
   if (unexpected === undefined) return;
-  const advice = `If it is a data directory, restore ${IDENTITY_FILE} from a backup; otherwise use an empty directory.`;
+  const advice = `If it is a data directory, put ${IDENTITY_FILE} back, or run "graveyar backup restore" into a new one; otherwise use an empty directory.`;
   const message = `${path} contains ${unexpected} but no ${IDENTITY_FILE}. ${advice}`;
   throw new StoreError('STORAGE_CORRUPT', message, { path, advice });
 }

@@ -54,7 +54,8 @@ export function newMember(ids: Pick<Identity, 'memberId' | 'clusterId' | 'logId'
   return { ...ids, generation: 0, owner: null, forking: false, damage: null };
 }
 
-const ADVICE = 'Restore the file from a backup, or let the member rejoin its cluster with an empty data directory.';
+const ADVICE =
+  'Put a copy of the file back, let the member rejoin its cluster with an empty data directory, or run "graveyar backup restore" into a new one.';
 
 /** The text of the identity file. */
 export function encodeIdentity(identity: Identity): string {

@@ -9,7 +9,7 @@ import { StoreError } from '../../../domain/errors.ts';
  */
 export const DAMAGE_ADVICE =
   'Do not truncate or delete log files: acknowledged writes would be lost. In a cluster, remove this member and let it ' +
-  'rejoin with an empty data directory; for a single member, restore the data directory from a backup.';
+  'rejoin with an empty data directory; for a single member, run "graveyar backup restore" into a new directory.';
 
 /**
  * The error for a damaged log. `frame` is the number of the first affected frame, or null if

@@ -103,7 +103,7 @@ it('are read and listed after a copy to a CQL database', async () => {
   const parts = { ask: (ask) => ask(), retries: { clock, random: () => 0 } } satisfies Parameters<
     typeof openCqlTarget
   >[1];
-  const options = { partial: false, keepsIdentity: false, events: null, signal, onProgress: () => undefined };
+  const options = { partial: false, keepsIdentity: true, events: null, signal, onProgress: () => undefined };
   const source = await openDirectorySource(at('source'));
   await copyStore(source, (purpose) => openCqlTarget(tables, parts, purpose), options).finally(() => source.close());
   const { store } = await openCqlStore(tables, { node: { id: 1, name: 'node-1', endpoint: '' }, clock });

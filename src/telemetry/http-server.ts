@@ -67,7 +67,7 @@ const STOP_MILLIS = 1000;
 
 /** Creates the server, which does not listen yet. */
 export function createHttpServer(options: HttpServerOptions): HttpServer {
-  const { upgrade = (socket, serve) => serve(socket) } = options;
+  const upgrade: Upgrade = options.upgrade ?? ((socket, serve) => serve(socket));
   const slots = new ConnectionSlots(options.connectionsMax ?? DEFAULT_CONNECTIONS);
   const connections = new WeakMap<Socket, HttpConnection>();
   const metrics = { ...options.metrics, print: shared(options.metrics.print) };

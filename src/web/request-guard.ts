@@ -5,7 +5,7 @@
  * without it; another site can neither call the API nor read it through a name of its own (DNS
  * rebinding).
  */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import { isLoopback, parseHostPort } from '../net/host-port.ts';
 import type { Refusal } from './refusal.ts';
@@ -22,9 +22,14 @@ export interface WebPolicy {
   readonly webHosts: ReadonlySet<string>;
 }
 
+/** What is used of a request. A socket with TLS has `encrypted`. */
+interface Arrival {
+  readonly socket: { readonly localAddress?: string | undefined; readonly remoteAddress?: string | undefined };
+  readonly headers: IncomingHttpHeaders;
+}
+
 /** Null: the request may pass. */
-export function guardRequest(request: IncomingMessage, isApi: boolean, policy: WebPolicy): Refusal | null {
-  const { socket, headers } = request;
+export function guardRequest({ socket, headers }: Arrival, isApi: boolean, policy: WebPolicy): Refusal | null {
   const { host = '', origin, 'sec-fetch-site': site = 'none' } = headers;
   const forbidden = (message: string): Refusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
   // Both ends count: a sidecar connects from a loopback address on behalf of other machines.

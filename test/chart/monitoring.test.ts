@@ -102,7 +102,7 @@ describe('each alert', () => {
       })),
     );
     promtool(['check', 'rules', ALERTS]);
-    promtool(['test', 'rules', written('tests.json', { rule_files: [ALERTS], tests })]);
+    promtool(['test', 'rules', written('tests.json', { rule_files: [ALERTS], evaluation_interval: '5m', tests })]);
   });
 });
 
@@ -130,7 +130,10 @@ describe('a Prometheus that scrapes a cluster', () => {
     ];
     const prometheus = spawn(join(programs, 'prometheus'), args, { stdio: 'ignore' });
     const exited = once(prometheus, 'close');
-    onTestFinished(async () => void (prometheus.kill('SIGKILL') && (await exited)));
+    onTestFinished(async () => {
+      prometheus.kill('SIGKILL');
+      await exited;
+    });
     const ask = async <T>(query: string): Promise<T> => {
       const answer = (await (await fetch(`http://127.0.0.1:${port}/api/v1/${query}`)).json()) as { data?: T };
       if (answer.data === undefined) throw new Error(`${query}: ${JSON.stringify(answer)}`);

@@ -40,7 +40,7 @@ export async function answerPage(served: ServedRequest): Promise<void> {
       page.next = Number(event[place]) + step;
     }
     page.length += text.length;
-    if (!response.headersSent) response.writeHead(200, JSON_HEADERS);
+    if (page.count > 0 && !response.headersSent) response.writeHead(200, JSON_HEADERS);
     if (text === '') flushed();
     else response.write(text, flushed);
     if (page.hasMore && page.count < limit) served.finish();

@@ -92,7 +92,7 @@ export function readList<T>(input: Input, path: string, read: (item: Input, path
 function findForm({ message, enum: values, scalar, name }: DescField): Form | DescMessage {
   if (values !== undefined) return wordForm(values);
   if (message === undefined) {
-    const form = defined(scalar === undefined ? undefined : SCALARS[scalar], `a JSON form for the field ${name}`);
+    const form = defined(SCALARS[scalar], `a JSON form for the field ${name}`);
     return form === long && name.endsWith('_at') ? micros : form;
   }
   if (message.typeName === 'google.protobuf.Timestamp') return timestamp;

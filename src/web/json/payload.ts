@@ -24,7 +24,6 @@ export interface PayloadOptions {
 /** An empty content type says nothing against JSON. */
 const JSON_TYPE = /^$|[/+]json\s*(?:;|$)/i;
 /** JSON writes each of these as six characters, and they rarely occur in text. */
-// eslint-disable-next-line no-control-regex -- they are what it looks for
 const CONTROL = /[\0-\x08\v\f\x0e-\x1f]/;
 
 /** The bytes of a payload in the form with this suffix. Throws INVALID_ARGUMENT. */

@@ -1,4 +1,4 @@
-// Appends, reads and live events over HTTP. Every answer is checked against the OpenAPI description.
+// Appends, reads and live events over HTTP. Answers are checked against the OpenAPI description.
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';

@@ -11,11 +11,11 @@ const TLS = { tlsCertificate: 'tls.crt', tlsKey: 'tls.key' };
 const SECURE = { ...TLS, authentication: 'true' };
 const INSECURE = { insecure: 'true' };
 
-function passes(flags: Record<string, string>, ends: object, headers: object = {}): boolean {
+function passes(flags: Record<string, string>, ends: typeof LOCAL, headers: object = {}): boolean {
   const policy = webPolicy(loadSettings({ flags: { metricsHost: '::', ...flags }, environment: {}, file: null }));
   const socket = { ...ends, ...('tlsKey' in flags && { encrypted: true }) };
   const request = { socket, headers: { host: 'localhost:4001', ...headers } };
-  return guardRequest(request as Parameters<typeof guardRequest>[0], true, policy) === null;
+  return guardRequest(request, true, policy) === null;
 }
 
 describe('another machine', () => {

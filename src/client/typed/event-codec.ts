@@ -61,7 +61,7 @@ export class EventCodec<E extends DomainEvent> {
       return { type: '$erased', erasedType: type, data: undefined, metadata: undefined, ...envelope };
     try {
       const stored = { type, data: dataOf(recorded), metadata: jsonOrBytes(recorded.metadata) };
-      return { ...this.#current(stored), ...envelope } as TypedEvent<E>;
+      return { ...this.#current(stored), ...envelope };
     } catch (error) {
       throw new UnreadableEventError(recorded, `cannot be read: ${errorMessage(error)}`, { cause: error });
     }

@@ -67,15 +67,15 @@ it('narrows in reads, subscriptions and consumers', () => {
 it('refuses events that JSON would change, at any depth', () => {
   expectTypeOf((client: GraveyarClient) => {
     client.typed<{ type: 'a'; data: { id: string & { brand: 'id' }; pair: [number, string]; more: unknown } }>();
-    // @ts-expect-error -- a Date
+    // @ts-expect-error -- it has a Date
     client.typed<CartEvent | { type: 'a'; data: { list: { at: Date }[] } }>();
     // @ts-expect-error -- a bigint
     client.typed<{ type: 'a'; data: { cents: bigint | null } }>();
-    // @ts-expect-error -- a Map
+    // @ts-expect-error -- it has a Map
     client.typed<{ type: 'a'; metadata?: { byId: ReadonlyMap<string, number> } }>();
-    // @ts-expect-error -- bytes
+    // @ts-expect-error -- it has bytes
     client.typed<{ type: 'a'; data: Uint8Array }>();
-    // @ts-expect-error -- no type
+    // @ts-expect-error -- it has no type
     client.typed<{ kind: 'a' }>();
   }).toBeFunction();
 });

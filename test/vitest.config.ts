@@ -12,7 +12,7 @@ const END_TO_END = ['test/e2e/**'];
 const ON_DEMAND = ['test/cql/**', 'test/kurrent/**'];
 /** These need more than Node: root, Java, Kubernetes, openssl, or outside data and packages. */
 const SYSTEM = [
-  'test/{operator,chart,tooling,abuse,chaos,package}/**',
+  'test/{operator,chart,tooling,abuse,chaos,package,page}/**',
   'test/**/full-disk',
   'test/cli/{security/certs,serve,wrong-input}',
   'test/cluster/{cassandra,read-models}',
@@ -23,7 +23,7 @@ const SYSTEM = [
 /** With the unit tests, these cover every layer in a few minutes. All others are `long`. */
 const QUICK = [
   'test/{contract,docs,raft}/**',
-  'test/integration/{grpc,net,peer,pipeline,security,server,telemetry,wire}/**',
+  'test/integration/{grpc,net,peer,pipeline,security,server,telemetry,web,wire}/**',
   'test/integration/cluster/{members,membership,single-member}',
   'test/integration/storage/{data-directory,erased-bytes,older-format,*-crash}',
   'test/cluster/failover',

@@ -92,8 +92,8 @@ export const EVENT_TASKS: Tasks = {
     // The browser's zone is nine hours ahead.
     await jump(new Date(time.getTime() + 9 * 3_600_000).toISOString().slice(0, -1).replace('T', ' '));
     await visitor.seesColumn('Revision', down(70, 21));
-    await jump('2999-01-01');
-    await visitor.sees('no event was appended at or after 2999-01-01');
+    await jump('2199-01-01');
+    await visitor.sees('no event was appended at or after 2199-01-01');
     await jump('7');
     await visitor.seesColumn('Revision', down(7, 0));
     await page.reload();

@@ -32,7 +32,15 @@ function useSite(members: number, hasLogin: boolean): void {
       await site.stop();
     };
   });
-  afterEach(() => expect(visitor.errors.splice(0)).toEqual([]));
+  afterEach(async ({ task }) => {
+    if (task.result?.state === 'fail') {
+      console.log(await visitor.front.ariaSnapshot());
+      // An open dialog would block the next test.
+      await visitor.open('');
+      await visitor.page.reload();
+    }
+    expect(visitor.errors.splice(0)).toEqual([]);
+  });
 }
 
 function doesAllTasks(inspects: boolean): void {

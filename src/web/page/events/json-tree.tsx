@@ -1,5 +1,5 @@
 /**
- * JSON as a tree. It shows pieces of the stored text and converts nothing, so numbers keep all their
+ * JSON as a tree. It shows pieces of the stored text, unconverted, so numbers keep all their
  * digits. A node is split only when it is opened, and only as far as it is shown.
  */
 import type { VNode } from 'preact';

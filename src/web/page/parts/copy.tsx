@@ -10,7 +10,7 @@ import { Dialog } from './dialog.tsx';
 
 const DEFAULT_ADDRESS = '127.0.0.1:4000';
 
-/** Text with a button that copies it. Without a clipboard, as on plain HTTP, it selects the text. */
+/** Text with a button that copies it, or selects it if there is no clipboard, as on plain HTTP. */
 export function Copyable({ text }: { text: string }): VNode {
   const code = useRef<HTMLElement>(null);
   const [last, setLast] = useState({ text: '', label: '' });

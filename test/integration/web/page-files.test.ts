@@ -1,7 +1,7 @@
 // The files of the page, as a checkout builds and serves them.
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { pageFile } from '../../../../src/web/page-files.ts';
+import { pageFile } from '../../../src/web/page-files.ts';
 
 it('serves the page in less than 150 kB, and nothing again that the browser has', async () => {
   let bytes = 0;

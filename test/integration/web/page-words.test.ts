@@ -1,11 +1,11 @@
 // The parts of the page that need no browser: commands, input, and the words for problems.
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { rawChildren } from '../../../../src/lib/text/raw-members.ts';
-import { commandLine } from '../../../../src/web/page/core/command.ts';
-import { listText, parseCount, parseList } from '../../../../src/web/page/core/format.ts';
-import type { ClusterState, Member, Server } from '../../../../src/web/page/core/shapes.ts';
-import { problemsOf } from '../../../../src/web/page/overview/problems.ts';
+import { rawChildren } from '../../../src/lib/text/raw-members.ts';
+import { commandLine } from '../../../src/web/page/core/command.ts';
+import { listText, parseCount, parseList } from '../../../src/web/page/core/format.ts';
+import type { ClusterState, Member, Server } from '../../../src/web/page/core/shapes.ts';
+import { problemsOf } from '../../../src/web/page/overview/problems.ts';
 
 const ODD = [
   "it's",

@@ -23,6 +23,8 @@ const decompress = promisify(zlib.zstdDecompress);
 const MAGIC = 'gravearc';
 const HEADER_BYTES = MAGIC.length + 4;
 const HASH_BYTES = 4;
+/** Higher levels take twice the time, and gain little on events. */
+const FASTEST = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
 
 /** Whose files they are. */
 export interface Sealing {
@@ -75,7 +77,7 @@ export async function encodeRecordFile(
   const header = Buffer.alloc(HEADER_BYTES, MAGIC);
   header.writeUInt32BE(ARCHIVE_FORMAT, MAGIC.length);
   // Each chunk of output takes a trip to the thread pool.
-  const packed = await compress(raw, { chunkSize: 1024 + Math.ceil(raw.length / 4) });
+  const packed = await compress(raw, { params: FASTEST, chunkSize: 1024 + Math.ceil(raw.length / 4) });
   const sections = [
     ...seal.close(`${lineage}/${stem}/streams`, index),
     ...seal.close(`${lineage}/${stem}/records`, packed),

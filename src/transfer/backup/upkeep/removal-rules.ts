@@ -32,7 +32,7 @@ export interface RemovalRules {
  * the archive again.
  */
 export async function* removalRules(archive: Archive, end: number, streamsMax: number): AsyncGenerator<RemovalRules> {
-  /** Files that another process has pruned up to a later moment. Rules from them remove too much. */
+  /** Files that another process has pruned further. Rules from them would remove too much. */
   const overtaken = new Set<string>();
   const read: Read = (isWanted) =>
     storedItems(archive, 0, end, (file) => {

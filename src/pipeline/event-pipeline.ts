@@ -7,6 +7,7 @@ import type { Filter } from '../domain/query/filter.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store.ts';
 
+export { LOAD_BYTES_MAX } from '../ports/store.ts';
 export type { StreamDocument };
 
 /** How fresh a read must be. */

@@ -27,6 +27,7 @@ import type {
   Visibility,
 } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
+import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isAdministrator, mayTouch, mayTouchAll, mayTouchSome, NEEDS } from './decide.ts';
 import type { Rights, StreamNeed } from './decide.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
@@ -122,7 +123,14 @@ export class GuardedPipeline implements CallerPipeline {
     this.#checkSome();
     const loaded = await this.#parts.pipeline.loadAll({ ...read, visibility: this.visibility }, signal);
     this.#checkSome();
-    return loaded;
+    if (loaded !== null || read.filter?.kind !== 'query' || isAdministrator(this.#caller.rights())) return loaded;
+    // Only visible events may decide whether it fits. Null would reveal that hidden ones match.
+    let batch: EventBatch | null = null;
+    for await (const next of this.readAll(read, signal)) {
+      if (batch !== null || next.wire.length > LOAD_BYTES_MAX) return null;
+      batch = next;
+    }
+    return { batch };
   }
 
   subscribe(target: SubscriptionTarget, signal: AbortSignal): AsyncIterable<SubscriptionMessage> {

@@ -16,6 +16,7 @@ import { alwaysInTouch } from '../contact.ts';
 import type { AllRead, EventBatch, EventPipeline, Loaded, ReadConsistency, StreamPage } from '../event-pipeline.ts';
 import { QueryGaps } from '../query-gaps.ts';
 import { awaitCatchUp, awaitConsistency } from './consistency.ts';
+import type { ConsistencyParts } from './consistency.ts';
 import { Loads } from './loads.ts';
 import { Operations } from './operation.ts';
 import { planAllRead, planStreamRead } from './read-plan.ts';
@@ -69,7 +70,6 @@ export function createReads(
   const consistent = (consistency: ReadConsistency, signal: AbortSignal): Promise<void> =>
     awaitConsistency(parts, consistency, signal);
 
-  /** `read` null: a load has checked the store and waited for the consistency. */
   async function* batches(
     read: AllRead | null,
     makePlan: (signal: AbortSignal) => Promise<ScanPlan | null>,
@@ -95,21 +95,7 @@ export function createReads(
       return operations.active;
     },
     catchUp: (signal) => (store.caughtUp ? null : awaitCatchUp(parts, signal)),
-    loadStream: (read, signal) => loads.stream(read, signal),
-    loadAll: (read, signal) => loads.all(read, signal),
-    readStream: (read, signal) =>
-      loadedOr(
-        () => loads.stream(read, signal),
-        () => batches(null, (own) => planStreamRead(parts, read, own), signal),
-      ),
-    readAll(read, signal) {
-      const plan = (own: AbortSignal): Promise<ScanPlan | null> => planAllRead(parts, read, own);
-      if (read.filter?.kind !== 'query') return batches(read, plan, signal);
-      return loadedOr(
-        () => loads.all(read, signal),
-        () => batches(null, plan, signal),
-      );
-    },
+    ...eventReads(parts, loads, batches),
     async listStreams({ prefix, after, limit, consistency }, signal) {
       checkPageSize(limit);
       const operation = operations.begin(signal);
@@ -131,6 +117,38 @@ export function createReads(
     },
     stop: () => {
       operations.stop();
+    },
+  };
+}
+
+/** Streams a plan. `read` null: a load has checked the store and waited for the consistency. */
+type Batches = (
+  read: AllRead | null,
+  makePlan: (signal: AbortSignal) => Promise<ScanPlan | null>,
+  signal: AbortSignal,
+) => AsyncIterable<EventBatch>;
+
+/** Reads of a stream or by a query try a load first. */
+function eventReads(
+  parts: ConsistencyParts,
+  loads: Loads,
+  batches: Batches,
+): Pick<Reads, 'loadStream' | 'loadAll' | 'readStream' | 'readAll'> {
+  return {
+    loadStream: (read, signal) => loads.stream(read, signal),
+    loadAll: (read, signal) => loads.all(read, signal),
+    readStream: (read, signal) =>
+      loadedOr(
+        () => loads.stream(read, signal),
+        () => batches(null, (own) => planStreamRead(parts, read, own), signal),
+      ),
+    readAll(read, signal) {
+      const plan = (own: AbortSignal): Promise<ScanPlan | null> => planAllRead(parts, read, own);
+      if (read.filter?.kind !== 'query') return batches(read, plan, signal);
+      return loadedOr(
+        () => loads.all(read, signal),
+        () => batches(null, plan, signal),
+      );
     },
   };
 }

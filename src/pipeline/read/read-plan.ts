@@ -57,6 +57,7 @@ export function startOfStreamRead({ fromRevision, direction }: StreamRead): numb
   return fromRevision ?? (direction === 'backwards' ? Number.MAX_SAFE_INTEGER : 0);
 }
 
+/** The error for a read of a stream that has no events or is deleted. */
 export function streamNotFound(streamId: string): StoreError {
   return new StoreError('STREAM_NOT_FOUND', `stream ${JSON.stringify(streamId)} does not exist`, { streamId });
 }

@@ -8,6 +8,7 @@
 import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
 import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
@@ -70,6 +71,7 @@ export class SimulatedNode {
     });
     this.store = store;
     store.failed.catch(this.#world.violated);
+    store.cacheStreams(new ByteBudget('hot-streams', 256 * 1024));
     this.pipeline = createPipeline(store, {
       clock,
       append: { group: { appendsMax: 4, eventsMax: 20, bytesMax: 1024 * 1024 } },

@@ -12,6 +12,7 @@ import type { Beginning, ReplicatedNode } from '../../../src/ports/replicated-no
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { DataDirectoryPaths } from '../../../src/storage/files/directory/create-directory.ts';
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
@@ -191,6 +192,7 @@ export class NodeProcess extends SimulatedProcess {
       // A quarantined member shows nothing.
       if (this.alive() && node.admin.status().quarantine === null) this.#world.violated(error);
     });
+    node.store.cacheStreams(new ByteBudget('hot-streams', 256 * 1024));
     this.pipeline = createPipeline(node.store, {
       clock: this.clock,
       append: {

@@ -136,14 +136,20 @@ class LoadRun {
     const visible = hidden.has(streamId) ? 'PERMISSION_DENIED' : this.#model.read(streamId, this.#now);
     const length = this.#model.length(streamId);
     const found = await pipeline.loadStream(read, signal).catch(codeOf);
-    if (typeof visible === 'string' || typeof found === 'string') return deepStrictEqual(found, visible);
+    if (typeof visible === 'string' || typeof found === 'string') {
+      deepStrictEqual(found, visible);
+      return;
+    }
     const first = length - visible.length;
     const rest =
       direction === 'forwards'
         ? visible.slice(Math.max(0, (fromRevision ?? 0) - first))
         : visible.slice(0, Math.max(0, (fromRevision ?? length) + 1 - first)).reverse();
     const wanted = rest.slice(0, limit ?? Infinity);
-    if (found !== null) return deepStrictEqual([idsOf(found), found.lastRevision], [wanted, length - 1]);
+    if (found !== null) {
+      deepStrictEqual([idsOf(found), found.lastRevision], [wanted, length - 1]);
+      return;
+    }
     const mayBeExpired = this.#subject.clock !== null && limit !== null && direction === 'forwards';
     ok(length > 128 || mayBeExpired, `${JSON.stringify(read)} fits into a load`);
     const batches = await Array.fromAsync(pipeline.readStream(read, signal));
@@ -171,7 +177,7 @@ class LoadRun {
 }
 
 /** The pipeline of a user who may read all streams that no ACL hides. */
-function guarded(pipeline: ComposedPipeline): CallerPipeline {
+export function guarded(pipeline: ComposedPipeline): CallerPipeline {
   const caughtUp = (own: AbortSignal): Promise<void> | null => pipeline.reads.catchUp(own);
   const operations = new OpenOperations(systemClock, () => 0, caughtUp);
   return new GuardedPipeline(

@@ -18,6 +18,7 @@ import { loadPages } from './load-records.ts';
 const BATCHES_MAX = 2;
 const PAGES_MAX = 80;
 
+/** The visible appends with a match, in the direction. Null: they do not fit into a load. */
 export async function loadQuery(
   view: StateView,
   query: Query,

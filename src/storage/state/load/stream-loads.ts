@@ -7,7 +7,7 @@
  */
 import type { StreamHead } from '../../../domain/append.ts';
 import { streamTombstoned } from '../../../domain/errors.ts';
-import { streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
+import { streamExists } from '../../../domain/removal/retention.ts';
 import type { Retention } from '../../../domain/removal/retention.ts';
 import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
@@ -37,7 +37,8 @@ export interface LoadParts extends StateMemory {
   readonly reader: KeyValueReader;
   readonly view: () => StateView;
   readonly untilVisible: (position: number) => Promise<void>;
-  readonly nowMicros: () => number;
+  /** The first revision that the retention keeps now. */
+  readonly firstKept: (retention: Retention, lastRevision: number) => number;
 }
 
 const MISSING: StreamPart = { lastRevision: -1, appends: [] };
@@ -75,7 +76,7 @@ export class StreamLoads {
     if (retention.state === 'tombstoned') throw streamTombstoned(streamId);
     if (head === null || !streamExists(retention, head.lastRevision)) return MISSING;
     const { lastRevision } = head;
-    const wanted = revisionsOf(load, visibleFrom(retention, lastRevision, this.#parts.nowMicros()).revision, head);
+    const wanted = revisionsOf(load, this.#parts.firstKept(retention, lastRevision), head);
     if (wanted.first > wanted.last) return { lastRevision, appends: [] };
     if (wanted.last - wanted.first >= LOAD_EVENTS_MAX) return null;
     const [view, erased] = [this.#parts.view(), erasures.forRead()];

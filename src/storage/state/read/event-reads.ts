@@ -83,7 +83,7 @@ export class EventReads {
       reader: applied.reader,
       view: () => applied.view(),
       untilVisible: (position) => applied.untilVisible(position),
-      nowMicros: () => this.#nowMicros(),
+      firstKept: (retention, lastRevision) => visibleFrom(retention, lastRevision, this.#nowMicros()).revision,
     });
   }
 

@@ -16,6 +16,7 @@ import { StreamRuns } from '../../../../src/storage/state/stream-runs/stream-run
 import { ANY, proposed } from '../../../support/events.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { collectEvents, decodeBatch } from '../../../support/pipeline/decoded-batch.ts';
+import { guarded } from '../../../support/pipeline/load-runs.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { storeWith } from '../../../support/store/store-with.ts';
 import { StoreWriter } from '../../../support/store/store-writer.ts';
@@ -145,6 +146,19 @@ describe('a load', () => {
     expect(events.map((event) => event.position)).toEqual(expected);
     expect([scans.mock.calls.length, gets.mock.calls.length]).toEqual([1, 1]);
   });
+});
+
+it('whether a load by a query fits does not reveal hidden events', async () => {
+  const large = { data: new Uint8Array(LOAD_BYTES_MAX), tags: ['t'] };
+  const pipeline = createPipeline((await open((writer) => writer.write({ streamId: 'x', events: [large] }))).store);
+  const filter = { kind: 'query', query: { items: [{ types: [], tags: ['t'] }] } } as const;
+  const read = { direction: 'forwards', from: null, limit: null, filter, consistency } as const;
+  expect(await guarded(pipeline).loadAll(read, signal)).toBeNull();
+  const events = [proposed(1_000_000, { type: '$metadata', data: Buffer.from('{"$acl":{"$r":["other"]}}') })];
+  const streams = [{ streamId: '$$x', events, expectedVersion: ANY, change: 'set' as const }];
+  await pipeline.append({ streams, condition: null }, signal);
+  expect(await guarded(pipeline).loadAll(read, signal)).toEqual({ batch: null });
+  await pipeline.stop();
 });
 
 describe('the condition after a load by its query', () => {

@@ -17,6 +17,7 @@ import {
 import type { StreamInfo } from '../wire/gen/graveyar/v1/event_store.ts';
 import { systemClock } from '../lib/clock.ts';
 import { AccessClient } from './access-client.ts';
+import type { AppendOptions } from './append/append-options.ts';
 import { AppendSession } from './append/append-session.ts';
 import type { SessionOptions } from './append/append-session.ts';
 import { readDestination } from './connection/connection-string.ts';
@@ -38,7 +39,7 @@ import { Worker } from './consumer-groups/worker.ts';
 import type { ConsumeOptions, Handler } from './consumer-groups/worker.ts';
 import { encodeAppend } from './append/encode-append.ts';
 import { appendMessage } from './new-event.ts';
-import type { Expected, NewEvent } from './new-event.ts';
+import type { NewEvent } from './new-event.ts';
 import { consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
 import { decodeMetadataState, encodeDeleteStream, encodeSetMetadata } from './stream-metadata.ts';
@@ -54,14 +55,6 @@ import type { TracedEvent } from './traces/traces.ts';
 import { EventCodec } from './typed/event-codec.ts';
 import { TypedClient } from './typed/typed-client.ts';
 import type { DomainEvent, JsonEvent, TypedOptions } from './typed/typed-event.ts';
-
-/** Options of {@link GraveyarClient.append}. */
-export interface AppendOptions extends CallOptions {
-  /** The state the stream must be in. Default: any. */
-  readonly expectedVersion?: Expected;
-  /** Asks that a {@link WrongExpectedVersionError} have the `missedEvents`. Default: false. */
-  readonly missedEvents?: boolean;
-}
 
 type ChangeOptions = Omit<AppendOptions, 'missedEvents'>;
 

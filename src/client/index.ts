@@ -2,7 +2,8 @@
  * The public API of the package `graveyar_db`. Only re-exports.
  */
 export { GraveyarClient } from './graveyar-client.ts';
-export type { AppendOptions, ListStreamsOptions, SetMetadataOptions, StreamPage } from './graveyar-client.ts';
+export type { AppendOptions } from './append/append-options.ts';
+export type { ListStreamsOptions, SetMetadataOptions, StreamPage } from './graveyar-client.ts';
 export type { TransactionOptions, TransactionPart } from './append/transaction.ts';
 export type { AddLearnerOptions, ClusterClient, ErasureProgress, Invitation, InviteOptions } from './cluster-client.ts';
 export type { ArchiveState, ClusterMember, ClusterState, MemberDisk, Moments } from './cluster-state.ts';

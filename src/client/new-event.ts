@@ -20,7 +20,6 @@ import {
   isBuffer,
 } from './arguments.ts';
 import type { StreamAppendMessage } from './append/encode-append.ts';
-import type { CallOptions } from './client-options.ts';
 
 /** A value that JSON can represent. */
 export type JsonValue =
@@ -69,14 +68,6 @@ export interface NewEvent {
 
 /** The state a stream must be in. A number is the revision of its last event. */
 export type Expected = 'any' | 'no-stream' | 'stream-exists' | number;
-
-/** Options of an append. */
-export interface AppendOptions extends CallOptions {
-  /** The state the stream must be in. Default: any. */
-  readonly expectedVersion?: Expected;
-  /** Asks that a WrongExpectedVersionError have the `missedEvents`. Default: false. */
-  readonly missedEvents?: boolean;
-}
 
 /**
  * Converts one append into its message. Throws InvalidArgumentError; `prefix` precedes the field

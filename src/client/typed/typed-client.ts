@@ -2,6 +2,7 @@
  * A view of a client for one union of events. It encodes and decodes; the client makes the calls.
  */
 import type { AppendResult } from '../../domain/append.ts';
+import type { AppendOptions } from '../append/append-options.ts';
 import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
 import { checkList, checkObject } from '../arguments.ts';
 import { CommandHandler } from '../commands/command-handler.ts';
@@ -10,7 +11,7 @@ import { Rules } from '../commands/decider.ts';
 import type { Decider } from '../commands/decider.ts';
 import type { Delivery } from '../consumer-groups/delivery.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
-import type { AppendOptions, NewEvent } from '../new-event.ts';
+import type { NewEvent } from '../new-event.ts';
 import { defineProjection, Projection } from '../projections/projection.ts';
 import type { ProjectionOptions } from '../projections/projection.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';

@@ -2,11 +2,12 @@
  * What typed views and command handlers need of `GraveyarClient`, which imports them.
  */
 import type { AppendResult } from '../../domain/append.ts';
+import type { AppendOptions } from '../append/append-options.ts';
 import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
 import type { EraseOptions, Revisions } from '../erasure.ts';
-import type { AppendOptions, NewEvent } from '../new-event.ts';
+import type { NewEvent } from '../new-event.ts';
 import type { EventStream } from '../read/event-stream.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
 import type { SubscriptionTarget } from '../read/subscription-requests.ts';

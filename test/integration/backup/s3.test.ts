@@ -46,7 +46,11 @@ it.each(S3_FAULTS.filter((fault) => fault !== 'hang'))(
   'survives it if each request meets "%s" first',
   async (fault) => {
     const met = new Set<string>();
-    proxy.fault = (method, path) => (met.delete(method + path) || !met.add(method + path) ? null : fault);
+    proxy.fault = (method, path) => {
+      if (met.delete(method + path)) return null;
+      met.add(method + path);
+      return fault;
+    };
     const archive = await archiveAt(s3.newTarget(proxy.endpoint));
     await appendRecords(archive, lived().source(), { fileBytes: 200 });
     expect(await pruneArchive(archive, { before: 9 * SECOND })).toMatchObject({ position: 6, warnings: [] });

@@ -2,16 +2,16 @@
 import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import { systemClock } from '../../../../src/lib/clock.ts';
-import { readKeyFile, sealOf } from '../../../../src/transfer/backup/format/encryption.ts';
-import { restorableWindows } from '../../../../src/transfer/backup/moments.ts';
-import { openArchive } from '../../../../src/transfer/backup/open-archive.ts';
-import { readArchive, recordsOfStreams } from '../../../../src/transfer/backup/read-archive.ts';
-import { openTarget, parseTarget } from '../../../../src/transfer/backup/target/open-target.ts';
-import { verifyArchive } from '../../../../src/transfer/backup/upkeep/verify-archive.ts';
-import { dataIn, itemsOf, KEY, SECOND } from '../../../support/backup/histories.ts';
-import { savedForms } from '../../../support/saved-forms.ts';
-import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { readKeyFile, sealOf } from '../../../src/transfer/backup/format/encryption.ts';
+import { restorableWindows } from '../../../src/transfer/backup/moments.ts';
+import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
+import { readArchive, recordsOfStreams } from '../../../src/transfer/backup/read-archive.ts';
+import { openTarget, parseTarget } from '../../../src/transfer/backup/target/open-target.ts';
+import { verifyArchive } from '../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { dataIn, itemsOf, KEY, SECOND } from '../../support/backup/histories.ts';
+import { savedForms } from '../../support/saved-forms.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const directory = await temporaryDirectory();
 afterAll(() => directory.remove());
@@ -21,7 +21,7 @@ it.each([
   ['plain', null, []],
   ['encrypted', KEY, [{ lineage: 'plain', position: 1 }]],
 ])('opens the %s archive of format 1', async (lineage, key, ancestors) => {
-  const path = fileURLToPath(new URL('../../../support/backup/format-1', import.meta.url));
+  const path = fileURLToPath(new URL('../../support/backup/format-1', import.meta.url));
   const target = await openTarget(path, { clock: systemClock, signal: new AbortController().signal, environment: {} });
   const archive = await openArchive(target, { lineage, key });
   expect(archive.manifest).toMatchObject({ clusterId: 'shop', ancestors });

@@ -15,6 +15,7 @@ import { ensure } from '../simulation/virtual/violation.ts';
 import { runOrderedSession, runSharedAppends } from '../support/client/session-runs.ts';
 import { runLoads } from '../support/pipeline/load-runs.ts';
 import { cqlNodes, reclaimingNode } from '../support/pipeline/load-subjects.ts';
+import { runRestores } from '../support/restore/restore-runs.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import * as archive from './archive-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
@@ -278,6 +279,7 @@ export const SCENARIOS = {
   'a torn flush leaves nothing': tornFlushLeavesNothing,
   'a configuration is kept': configurationIsKept,
   'chunks of a snapshot are whole transactions': chunksAreWholeTransactions,
+  'a restore answers as the original did': () => seeded(runRestores, 6),
   'time never goes back': timeNeverGoesBack,
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
   'nodes share a CQL database': () => seeded(simulateStore, 120),

@@ -8,7 +8,9 @@
 import type { ArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { liveSource } from '../../pipeline/read/read-records.ts';
+import { endOf } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
+import { RemovedRange } from '../../storage/record/removed-records.ts';
 import { appendRecords } from '../../transfer/backup/append-records.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { BackupError } from '../../transfer/backup/backup-error.ts';
@@ -33,6 +35,8 @@ export class ArchiveFeed {
   #end: number;
   #isCompared = false;
   #isCatchingUp = true;
+  /** Whether the target has taken a file. */
+  hasWritten = false;
 
   constructor(archive: Archive, parts: FeedParts) {
     this.#archive = archive;
@@ -59,6 +63,7 @@ export class ArchiveFeed {
     if (now < this.#nextAt && !atOnce) return;
     if (archive.end < this.#end) throw new BackupError('STORAGE_IO', `${archive.target.url} has lost files`);
     await this.#assertNotAhead();
+    if (!this.#isCompared || archive.end > this.#end) await this.#compare();
     if (!this.#isCatchingUp && !(await this.#lacksEvents())) return;
     this.#nextAt = now + APPEND_MILLIS;
     const live = liveSource(store, store.appliedEnd);
@@ -69,7 +74,7 @@ export class ArchiveFeed {
       omitsErased: true,
     };
     const onProgress = (end: number): void => {
-      this.#isCompared = true;
+      this.hasWritten = true;
       this.#end = Math.max(this.#end, end);
     };
     await appendRecords(archive, source, { fileBytes, onProgress });
@@ -80,7 +85,7 @@ export class ArchiveFeed {
   async #lacksEvents(): Promise<boolean> {
     const { end } = this.#archive;
     if (end >= this.#parts.store.appliedEnd) return false;
-    if (!this.#isCompared || end > this.#end || (await this.#unarchived.oldest(end)) !== null) return true;
+    if ((await this.#unarchived.oldest(end)) !== null) return true;
     return (gapsOf(this.#archive).at(-1)?.to ?? 0) > end;
   }
 
@@ -90,10 +95,27 @@ export class ArchiveFeed {
     if (end <= store.appliedEnd) return;
     // A new leader may have written them.
     await store.awaitLinearizable(target.signal);
-    if (end <= store.appliedEnd) return;
-    throw new BackupError(
-      'IDENTITY_CONFLICT',
-      `the archive in ${target.url} has more events than the store: the store was rolled back; give it a new lineage with "graveyar cluster fork", or use a new target`,
-    );
+    if (end > store.appliedEnd) throw rolledBack(target.url, 'more events than the store');
   }
+
+  /** Accepts what others have written, if it ends with an event of this store. */
+  async #compare(): Promise<void> {
+    const { end, lastTime, target } = this.#archive;
+    // The time of a removed range is only a lower bound.
+    const isExact = (gapsOf(this.#archive).at(-1)?.to ?? 0) < end;
+    for await (const [item] of end === 0 ? [] : this.#parts.store.records(end - 1)) {
+      if (item === undefined || item instanceof RemovedRange) break;
+      const isSameTime = isExact ? item.createdAt === lastTime : item.createdAt >= lastTime;
+      if (endOf(item) === end && isSameTime) break;
+      throw rolledBack(target.url, `another event than the store at position ${end - 1}`);
+    }
+    [this.#isCompared, this.#end] = [true, end];
+  }
+}
+
+function rolledBack(url: string, finding: string): BackupError {
+  return new BackupError(
+    'IDENTITY_CONFLICT',
+    `the archive in ${url} has ${finding}: the store was rolled back; give it a new lineage with "graveyar cluster fork", or use a new target`,
+  );
 }

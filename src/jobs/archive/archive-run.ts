@@ -155,7 +155,10 @@ export class ArchiveRun implements JobRun {
   async #record(): Promise<void> {
     this.#signal.throwIfAborted();
     const before = this.#checkpoint;
-    const progress = this.#opened === null ? {} : await progressOf(this.#opened, before).catch(() => ({}));
+    const opened = this.#opened;
+    // Catching up after a failure may take hours.
+    if (opened?.feed.hasWritten === true) this.#appends.succeeded();
+    const progress = opened === null ? {} : await progressOf(opened, before).catch(() => ({}));
     const checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text };
     this.#checkpoint = checkpoint;
     for (const { from, to } of checkpoint.lost.filter((one) => !before.lost.some(({ from }) => from === one.from))) {

@@ -79,8 +79,10 @@ export class ArchiveUpkeep {
     // Event times do not follow a jump of the clock at once, so a wrong clock prunes nothing new.
     const before = Math.min(now, this.#archive.lastTime) - 1000 * keepMillis;
     const streamsMax = Math.ceil(memoryBytes / STREAM_BYTES);
-    const { position, freedBytes } = await pruneArchive(this.#archive, { before, streamsMax, fileBytes });
+    const { position, freedBytes, warnings } = await pruneArchive(this.#archive, { before, streamsMax, fileBytes });
     this.prunedAt = now;
+    // Pruning also carries out the erasures that are due.
+    if (warnings.length > 0) this.caveat = warnings.join('; ');
     if (freedBytes > 0) logger.info('archive pruned', { position, freedBytes });
   }
 }

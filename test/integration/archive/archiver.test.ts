@@ -6,6 +6,7 @@ import { APPEND_MILLIS } from '../../../src/jobs/archive/archive-feed.ts';
 import { delay } from '../../../src/lib/clock.ts';
 import { openCqlNode } from '../../../src/storage/cql/node/open-cql-node.ts';
 import { readArchiveCheckpoint } from '../../../src/storage/reclaim/read-archive-checkpoint.ts';
+import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import { gapsOf } from '../../../src/transfer/backup/moments.ts';
 import { verifyArchive } from '../../../src/transfer/backup/upkeep/verify-archive.ts';
 import { ArchivedCluster, fastClock } from '../../support/backup/archived-cluster.ts';
@@ -87,6 +88,21 @@ it('keeps deleted events over a restart, a snapshot to a new member, and a chang
     expect(await scene.inArchive('deleted')).toEqual(ONE);
     expect(gapsOf(await scene.archive())).toEqual([]);
     expect((await verifyArchive(await scene.archive())).problems).toEqual([]);
+  }));
+
+it('notices that an idle store is archived, although no checkpoint says so', () =>
+  ArchivedCluster.run(['a'], async (scene) => {
+    await scene.archived('a', await scene.append(0, 's'));
+    await severalIntervals();
+    scene.fault = 'hangs';
+    const position = await scene.append(1, 's');
+    const { store } = scene.cluster.member('a').node;
+    const records = (from: number): ReturnType<typeof store.records> => store.records(from);
+    await appendRecords(await scene.archive(), { end: store.appliedEnd, records });
+    await scene.close('a');
+    scene.fault = null;
+    await scene.open('a');
+    expect((await scene.archived('a', position)).oldestUnarchivedMillis).toBe(0);
   }));
 
 it('begins with a store that has reclaimed events, and calls none of them lost', () =>

@@ -132,7 +132,9 @@ export function metricNames(scrape: string): string[] {
   const labelled = [...scrape.matchAll(/^(graveyar_\w+)\{(.*)\}/gm)].flatMap(([, name = '', labels = '']) =>
     (labels.match(/\w+="[^"]*"/g) ?? []).map((label) => `${name}{${label}}`),
   );
-  return [...(scrape.match(/(?<=^# TYPE )graveyar_.*/gm) ?? []), ...labelled];
+  // Releases gave the store's totals the wrong type. Their names and values are the promise.
+  const corrected = scrape.replace(/(?<=^# TYPE graveyar_store_\w+_total )gauge$/gm, 'counter');
+  return [...(corrected.match(/(?<=^# TYPE )graveyar_.*/gm) ?? []), ...labelled];
 }
 
 /** The paths of all keys in a JSON value. */

@@ -11,6 +11,7 @@ import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import type { Ask } from '../../../src/storage/cql/until-answered.ts';
 import type { EventState } from '../../../src/storage/state/event-state.ts';
 import { openCqlTarget } from '../../../src/transfer/copy/cql-target.ts';
+import { forkedAt } from '../../../src/transfer/own-events.ts';
 import { compareRecords } from '../../../src/transfer/restore/compare-records.ts';
 import { restoreStore } from '../../../src/transfer/restore/restore-store.ts';
 import type { RestoreReport, WantedMoment } from '../../../src/transfer/restore/restore-store.ts';
@@ -166,6 +167,7 @@ it('keeps the ancestors of its parent, even if it ends before their fork', async
   for (let i = 0; i < 4; i += 1) await first.append(['a', 1]);
   await first.backUp();
   const second = await ArchivedStore.open((await restoreInMemory(first.archive, { position: 3 })).state);
+  expect(await forkedAt(second.state, first.store.identity)).toBe(3);
   await second.append(['a', 1]);
   await second.backUp();
   for (const [position, shared] of [

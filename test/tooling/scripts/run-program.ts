@@ -17,7 +17,10 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     'stream-scale': ['bench/stream-scale.ts', 'loads, appends and restarts with 1 and 10 million streams'],
     reclaim: ['bench/reclaim.ts', 'disk space freed after deletions, and the cost to appends'],
     import: ['bench/import.ts', 'a large import, and the restart after it'],
-    backup: ['bench/backup.ts', 'backup and restore, compared with export and import; appends while archiving'],
+    backup: [
+      'bench/backup/run-backup.ts',
+      'backup and restore, compared with export and import; appends while archiving',
+    ],
     groups: ['bench/consumer-groups/run-groups.ts', 'consumer groups'],
     kurrent: ['bench/kurrent.ts', 'the KurrentDB API, compared with our own'],
     security: ['bench/security.ts', 'the cost of TLS, tokens and JWTs'],

@@ -3,7 +3,7 @@
  * `export` and `import`. Then compares the rate of appends with and without archiving. Prints one
  * JSON line for each step.
  *
- * Usage: `node test/bench/backup.ts [--events N] [--batch N] [--seconds N] [--export-all]`
+ * Usage: `npm run bench -- backup [--events N] [--batch N] [--seconds N] [--export-all]`
  *
  * `--batch` is the number of events in an append. Export and import run at a tenth of the size,
  * unless `--export-all` is given.
@@ -13,10 +13,10 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { GraveyarClient } from '../../src/client/index.ts';
-import type { NewEvent } from '../../src/client/index.ts';
-import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
-import { SeededRandom } from '../support/seeded-random.ts';
+import { GraveyarClient } from '../../../src/client/index.ts';
+import type { NewEvent } from '../../../src/client/index.ts';
+import { runGraveyar, startServerProcess } from '../../support/processes/server-process.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 
 const { values } = parseArgs({
   options: {

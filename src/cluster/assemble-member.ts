@@ -1,7 +1,7 @@
 /**
  * Constructs the parts of one member, each from earlier ones. Must not start anything.
  */
-import { reclaimableBelow } from '../domain/archive-checkpoint.ts';
+import { reclaimableBelow } from '../domain/removal/archive-checkpoint.ts';
 import { BUILD_VERSION } from '../lib/build-info.ts';
 import { Attester, endOf } from './attestation/attester.ts';
 import type { MemberStart } from './attestation/attestation.ts';

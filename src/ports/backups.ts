@@ -2,7 +2,7 @@
  * The port behind what the Cluster service offers for backups: the records of a running store, and
  * the state of its continuous archive. Types only.
  */
-import type { Moments } from '../domain/archive-checkpoint.ts';
+import type { Moments } from '../domain/removal/archive-checkpoint.ts';
 import type { Ancestor, StoreIdentity } from '../domain/store-identity.ts';
 import type { PageItem } from '../storage/record/removed-records.ts';
 

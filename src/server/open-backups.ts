@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import type { Settings } from '../config/settings.ts';
-import type { ArchiveSettings } from '../domain/archive-checkpoint.ts';
+import type { ArchiveSettings } from '../domain/removal/archive-checkpoint.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { ArchiveWatch } from '../jobs/archive/archive-watch.ts';

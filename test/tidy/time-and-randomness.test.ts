@@ -12,6 +12,10 @@ const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts', 'src/web/page/ti
  * the monotonic clock, which cannot be set.
  */
 const WALL_CLOCK_READERS = new Set([
+  // The age of unarchived events, and the window of the archive.
+  'src/jobs/archive/archive-upkeep.ts',
+  'src/jobs/archive/archive-watch.ts',
+  'src/jobs/archive/archiver.ts',
   'src/transfer/own-events.ts',
   'src/cli/restore/moment-flags.ts',
   'src/lib/clock.ts',

@@ -5,7 +5,7 @@
  * Invariant: a position counts as archived only once it is durable in the target, and the archive's
  * history was found to be that of the store.
  */
-import type { ArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
+import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { liveSource } from '../../pipeline/read/read-records.ts';
 import { endOf } from '../../ports/record-source.ts';

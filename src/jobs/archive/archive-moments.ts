@@ -4,7 +4,7 @@
  * Every archive lacks the moments before its events were first read, and those that were pruned. A
  * gap is a loss only if it arose in new events, after the archive had caught up once.
  */
-import type { ArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
+import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { gapsOf, restorableWindows } from '../../transfer/backup/moments.ts';
 import type { Gap, RestorableWindow } from '../../transfer/backup/moments.ts';

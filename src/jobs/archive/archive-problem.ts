@@ -1,7 +1,7 @@
 /**
  * Says what is wrong with the archiving of a cluster, as far as one member can tell. Pure.
  */
-import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/archive-checkpoint.ts';
+import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/removal/archive-checkpoint.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 
 const ADVICE = 'give all members the same settings';

@@ -6,8 +6,8 @@
  * Invariant: a checkpoint is written only if it says something new, so an idle store stays idle.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/archive-checkpoint.ts';
-import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/archive-checkpoint.ts';
+import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/removal/archive-checkpoint.ts';
+import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/removal/archive-checkpoint.ts';
 import { delay } from '../../lib/clock.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';

@@ -1,7 +1,7 @@
 /**
  * The work on an open archive besides appending: erasing, merging and pruning, one at a time.
  */
-import type { ArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
+import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';

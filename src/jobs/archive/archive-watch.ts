@@ -5,8 +5,8 @@
  *
  * On a leader without a target, it switches archiving off, so that reclaiming stops waiting.
  */
-import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/archive-checkpoint.ts';
-import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/archive-checkpoint.ts';
+import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/removal/archive-checkpoint.ts';
+import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/removal/archive-checkpoint.ts';
 import { notServing } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -1,7 +1,7 @@
 /**
  * Archives the store continuously while this member leads.
  */
-import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/archive-checkpoint.ts';
+import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/removal/archive-checkpoint.ts';
 import { isStoreError, notServing } from '../../domain/errors.ts';
 import { ancestorsOf } from '../../domain/store-identity.ts';
 import { defined } from '../../lib/assert.ts';

@@ -2,7 +2,7 @@
  * Finds the oldest event that the archive lacks. The archiver's own checkpoints do not count, or
  * each would call for the next one.
  */
-import { ARCHIVE_STREAM } from '../../domain/archive-checkpoint.ts';
+import { ARCHIVE_STREAM } from '../../domain/removal/archive-checkpoint.ts';
 import { endOf } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
 import { RemovedRange } from '../../storage/record/removed-records.ts';

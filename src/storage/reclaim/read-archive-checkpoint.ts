@@ -1,8 +1,8 @@
 /**
  * Reads the newest checkpoint of the continuous archive.
  */
-import { ARCHIVE_STREAM, decodeArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
-import type { ArchiveCheckpoint } from '../../domain/archive-checkpoint.ts';
+import { ARCHIVE_STREAM, decodeArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
+import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Store } from '../../ports/store.ts';
 
 /** The newest event of the archive's stream. */

@@ -7,7 +7,7 @@
  * file of the state and of the log. Records that are not archived stay, unless the disk is full;
  * erasures never wait for that. Must not know who decides what is removed.
  */
-import type { Moments } from '../../domain/archive-checkpoint.ts';
+import type { Moments } from '../../domain/removal/archive-checkpoint.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';

@@ -1,7 +1,7 @@
 // Continuous archiving into a directory, on members in memory. The rules whose planted faults must
 // be caught are scenarios of test/faults.
 import { expect, it } from 'vitest';
-import { reclaimableBelow } from '../../../src/domain/archive-checkpoint.ts';
+import { reclaimableBelow } from '../../../src/domain/removal/archive-checkpoint.ts';
 import { APPEND_MILLIS } from '../../../src/jobs/archive/archive-feed.ts';
 import { delay } from '../../../src/lib/clock.ts';
 import { openCqlNode } from '../../../src/storage/cql/node/open-cql-node.ts';

@@ -4,7 +4,7 @@
  */
 import { rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { ArchiveSettings } from '../../../src/domain/archive-checkpoint.ts';
+import type { ArchiveSettings } from '../../../src/domain/removal/archive-checkpoint.ts';
 import { ArchiveWatch } from '../../../src/jobs/archive/archive-watch.ts';
 import { startArchiver } from '../../../src/jobs/archive/archiver.ts';
 import { defined } from '../../../src/lib/assert.ts';

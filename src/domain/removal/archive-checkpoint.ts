@@ -3,7 +3,7 @@
  * of it. Pure. The checkpoints are the events of one system stream, of which only the newest
  * counts.
  */
-import { parseObject } from '../lib/text/raw-members.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 
 export const ARCHIVE_STREAM = '$graveyar-archive';
 export const ARCHIVE_EVENT_TYPE = '$archive-checkpoint';

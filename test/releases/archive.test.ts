@@ -1,5 +1,5 @@
-// Continuous archiving as users see it: flags, status, metrics and `erase --wait`, in a cluster that
-// still has a member of the last release.
+// Continuous archiving as users see it: flags, status, metrics and `erase --wait`, in a cluster
+// that still has a member of the last release.
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { ClusterState } from '../../src/client/index.ts';

@@ -23,7 +23,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   cluster: ['ports', 'raft', 'storage', 'domain', 'lib', 'telemetry'],
   'cluster/peer': ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry'],
   transfer: ['ports', 'cluster', 'storage', 'storage/cql', 'raft', 'domain', 'lib'],
-  'transfer/restore': ['transfer', 'security', 'ports', 'storage', 'domain', 'lib'],
+  'transfer/restore': ['transfer', 'security', 'ports', 'storage', 'domain'],
   pipeline: ['ports', 'storage', 'domain', 'lib', 'telemetry'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
   jobs: ['pipeline', 'domain', 'lib'],

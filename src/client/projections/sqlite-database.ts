@@ -55,7 +55,7 @@ function rollBack(connection: SqliteConnection): void {
   try {
     connection.exec('rollback');
   } catch {
-    // SQLite has rolled back by itself, for example on a full disk. That error is the one to report.
+    // SQLite has rolled back by itself, for example on a full disk.
   }
 }
 

@@ -25,6 +25,7 @@ export function listProjection(client: GraveyarClient, pool: pg.Pool): Projectio
     database,
     reset,
     handle: ({ position }, tx) => add(tx, position),
+    batchSize: 50,
     takeOverMillis: 500,
   });
 }

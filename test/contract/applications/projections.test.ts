@@ -1,4 +1,4 @@
-// Projections in memory and in SQLite. `cluster/read-models.test.ts` has PostgreSQL.
+// Projections in memory and in SQLite. `test/cluster/applications` has PostgreSQL.
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished } from 'vitest';

@@ -4,15 +4,15 @@ import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import pg from 'pg';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { postgresDatabase } from '../../src/client/index.ts';
-import { startPostgres } from '../support/processes/postgres.ts';
-import { eventually } from '../support/eventually.ts';
-import { startCluster } from '../support/processes/cluster-processes.ts';
-import { listProjection, postgresList } from '../support/read-models/postgres-list.ts';
-import { projectionSuite } from '../support/read-models/suite.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { postgresDatabase } from '../../../src/client/index.ts';
+import { startPostgres } from '../../support/processes/postgres.ts';
+import { eventually } from '../../support/eventually.ts';
+import { startCluster } from '../../support/processes/cluster-processes.ts';
+import { listProjection, postgresList } from '../../support/read-models/postgres-list.ts';
+import { projectionSuite } from '../../support/read-models/suite.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const PROJECTOR = new URL('../support/read-models/postgres-list.ts', import.meta.url).pathname;
+const PROJECTOR = new URL('../../support/read-models/postgres-list.ts', import.meta.url).pathname;
 const directory = await temporaryDirectory();
 chmodSync(directory.path, 0o755);
 const server = await startPostgres(directory.path);
@@ -65,9 +65,9 @@ describe('a projection in PostgreSQL', () => {
     const append = async (): Promise<void> => {
       const { firstPosition } = await client.append(
         'in',
-        Array.from({ length: 2_000 }, () => ({ type: 't' })),
+        Array.from({ length: 200 }, () => ({ type: 't' })),
       );
-      appended.push(...Array.from({ length: 2_000 }, (_, at) => firstPosition + at));
+      appended.push(...Array.from({ length: 200 }, (_, at) => firstPosition + at));
     };
     const isWriting = "select 1 from pg_stat_activity where state <> 'idle' and query like 'insert into list%'";
     for (let round = 0; round < 4; round++) {
@@ -83,7 +83,7 @@ describe('a projection in PostgreSQL', () => {
         const leader = await cluster.leader();
         await leader.kill();
         await append();
-        await listProjection(client, pool).until(appended.at(-1_999) ?? 0);
+        await listProjection(client, pool).until(appended.at(-199) ?? 0);
         await leader.start();
       }
       expect(projectors.map(({ exitCode }) => exitCode)).toEqual([null, null]);

@@ -15,18 +15,24 @@ afterAll(() => browser.close());
 let site: Site;
 let visitor: Visitor;
 
-/** Starts a site for the tests of a `describe`, with a visitor of a follower if there is one. */
+/** Opens the page of a follower, if there is one, and signs in. */
+async function arriveAtFollower(): Promise<Visitor> {
+  const leader = await site.cluster.leader();
+  const arrived = await Visitor.arrive(
+    browser,
+    site,
+    site.urlOf(site.cluster.nodes.find((node) => node !== leader) ?? leader),
+  );
+  if (site.hasLogin) await arrived.signIn();
+  await arrived.page.getByRole('navigation').waitFor();
+  return arrived;
+}
+
+/** Starts a site and a visitor for the tests of a `describe`. */
 function useSite(members: number, hasLogin: boolean): void {
   beforeAll(async () => {
     site = await startSite(members, hasLogin);
-    const leader = await site.cluster.leader();
-    visitor = await Visitor.arrive(
-      browser,
-      site,
-      site.urlOf(site.cluster.nodes.find((node) => node !== leader) ?? leader),
-    );
-    if (hasLogin) await visitor.signIn();
-    await visitor.page.getByRole('navigation').waitFor();
+    visitor = await arriveAtFollower();
     return async () => {
       await visitor.page.context().close();
       await site.stop();
@@ -189,17 +195,21 @@ describe('three members with login', () => {
 
   it('recovers when the leader is killed, also on the page that it served', async () => {
     const leader = await site.cluster.leader();
+    await visitor.page.context().close();
+    visitor = await arriveAtFollower();
     const other = await Visitor.arrive(browser, site, site.urlOf(leader));
     await other.signIn();
-    const append = (): Promise<unknown> => site.client.append('failover', [{ type: 'counted' }]);
-    await append();
+    await site.client.append('failover', [{ type: 'counted' }]);
     for (const each of [visitor, other]) {
       await each.open('stream', { name: 'failover' });
       await each.seesColumn('Revision', [0]);
     }
+    await visitor.follow('Append');
+    await visitor.fill({ Stream: 'failover', Type: 'counted' });
     await leader.kill();
+    await visitor.press('Append');
+    await visitor.follow('Show failover');
     await other.sees(/The member at .* does not answer/);
-    await append();
     await visitor.seesColumn('Revision', [1, 0]);
     await visitor.follow('Overview');
     await visitor.sees(`${leader.name} does not answer`);

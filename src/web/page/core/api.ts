@@ -1,6 +1,7 @@
 /**
  * Calls the HTTP API of the member that served the page. The credentials stay in this tab.
  */
+import { sleep } from '../time.ts';
 import { refresh } from './refresh.ts';
 
 type Value = string | number | boolean | null | undefined;
@@ -12,6 +13,9 @@ const CREDENTIALS = 'graveyar-credentials';
 const ANSWER_MILLIS = 35_000;
 /** The server sends a comment every 15 seconds. */
 const SILENCE_MILLIS = 40_000;
+const ATTEMPTS_MAX = 10;
+/** The pause before a call is repeated. */
+export const RETRY_MILLIS = 1_000;
 
 /** A call has failed. `status` is that of HTTP, or 0 if the member did not answer. */
 export class ApiError extends Error {
@@ -58,9 +62,21 @@ export function get<T>(path: string, query: Query, signal?: AbortSignal, authori
   return call(path + queryText(query), { signal: signal ?? null }, authorization);
 }
 
-/** Changes something. Names go into the query, because a path cannot hold "." and "..". */
-export function send<T>(method: string, path: string, query: Query, body?: object): Promise<T> {
-  return call(path + queryText(query), { method, body: body === undefined ? null : JSON.stringify(body) });
+/**
+ * Changes something. Names go into the query, because a path cannot hold "." and "..". A change
+ * that is safe to repeat outlasts an election; so one of a stream must have a {@link randomId}.
+ */
+export async function send<T>(method: string, path: string, query: Query, body?: object): Promise<T> {
+  const isRepeatable = method !== 'POST' || path.startsWith('streams/');
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await call(path + queryText(query), { method, body: body === undefined ? null : JSON.stringify(body) });
+    } catch (error) {
+      const isElection = error instanceof ApiError && error.status === 503;
+      if (!isElection || !isRepeatable || attempt === ATTEMPTS_MAX) throw error;
+      await sleep(RETRY_MILLIS, new AbortController().signal);
+    }
+  }
 }
 
 /**
@@ -109,4 +125,12 @@ async function request(url: string, init: RequestInit, given?: string): Promise<
 
 function noAnswer(): never {
   throw new ApiError(0, '', 'the member does not answer');
+}
+
+/** A UUID of version 4. Browsers have `randomUUID` only with TLS or on loopback. */
+export function randomId(): string {
+  const digit = (): number => (crypto.getRandomValues(new Uint8Array(1))[0] ?? 0) % 16;
+  return 'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replace(/[xy]/g, (kind) =>
+    (kind === 'x' ? digit() : 8 + (digit() % 4)).toString(16),
+  );
 }

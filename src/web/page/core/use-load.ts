@@ -4,10 +4,8 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import { sleep } from '../time.ts';
-import { isTransient } from './api.ts';
+import { isTransient, RETRY_MILLIS } from './api.ts';
 import { REFRESH } from './refresh.ts';
-
-const RETRY_MILLIS = 1_000;
 
 /** The last value stays while the next one loads, and during transient errors. */
 export interface Loaded<T> {

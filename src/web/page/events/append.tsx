@@ -4,7 +4,7 @@
  */
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { send } from '../core/api.ts';
+import { randomId, send } from '../core/api.ts';
 import type { Command } from '../core/command.ts';
 import { grouped, parseCount, parseList } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
@@ -143,12 +143,4 @@ function jsonProblem(text: string): string | null {
   } catch (error) {
     return (error as Error).message;
   }
-}
-
-/** A UUID of version 4. Browsers have `randomUUID` only with TLS or on loopback. */
-function randomId(): string {
-  const digit = (): number => (crypto.getRandomValues(new Uint8Array(1))[0] ?? 0) % 16;
-  return 'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replace(/[xy]/g, (kind) =>
-    (kind === 'x' ? digit() : 8 + (digit() % 4)).toString(16),
-  );
 }

@@ -3,7 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { counted } from '../../../lib/text/quantities.ts';
-import { get, send } from '../core/api.ts';
+import { get, randomId, send } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
@@ -28,7 +28,7 @@ interface Erasure {
 export function DeleteStream({ facts }: { facts: StreamFacts }): VNode {
   const { name } = facts;
   const run = async (values: Values): Promise<string> => {
-    await send('DELETE', 'streams/-', { streamId: name, tombstone: values('tombstone') !== '' });
+    await send('DELETE', 'streams/-', { streamId: name, id: randomId(), tombstone: values('tombstone') !== '' });
     return `Deleted ${name}`;
   };
   return (
@@ -94,7 +94,7 @@ function Reason(): VNode {
 }
 
 async function erase(path: string, streamId: string, values: Values, what: object): Promise<VNode> {
-  const body = { ...what, reason: values('reason') };
+  const body = { ...what, id: randomId(), reason: values('reason') };
   const { position } = await send<{ position: number }>('POST', `streams/-/${path}`, { streamId }, body);
   return <Progress position={position} />;
 }

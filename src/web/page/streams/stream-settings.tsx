@@ -5,7 +5,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatDuration, parseDuration } from '../../../config/duration.ts';
-import { send } from '../core/api.ts';
+import { randomId, send } from '../core/api.ts';
 import { listText, parseCount, parseList } from '../core/format.ts';
 import type { Metadata } from '../core/shapes.ts';
 import { Action } from '../parts/dialog.tsx';
@@ -112,7 +112,7 @@ async function save({ name, stored }: StreamFacts, values: Values, changes: Meta
   const seen = parseCount(values('seen'), 'the revision');
   if (seen !== stored?.revision)
     throw new Error('the metadata has changed meanwhile: close this dialog, and open it again');
-  const body = { metadata: { ...stored?.metadata, ...changes }, expectedVersion: seen ?? 'no-stream' };
+  const body = { metadata: { ...stored?.metadata, ...changes }, expectedVersion: seen ?? 'no-stream', id: randomId() };
   await send('PUT', 'streams/-/metadata', { streamId: name }, body);
   return `Changed ${name}`;
 }

@@ -96,7 +96,10 @@ function Jump({ source }: { source: Source }): VNode {
   const [problem, setProblem] = useState<Error | null>(null);
   const label = `Jump to ${source.streamId === undefined ? 'position' : 'revision'} or time`;
   const jump = async (text: string): Promise<void> => {
-    if (/^[\d,]*$/.test(text)) return go(at({ to: parseCount(text, 'the number') ?? 0 }));
+    if (/^[\d,]*$/.test(text)) {
+      go(at({ to: parseCount(text, 'the number') ?? 0 }));
+      return;
+    }
     // Without a time of day, a date would begin at midnight UTC.
     const millis = /^\d{4}-\d\d-\d\d/.test(text)
       ? Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'))

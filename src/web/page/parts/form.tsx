@@ -96,7 +96,7 @@ export function Field({ label, value = '', hint, rows, type, ...rest }: FieldPro
     <div class="field">
       <label for={id}>{label}</label>
       {rows === undefined ? (
-        <input {...shared} {...described} type={(type ?? 'text') as 'text'} />
+        <input {...shared} {...described} {...(type === undefined ? {} : { type })} />
       ) : (
         <textarea {...shared} {...described} rows={rows} />
       )}

@@ -124,7 +124,7 @@ export const settings = {
     4001,
   ),
   web: wordSetting(
-    'who gets the page and the HTTP API: on, other machines too, if there is --insecure or else TLS and authentication; loopback, only this machine and port forwarding; off, nobody; auto is loopback in a pod of the operator, else on',
+    'who gets the page and the HTTP API: on, other machines too, at the address of --host; loopback, only this machine and port forwarding; off, nobody; auto is loopback in a pod of the operator, else on',
     ['auto', 'on', 'loopback', 'off'],
     'auto',
   ),

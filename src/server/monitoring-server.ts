@@ -6,7 +6,6 @@ import type { Settings } from '../config/settings.ts';
 import type { CallHandlers } from '../grpc/calls/start-call.ts';
 import { BUILD } from '../lib/build-info.ts';
 import type { Clock } from '../lib/clock.ts';
-import { isEverywhere, printHostPort } from '../net/host-port.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { optionalTls } from '../net/tls/optional-tls.ts';
 import type { ClusterAdmin } from '../ports/cluster-admin.ts';
@@ -38,8 +37,8 @@ interface OpenMember {
   readonly admin: ClusterAdmin;
   readonly access: AccessControl;
   readonly memory: { readonly requestBytesMax: number };
-  /** The port of gRPC. */
-  readonly port: number;
+  /** Where gRPC listens. */
+  readonly bound: BoundAddress;
 }
 
 export interface MonitoringServer extends HttpServer {
@@ -85,12 +84,13 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
   });
   return {
     ...server,
-    serveApi: ({ admin, port, memory: { requestBytesMax }, ...member }) => {
+    serveApi: ({ admin, bound, memory: { requestBytesMax }, ...member }) => {
       createMemberMetrics(registry, () => admin.status());
       open = { access: member.access, history: new History(registry, () => admin.status(), clock) };
       const { name, storage, auditRetention: auditRetentionMillis } = settings;
       const facts = { name, storage, auditRetentionMillis, startedAt, notReady, tls: tls.clients !== null };
-      const endpoint = clientAddressOf({ ...settings, port });
+      const endpoint = clientAddressOf({ ...settings, port: bound.port });
+      web.policy = webPolicy({ ...settings, host: bound.host });
       web.serve({
         ...member,
         ...open,
@@ -105,10 +105,4 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
       return web.stop(graceMillis);
     },
   };
-}
-
-/** The address of the page, for the log. Undefined: there is no page. */
-export function pageAddress({ web, tlsCertificate }: Settings, { host, port }: BoundAddress): string | undefined {
-  const address = printHostPort({ host: isEverywhere(host) ? '127.0.0.1' : host, port });
-  return web === 'off' ? undefined : `${tlsCertificate === null ? 'http' : 'https'}://${address}/`;
 }

@@ -45,7 +45,7 @@ import { openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import { availableMemory, planMemory } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
-import { monitoringServer, pageAddress } from './monitoring-server.ts';
+import { monitoringServer } from './monitoring-server.ts';
 import type { MonitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './access/admin-password.ts';
 import { openOperatorToken } from './access/operator-token-file.ts';
@@ -60,6 +60,7 @@ import type { ServerTls } from './access/open-tls.ts';
 import { Readiness } from './readiness.ts';
 import { reportInherited } from './report-inherited.ts';
 import { reportRisks } from './access/report-risks.ts';
+import { pageAddress, webWarning } from './web-policy.ts';
 import { countWorkers, planWorkers } from './worker-plan.ts';
 
 /** The process-wide parts that a server uses. */
@@ -130,10 +131,13 @@ export async function startServer(settings: Settings, context: ServerContext): P
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
-    http.serveApi({ port: bound.port, memory, handlers: grpc.handlers, admin: node.admin, access });
+    http.serveApi({ bound, memory, handlers: grpc.handlers, admin: node.admin, access });
+    const listening = { ...settings, host: bound.host };
+    const warning = webWarning(listening, metrics);
+    if (warning !== null) logger.warn(warning);
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
-    logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, metrics, node, memory), startMillis });
+    logger.info('serving', { ...BUILD, ...bound, ...describeServing(listening, metrics, node, memory), startMillis });
     void reportInherited(node.store, logger);
     label?.follow(node.admin);
     const parts = { ...served, grpc, http, label, clock };

@@ -1,11 +1,14 @@
 /**
- * Who gets the page and the HTTP API with which settings.
+ * Who gets the page and the HTTP API with which settings: never more machines than gRPC serves.
+ * Once gRPC listens, `host` is the address that its name has resolved to.
  */
 import { hostname } from 'node:os';
 import { clientAddressOf } from '../config/advertised.ts';
-import { risksOf } from '../config/exposure.ts';
+import { describeRisks, risksOf } from '../config/exposure.ts';
 import type { Settings } from '../config/settings.ts';
-import { isEverywhere, parseHostPort } from '../net/host-port.ts';
+import { isEverywhere, isLoopback, parseHostPort, printHostPort } from '../net/host-port.ts';
+import type { BoundAddress } from '../net/listen.ts';
+import { whyClosedAt } from '../web/request-guard.ts';
 import type { WebPolicy } from '../web/request-guard.ts';
 
 const ONLY = 'the page and the HTTP API answer only on loopback';
@@ -17,6 +20,7 @@ export function webPolicy(settings: Settings): WebPolicy {
   const setOf = (names: readonly string[]): Set<string> => new Set(names.map((name) => name.toLowerCase()));
   return {
     whyOnlyLoopback: whyOnlyLoopback(settings),
+    grpcHost: settings.host,
     needsTls: tlsCertificate !== null && !tlsOptional,
     authentication,
     ownHosts: setOf(own.filter((name) => name !== '' && !isEverywhere(name))),
@@ -24,14 +28,31 @@ export function webPolicy(settings: Settings): WebPolicy {
   };
 }
 
+/** The address of the page, for the log. Undefined: nobody gets the page. */
+export function pageAddress(settings: Settings, bound: BoundAddress): string | undefined {
+  const host = isEverywhere(bound.host) ? '127.0.0.1' : bound.host;
+  if (settings.web === 'off' || !(isLoopback(host) || isOpenToOthers(settings, host))) return undefined;
+  return `${settings.tlsCertificate === null ? 'http' : 'https'}://${printHostPort({ ...bound, host })}/`;
+}
+
+/** What to log if other machines get the API without protection. Null: they do not. */
+export function webWarning(settings: Settings, { host }: BoundAddress): string | null {
+  const risks = risksOf(settings).filter((risk) => risk !== 'no-member-tls');
+  if (settings.web === 'off' || risks.length === 0 || !isOpenToOthers(settings, host)) return null;
+  return `the metrics port serves all events to other machines too, with ${describeRisks(risks)} (--insecure); if it is meant for scrapers alone, set --web loopback`;
+}
+
+function isOpenToOthers(settings: Settings, metricsHost: string): boolean {
+  const address = isEverywhere(metricsHost) ? settings.host : metricsHost;
+  return !isLoopback(address) && whyClosedAt(address, webPolicy(settings)) === null;
+}
+
 function whyOnlyLoopback(settings: Settings): string | null {
-  const { web, insecure, kubernetesPod, kubernetesPodIp } = settings;
+  const { web, host, kubernetesPod, kubernetesPodIp } = settings;
   if (web === 'loopback') return `${ONLY} (--web loopback)`;
   // Network policies admit scrapers to this port, who need not be clients of the store.
   if (web === 'auto' && (kubernetesPod !== null || kubernetesPodIp !== null))
     return `${ONLY}; use kubectl port-forward`;
-  // The risks that gRPC would take if other machines could reach it.
-  const isProtected = risksOf({ ...settings, host: '::' }).every((risk) => risk === 'no-member-tls');
-  if (isProtected || insecure) return null;
-  return `${ONLY}; for other machines, set up TLS and --authentication, or accept the risk with --insecure`;
+  // Where gRPC is open to other machines, a server starts only with protection or --insecure.
+  return isLoopback(host) ? `${ONLY}, like gRPC (--host)` : null;
 }

@@ -6,14 +6,16 @@
  * rebinding).
  */
 import type { IncomingHttpHeaders } from 'node:http';
-import { isIP } from 'node:net';
-import { isLoopback, parseHostPort } from '../net/host-port.ts';
+import { isIP, isIPv4 } from 'node:net';
+import { isEverywhere, isLoopback, parseHostPort } from '../net/host-port.ts';
 import type { Refusal } from './refusal.ts';
 
 /** Who may use the page and the API. */
 export interface WebPolicy {
   /** Why other machines may not, and what to do. Null: they may. */
   readonly whyOnlyLoopback: string | null;
+  /** The address on which gRPC listens. Other machines are served on no other. */
+  readonly grpcHost: string;
   readonly needsTls: boolean;
   /** Whether callers must authenticate. A name that is not ours gains nothing then. */
   readonly authentication: boolean;
@@ -28,14 +30,29 @@ interface Arrival {
   readonly headers: IncomingHttpHeaders;
 }
 
+const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'];
+
+/** Why other machines are not served at this address of the server. Null: they are. */
+export function whyClosedAt(address: string, { whyOnlyLoopback, grpcHost }: WebPolicy): string | null {
+  const hasGrpc = isEverywhere(grpcHost) ? !isIPv4(grpcHost) || isIPv4(address) : address === grpcHost;
+  return (
+    whyOnlyLoopback ?? (hasGrpc ? null : `the page and the HTTP API answer only at ${grpcHost}, like gRPC (--host)`)
+  );
+}
+
 /** Null: the request may pass. */
 export function guardRequest({ socket, headers }: Arrival, isApi: boolean, policy: WebPolicy): Refusal | null {
   const { host = '', origin, 'sec-fetch-site': site = 'none' } = headers;
   const forbidden = (message: string): Refusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
   // Both ends count: a sidecar connects from a loopback address on behalf of other machines.
-  const ends = [socket.localAddress, socket.remoteAddress];
-  const isLocal = ends.every((address = '') => isLoopback(address.replace(/^::ffff:/, '')));
-  if (!isLocal && policy.whyOnlyLoopback !== null) return forbidden(policy.whyOnlyLoopback);
+  const [own = '', other = ''] = [socket.localAddress, socket.remoteAddress].map((end) => end?.replace(/^::ffff:/, ''));
+  const isLocal = isLoopback(own) && isLoopback(other);
+  const whyClosed = isLocal ? null : whyClosedAt(own, policy);
+  if (whyClosed !== null) return forbidden(whyClosed);
+  // The proxy may have been set up for scrapers alone.
+  if (policy.whyOnlyLoopback !== null && policy.webHosts.size === 0 && PROXY_HEADERS.some((name) => name in headers)) {
+    return forbidden('the request came through a proxy; to serve its clients, add its name to --web-hosts');
+  }
   const name = parseHostPort(host.toLowerCase(), 80)?.host ?? '';
   const isOurs =
     isLoopback(name) ||

@@ -33,16 +33,21 @@ const SECURITY_HEADERS = new Map([
 ]);
 /** A client that takes nothing for this long is disconnected. Longer than any deadline. */
 const STALLED_MILLIS = 75_000;
+/** How long a stop waits for clients to take the end of their live events. */
+const LINGER_MILLIS = 1000;
 
 export class WebHandler {
+  /** Applies to the requests that arrive from now on. */
+  policy: WebPolicy;
   readonly #options: WebOptions;
-  readonly #open = new Map<ServerResponse, Promise<unknown>>();
+  readonly #open = new Map<ServerResponse, { readonly isLive: boolean; readonly closed: Promise<unknown> }>();
   /** Or why the API is not available. */
   #parts: ApiParts | string = 'the server is starting';
   #api: Promise<HttpApi> | null = null;
 
   constructor(options: WebOptions) {
     this.#options = options;
+    this.policy = options.policy;
   }
 
   /** Makes the API available. Until then it answers NOT_SERVING. */
@@ -53,27 +58,25 @@ export class WebHandler {
   /** Refuses new requests of the API. Resolves when the others have ended, or were cut. */
   async stop(graceMillis: number): Promise<void> {
     this.#parts = 'the server is stopping';
-    const cancel = this.#options.clock.setTimer(graceMillis, () => {
-      for (const response of this.#open.keys()) response.destroy();
+    const ending = [...this.#open].map(([response, { isLive, closed }]) => {
+      const millis = isLive ? Math.min(LINGER_MILLIS, graceMillis) : graceMillis;
+      return closed.then(this.#options.clock.setTimer(millis, () => response.destroy()));
     });
-    await Promise.all(this.#open.values());
-    cancel();
+    await Promise.all(ending);
   }
 
   readonly answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const [, path = '', query = ''] = /^([^?]*)\??(.*)$/s.exec(request.url ?? '') ?? [];
     const isApi = path.startsWith('/api/');
+    const isLive = /\/(events|streams\/[^/]+)\/live$/.test(path);
     response.setHeaders(SECURITY_HEADERS).setTimeout(STALLED_MILLIS);
-    const refusal = guardRequest(request, isApi, this.#options.policy) ?? this.#overload(path);
+    const refusal = guardRequest(request, isApi, this.policy) ?? this.#overload(isLive);
     if (refusal !== null) {
       refuse(response, refusal);
       return;
     }
     const closed = new Promise((resolve) => response.once('close', resolve));
-    this.#open.set(
-      response,
-      closed.then(() => this.#open.delete(response)),
-    );
+    this.#open.set(response, { isLive, closed: closed.then(() => this.#open.delete(response)) });
     const parts = this.#parts;
     if (!isApi) await answerFile(request, response, path);
     else if (typeof parts === 'string')
@@ -85,8 +88,8 @@ export class WebHandler {
   };
 
   /** Live events have no end, so they leave a share to other requests. */
-  #overload(path: string): Refusal | null {
-    const limit = Math.floor(this.#options.connectionsMax * (path.endsWith('/live') ? 3 / 8 : 1 / 2));
+  #overload(isLive: boolean): Refusal | null {
+    const limit = Math.floor(this.#options.connectionsMax * (isLive ? 3 / 8 : 1 / 2));
     if (this.#open.size < limit) return null;
     const message = `the server takes ${limit} such HTTP requests at once; nothing was done, try again later`;
     const details = { queue: 'HTTP requests', limit, retryAfterMillis: 0 };

@@ -81,6 +81,7 @@ describe('a server that other machines can reach', () => {
     const { address, metricsUrl, log } = await start();
     const risks = ['no-client-tls', 'no-authentication', 'no-member-tls'];
     expect(log.find(({ level }) => level === 'warn')).toMatchObject({ risks });
+    expect(JSON.stringify(log.filter(({ level }) => level === 'warn'))).toMatch(/metrics port.*--web loopback/);
     const metrics = await (await fetch(`http://127.0.0.1:${new URL(metricsUrl).port}/metrics`)).text();
     for (const risk of risks) expect(metrics).toContain(`graveyar_insecure{risk="${risk}"} 1`);
     const seen = await (await fetch(`http://127.0.0.1:${new URL(metricsUrl).port}/api/v1/cluster`)).json();

@@ -18,6 +18,8 @@ export type InputObject = Map<string, Input>;
 const OBJECTS_MAX = 20_000;
 const VALUES_MAX = 500_000;
 const DEPTH_MAX = 16;
+/** Editors on Windows write it, and RFC 8259 lets parsers ignore it. */
+const BYTE_ORDER_MARK = Buffer.from('\ufeff');
 const PAYLOAD = /(?:^|\.)events\[\d+\]\.(?:data|metadata)$/;
 
 /** The object in `bytes`; an empty one for no bytes. Throws INVALID_ARGUMENT. */
@@ -33,12 +35,13 @@ export function parseBody(bytes: Buffer): InputObject {
 
 class BodyParser {
   readonly #bytes: Buffer;
-  #at = 0;
+  #at: number;
   #values = 0;
   #objects = 0;
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
+    this.#at = BYTE_ORDER_MARK.equals(bytes.subarray(0, BYTE_ORDER_MARK.length)) ? BYTE_ORDER_MARK.length : 0;
   }
 
   value(path: string, depth: number): Input {

@@ -14,6 +14,7 @@ interface Page {
   readonly next?: number;
 }
 
+const HOUR_MILLIS = 3_600_000;
 const start = async (): Promise<ApiClient> => (await webOfTest(await serviceOfTest())).api;
 const some = (count: number, event: object = {}): object => ({
   events: Array.from({ length: count }, () => ({ type: 't', ...event })),
@@ -35,6 +36,14 @@ describe('payloads', () => {
     const { text } = await api.send('GET /streams/s/events');
     expect(text).toContain(`"data":${data},"contentType":"application/json","metadata":null,`);
     expect((await (await api.live('/events/live'))('message')).at(-1)?.data).toContain(`"data":${data},`);
+  });
+
+  it('may come from a file with a byte order mark and CRLF', async () => {
+    const api = await start();
+    const data = '[\r\n"\ufeff"]';
+    const response = await api.open('POST /streams/s/events', `\ufeff{"events":[{"type":"t","data":${data}}]}\r\n`);
+    expect(response.statusCode).toBe(200);
+    expect(await api.ok('GET /streams/s/events')).toMatchObject({ events: [{ dataText: data }] });
   });
 
   it('come in the most readable form that preserves them, or in the one asked for', async () => {
@@ -169,9 +178,9 @@ describe('live events', () => {
     expect(eventsOf(await again('caughtUp'))).toEqual([0]);
   });
 
-  it('wait for a client that does not read, and free everything when it goes', async () => {
+  it.each(['it goes', 'the server stops'])('wait for a client that does not read, until %s', async (end) => {
     const service = await serviceOfTest();
-    const { api } = await webOfTest(service);
+    const { api, web } = await webOfTest(service);
     const { memory, slots } = service.server.handlers.context;
     const client = service.client();
     for (let at = 0; at < 40; at++) await client.append('s', [{ type: 't', data: 'x'.repeat(MiB) }]);
@@ -180,7 +189,8 @@ describe('live events', () => {
     await eventually('a message that waits', () => (memory?.responses.budget.used ?? 0) > MiB);
     await api.ok('GET /streams');
     expect(memory?.responses.budget.used).toBeLessThan(8 * MiB);
-    response.destroy();
+    if (end === 'it goes') response.destroy();
+    else await service.server.stop(HOUR_MILLIS, web.stop(HOUR_MILLIS));
     await eventually('the end of the call', () => slots.count === 0 && memory?.responses.budget.used === 0);
     expect(service.errors).toEqual([]);
   });

@@ -32,7 +32,7 @@ export async function webOfTest(
 ): Promise<{ api: ApiClient; port: number; web: WebHandler }> {
   const authentication = access?.required ?? false;
   const hosts = { ownHosts: new Set<string>(), webHosts: new Set<string>() };
-  const policy = { whyOnlyLoopback: null, needsTls: false, authentication, ...hosts, ...own };
+  const policy = { whyOnlyLoopback: null, grpcHost: '::', needsTls: false, authentication, ...hosts, ...own };
   const web = new WebHandler({ policy, connectionsMax, clock: systemClock });
   const notReady = (): null => null;
   web.serve({

@@ -1,18 +1,23 @@
 // Which machines, host names and origins reach the HTTP API, with which settings.
 import { describe, expect, it } from 'vitest';
 import { loadSettings } from '../../../src/config/load-settings.ts';
-import { webPolicy } from '../../../src/server/web-policy.ts';
+import type { Settings } from '../../../src/config/settings.ts';
+import { pageAddress, webPolicy, webWarning } from '../../../src/server/web-policy.ts';
 import { guardRequest } from '../../../src/web/request-guard.ts';
 
 const LOCAL = { localAddress: '::ffff:127.0.0.1', remoteAddress: '::ffff:127.0.0.1' };
 const REMOTE = { localAddress: '192.0.2.1', remoteAddress: '192.0.2.2' };
 const SIDECAR = { ...REMOTE, remoteAddress: '127.0.0.6' };
 const TLS = { tlsCertificate: 'tls.crt', tlsKey: 'tls.key' };
-const SECURE = { ...TLS, authentication: 'true' };
-const INSECURE = { insecure: 'true' };
+const SECURE = { ...TLS, authentication: 'true', host: '::' };
+const INSECURE = { insecure: 'true', host: '::' };
+
+function settingsOf(flags: Record<string, string>): Settings {
+  return loadSettings({ flags: { metricsHost: '::', ...flags }, environment: {}, file: null });
+}
 
 function passes(flags: Record<string, string>, ends: typeof LOCAL, headers: object = {}): boolean {
-  const policy = webPolicy(loadSettings({ flags: { metricsHost: '::', ...flags }, environment: {}, file: null }));
+  const policy = webPolicy(settingsOf(flags));
   const socket = { ...ends, ...('tlsKey' in flags && { encrypted: true }) };
   const request = { socket, headers: { host: 'localhost:4001', ...headers } };
   return guardRequest(request, true, policy) === null;
@@ -23,16 +28,53 @@ describe('another machine', () => {
     [{}, false],
     [TLS, false],
     [{ authentication: 'true' }, false],
-    [{ ...SECURE, tlsOptional: 'true' }, false],
+    [{ ...SECURE, tlsOptional: 'true', host: '127.0.0.1' }, false],
     [SECURE, true],
-    [{ ...TLS, tlsClientAuthority: 'ca.crt' }, true],
+    [{ ...TLS, tlsClientAuthority: 'ca.crt', host: '::' }, true],
     [INSECURE, true],
     [{ ...INSECURE, web: 'loopback' }, false],
     [{ ...INSECURE, kubernetesPod: 'store-1-0' }, false],
     [{ ...SECURE, kubernetesPod: 'store-1-0' }, false],
     [{ ...SECURE, kubernetesPod: 'store-1-0', web: 'on' }, true],
+    [{ ...INSECURE, host: '127.0.0.1' }, false],
+    [{ ...SECURE, host: '127.0.0.1', web: 'on' }, false],
+    [{ ...INSECURE, host: '198.51.100.1' }, false],
+    [{ ...INSECURE, host: REMOTE.localAddress }, true],
+    [{ ...INSECURE, host: '0.0.0.0' }, true],
   ])('with %j gets the API: %s', (flags, expected) => {
     expect([passes(flags, REMOTE), passes(flags, SIDECAR), passes(flags, LOCAL)]).toEqual([expected, expected, true]);
+  });
+
+  it('gets it over IPv6 only if gRPC listens there', () => {
+    const ends = { localAddress: '2001:db8::1', remoteAddress: '2001:db8::2' };
+    const mapped = { ...REMOTE, localAddress: `::ffff:${REMOTE.localAddress}` };
+    expect(['::', '0.0.0.0'].map((host) => passes({ ...INSECURE, host }, ends))).toEqual([true, false]);
+    expect(passes({ ...INSECURE, host: '0.0.0.0' }, mapped)).toBe(true);
+  });
+
+  it.each(['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'])(
+    'is behind a proxy on loopback that adds %s',
+    (name) => {
+      const all = [{}, { ...INSECURE, web: 'loopback' }, INSECURE, { webHosts: 'store.example' }];
+      expect(all.map((flags) => passes(flags, LOCAL, { [name]: '192.0.2.2' }))).toEqual([false, false, true, true]);
+    },
+  );
+});
+
+describe('the start-up log', () => {
+  it.each([
+    [{}, '::', 'http://127.0.0.1:4001/', false],
+    [{}, '192.0.2.1', undefined, false],
+    [SECURE, '2001:db8::1', 'https://[2001:db8::1]:4001/', false],
+    [INSECURE, '::', 'http://127.0.0.1:4001/', true],
+    [INSECURE, '127.0.0.1', 'http://127.0.0.1:4001/', false],
+    [{ ...INSECURE, host: '192.0.2.1' }, '0.0.0.0', 'http://127.0.0.1:4001/', true],
+    [{ ...INSECURE, host: '192.0.2.1' }, '198.51.100.1', undefined, false],
+    [{ ...INSECURE, web: 'loopback' }, '::', 'http://127.0.0.1:4001/', false],
+    [{ ...INSECURE, web: 'off' }, '::', undefined, false],
+  ])('with %j and metrics at %s names the page %s, and warns: %s', (flags, host, page, warns) => {
+    const [settings, bound] = [settingsOf(flags), { host, port: 4001 }];
+    expect([pageAddress(settings, bound), webWarning(settings, bound) !== null]).toEqual([page, warns]);
   });
 });
 
@@ -43,6 +85,7 @@ describe('a browser', () => {
     [{ host: 'Store.Example:4001' }, true],
     [{ host: 'localhost.evil.example' }, false],
     [{ host: '127.0.0.1.evil.example' }, false],
+    [{ host: 'localhost.' }, false],
     [{ host: '0.0.0.0:4001' }, false],
     [{ host: undefined }, false],
     [{ origin: 'http://localhost:4001' }, true],

@@ -9,6 +9,7 @@
  * missing fields.
  */
 import { z } from 'zod';
+import { backup, fromBackup } from './backup.ts';
 import { CQL_SERVERS_MAX, cqlStorage } from './cql-storage.ts';
 import {
   affinity,
@@ -176,6 +177,14 @@ const pod = z.object({
     .describe('Additional annotations of the pods.'),
 });
 
+const serviceAccount = z
+  .object({
+    annotations: textMap.describe(
+      'Annotations, such as eks.amazonaws.com/role-arn for access to an archive. They affect only pods that start later.',
+    ),
+  })
+  .describe('The service account of the pods, <name>-members.');
+
 const bootstrap = z
   .object({
     fromVolumes: z
@@ -190,8 +199,16 @@ const bootstrap = z
       .max(3)
       .describe(
         'Names of 1 to 3 PersistentVolumeClaims in the same namespace with copies of the volumes of another cluster. The new cluster starts with the events of the most up-to-date one, under its own id, and never contacts the original. Copies from a majority of the members have all acknowledged events. The copies are not changed, and can be deleted once the cluster is available. One node must be able to mount them all.',
-      ),
+      )
+      .exactOptional(),
+    fromBackup: fromBackup.exactOptional(),
   })
+  .meta(
+    rules({
+      rule: 'has(self.fromVolumes) != has(self.fromBackup)',
+      message: 'must have either fromVolumes or fromBackup',
+    }),
+  )
   .describe('How the cluster is created. Immutable. Default: without events, or from its own kept volumes.');
 
 /** `spec`. */
@@ -208,6 +225,8 @@ export const clusterSpec = z
     image: image.describe('Image of the members.'),
     storage: storage.describe('Volumes of the members, or a database.'),
     bootstrap: bootstrap.exactOptional(),
+    backup: backup.exactOptional(),
+    serviceAccount: serviceAccount.exactOptional(),
     resources: resources.default({}).describe('Resources of each member.'),
     security: security.prefault({}).describe('Encryption of connections, and authentication of clients.'),
     tls: tls.exactOptional(),
@@ -220,7 +239,7 @@ export const clusterSpec = z
     rules(
       {
         rule: 'has(self.bootstrap) == has(oldSelf.bootstrap) && (!has(self.bootstrap) || self.bootstrap == oldSelf.bootstrap)',
-        message: 'bootstrap is immutable: to create a cluster from volumes, create another GraveyarCluster',
+        message: 'bootstrap is immutable: to create a cluster from volumes or a backup, create another GraveyarCluster',
       },
       TLS_RULE,
       {
@@ -230,7 +249,8 @@ export const clusterSpec = z
       },
       {
         rule: '!has(self.storage.cql) || !has(self.bootstrap)',
-        message: 'bootstrap cannot be combined with storage.cql',
+        message:
+          'bootstrap cannot be combined with storage.cql: fill the keyspace with "graveyar backup restore" or "graveyar copy" first',
       },
     ),
   )

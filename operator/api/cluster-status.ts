@@ -6,8 +6,8 @@
 import { z } from 'zod';
 import { SECURITY_MODES } from './security.ts';
 
-/** The conditions that every cluster has. */
-export const CONDITION_TYPES = ['Available', 'Progressing', 'Degraded'] as const;
+/** The conditions of a cluster. It has Archiving only with `spec.backup`. */
+export const CONDITION_TYPES = ['Available', 'Progressing', 'Degraded', 'Archiving'] as const;
 
 const memberId = z.string().regex(/^[0-9]{1,16}$/);
 
@@ -35,8 +35,14 @@ const namedMember = z.object({
   id: memberId.describe('Id of the member.'),
 });
 
+const backup = z.object({
+  lineage: z.string().max(128).describe('The archive of this cluster in the target.'),
+  restorableFrom: z.string().max(40).describe('Earliest time that can be restored.'),
+  restorableTo: z.string().max(40).describe('Time of the newest archived event, updated about once a minute.'),
+});
+
 const condition = z.object({
-  type: z.string().min(1).max(316).describe('Available, Progressing or Degraded.'),
+  type: z.string().min(1).max(316).describe('Available, Progressing, Degraded or Archiving.'),
   status: z.enum(['True', 'False', 'Unknown']).describe('Whether the condition holds.'),
   reason: z
     .string()
@@ -82,7 +88,7 @@ export const clusterStatus = z
     forkMember: z
       .string()
       .max(63)
-      .describe('The member that is created from spec.bootstrap.fromVolumes. Only set until the cluster exists.')
+      .describe('The member that is created from spec.bootstrap. Only set until the cluster exists.')
       .exactOptional(),
     leader: z.string().max(63).describe('Name of the leader.').exactOptional(),
     replicas: z.int().nonnegative().meta({ format: 'int32' }).describe('Number of voting members.').exactOptional(),
@@ -104,6 +110,11 @@ export const clusterStatus = z
       .enum(SECURITY_MODES)
       .describe('The spec.security.mode with which all members run. Not set for Disabled.')
       .exactOptional(),
+    backup: backup
+      .describe(
+        'What spec.backup can restore. The condition Archiving names gaps. Not set until there is such a moment.',
+      )
+      .exactOptional(),
     members: z
       .array(member)
       .max(16)
@@ -114,7 +125,7 @@ export const clusterStatus = z
       .array(condition)
       .max(16)
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] })
-      .describe('Conditions Available, Progressing and Degraded.')
+      .describe('Conditions Available, Progressing and Degraded; with spec.backup also Archiving.')
       .exactOptional(),
   })
   .describe('Observed state of the cluster.');

@@ -65,6 +65,24 @@ const COLUMNS = [
     description: 'What the operator is doing.',
   },
   {
+    name: 'Archiving',
+    type: 'string',
+    jsonPath: '.status.conditions[?(@.type=="Archiving")].status',
+    description: 'Whether the archive is up to date.',
+  },
+  {
+    name: 'Restorable-From',
+    type: 'string',
+    jsonPath: '.status.backup.restorableFrom',
+    description: 'Earliest time that can be restored.',
+  },
+  {
+    name: 'Restorable-To',
+    type: 'string',
+    jsonPath: '.status.backup.restorableTo',
+    description: 'Time of the newest archived event.',
+  },
+  {
     name: 'Degraded',
     type: 'string',
     jsonPath: '.status.conditions[?(@.type=="Degraded")].reason',

@@ -64,7 +64,7 @@ export function sortClaims(
 function mayBelongTo({ metadata: { name: cluster }, spec }: GraveyarCluster, { metadata }: Claim): boolean {
   const { name = '', labels = {}, annotations = {}, ownerReferences = [] } = metadata ?? {};
   // The cluster reads these copies during its bootstrap, but its members never use them.
-  if (spec.bootstrap?.fromVolumes.includes(name) === true) return false;
+  if (spec.bootstrap?.fromVolumes?.includes(name) === true) return false;
   const isOwn = ({ kind, name: owner }: OwnerReference): boolean =>
     (kind === KIND && owner === cluster) || (kind === 'StatefulSet' && isMemberName(cluster, owner));
   const controller = ownerReferences.find((owner) => owner.controller === true);

@@ -74,6 +74,8 @@ export function observeCluster(
       whenDeleted: spec.storage.whenDeleted,
       whenQuarantined: spec.storage.whenQuarantined,
       fork: spec.bootstrap !== undefined,
+      restores: spec.bootstrap?.fromBackup !== undefined,
+      archives: spec.backup !== undefined,
       copies: copiesOf(cluster),
       security: spec.security.mode,
       status,
@@ -111,7 +113,7 @@ function observeTasks(
 }
 
 function copiesOf({ metadata: { name }, spec: { bootstrap } }: GraveyarCluster): string[] {
-  return memberNames(name).filter((member) => bootstrap?.fromVolumes.includes(claimName(member)) === true);
+  return memberNames(name).filter((member) => bootstrap?.fromVolumes?.includes(claimName(member)) === true);
 }
 
 /** The API server normalizes pod template values, so edits are detected by field manager. */

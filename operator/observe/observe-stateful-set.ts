@@ -10,7 +10,7 @@ import { templateHash } from '../resources/pod-template.ts';
 import { includes, isPresent } from './includes.ts';
 import type { Pod, StatefulSet } from './kinds.ts';
 import { memberIdOf, memberOf } from './members/member-objects.ts';
-import { podStateOf } from './pod-state.ts';
+import { isInitContainer, podStateOf } from './pod-state.ts';
 import { bytesOf } from './quantity.ts';
 
 /** The revision that a pod was created from, set by the StatefulSet controller. */
@@ -33,6 +33,7 @@ export function observeStatefulSet(
     replicas: set.spec?.replicas ?? 1,
     drifted: isDrifted(cluster, set),
     podError,
+    ...(set.spec?.template?.spec?.initContainers?.some(isInitContainer) === true ? { forks: true } : {}),
   };
 }
 

@@ -2,7 +2,7 @@
  * Derives the state of a pod from its status. Knows nothing of the member inside.
  */
 import type { PodState } from '../plan/observed.ts';
-import { CONTAINER, FORK_CONTAINER } from '../resources/names.ts';
+import { CONTAINER, INIT_CONTAINER } from '../resources/names.ts';
 import type { ContainerStatus, Pod } from './kinds.ts';
 
 /** Reasons of a waiting container that is starting normally. All others are errors. */
@@ -18,8 +18,8 @@ export function podStateOf({ spec, status = {} }: Pod): { readonly state: PodSta
     const scheduled = conditions.find(({ type }) => type === 'PodScheduled');
     return { state: 'unscheduled', error: describe(scheduled?.reason, scheduled?.message) };
   }
-  const fork = initContainerStatuses.find(({ name }) => name === FORK_CONTAINER);
-  if (fork !== undefined && fork.state?.terminated?.exitCode !== 0) return forkStateOf(fork);
+  const fork = initContainerStatuses.find((one) => isInitContainer(one) && one.state?.terminated?.exitCode !== 0);
+  if (fork !== undefined) return forkStateOf(fork);
   const container = containerStatuses.find(({ name }) => name === CONTAINER);
   const { waiting, running, terminated } = container?.state ?? {};
   if (running !== undefined && running !== null) {
@@ -38,7 +38,12 @@ export function podStateOf({ spec, status = {} }: Pod): { readonly state: PodSta
   return { state: 'failing', error: describe(waiting.reason, waiting.message) };
 }
 
-/** The state of a pod that is still creating a cluster from copied volumes, or cannot. */
+/** Whether it is one of the operator's. Admission webhooks may add others. */
+export function isInitContainer({ name }: { readonly name?: string }): boolean {
+  return Object.values(INIT_CONTAINER).some((own) => own === name);
+}
+
+/** The state of a pod that is still creating a cluster from `spec.bootstrap`, or cannot. */
 function forkStateOf({ state = {}, lastState = {} }: ContainerStatus): ReturnType<typeof podStateOf> {
   const ended = state.terminated ?? lastState.terminated;
   if (ended !== undefined) return { state: 'failing', error: describeEnd(ended) };
@@ -59,10 +64,10 @@ function describeEnd(ended: {
   );
 }
 
-/** The termination message is the end of the log. The reason follows its JSON lines, if any. */
+/** The termination message is the end of the log. The reason follows its JSON or progress lines. */
 function lastMessage(log: string): string {
   const lines = log.trim().split('\n');
-  const start = lines.findLastIndex((line) => line.startsWith('{')) + 1;
+  const start = lines.findLastIndex((line) => line.startsWith('{') || line.includes(' events restored ')) + 1;
   return lines.slice(Math.min(start, lines.length - 1)).join('\n');
 }
 

@@ -3,11 +3,13 @@
  * Available: the cluster accepts appends.
  * Progressing: the operator is changing something or waits to.
  * Degraded: something is wrong.
+ * Archiving: the archive of `spec.backup` is up to date.
  *
  * `lastTransitionTime` changes only with the status of a condition.
  */
 import type { ClusterCondition, CONDITION_TYPES } from '../api/cluster-status.ts';
 import type { PlannedEvent } from './action.ts';
+import { archivingVerdicts } from './archiving.ts';
 import { majority } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Intent, Situation } from './concern.ts';
@@ -27,10 +29,12 @@ export function conditionsOf(
   intent: Intent | null,
   problems: readonly Problem[],
 ): ClusterCondition[] {
+  const availability = available(situation, view);
   return datedConditions(situation.observed, [
-    ['Available', available(situation, view)],
+    ['Available', availability],
     ['Progressing', progressing(situation, view, intent)],
     ['Degraded', degraded(view, problems)],
+    ...archivingVerdicts(situation.observed, view?.leader.slot?.answer, availability),
   ]);
 }
 
@@ -110,7 +114,7 @@ function degraded(view: ClusterView | null, problems: readonly Problem[]): Verdi
   return { status: 'True', reason: worst.reason, message: problems.map(({ message }) => message).join(' | ') };
 }
 
-/** Events for changes of Available and Degraded. */
+/** Events for changes of all conditions but Progressing. */
 export function transitionEvents(
   before: readonly ClusterCondition[] | undefined,
   after: readonly ClusterCondition[],

@@ -37,14 +37,15 @@ export interface ObservedResource {
   readonly whenDeleted: Retention;
   /** `spec.storage.whenQuarantined`. */
   readonly whenQuarantined: 'Replace' | 'Keep';
-  /**
-   * Whether `spec.bootstrap.fromVolumes` is set: the cluster starts with the events of copied
-   * volumes.
-   */
+  /** Whether `spec.bootstrap` is set: the cluster starts with the events of another one. */
   readonly fork: boolean;
+  /** Whether they come from an archive instead of copied volumes. */
+  readonly restores: boolean;
+  /** Whether `spec.backup` is set. */
+  readonly archives: boolean;
   /**
-   * Names of members whose volume claims are such copies. They are never used for members, changed
-   * or deleted.
+   * Names of members whose volume claims are copied volumes. They are never used for members,
+   * changed or deleted.
    */
   readonly copies: readonly string[];
   /** `spec.security.mode`. */
@@ -77,6 +78,8 @@ export interface ObservedStatefulSet {
   readonly drifted: boolean;
   /** Why it has created no pod, for messages only. Null: it has one, or may still create it. */
   readonly podError: string | null;
+  /** Set while its template has the init containers of `spec.bootstrap`. */
+  readonly forks?: true;
 }
 
 /**
@@ -176,6 +179,19 @@ export interface Quarantine {
   readonly text: string;
 }
 
+/** The continuous archive, as a member reports it. */
+export interface ObservedArchive {
+  readonly target: string;
+  /** Why archiving fails; null: it does not. */
+  readonly error: string | null;
+  /** 0: all events are archived. */
+  readonly oldestUnarchivedMillis: number;
+  /** Null: nothing can be restored yet. */
+  readonly window: NonNullable<ClusterStatus['backup']> | null;
+  /** The periods that cannot be restored, for messages only. */
+  readonly lost: readonly string[];
+}
+
 /** `Cluster.Status` of a member that belongs, or belonged, to a cluster. */
 export interface MemberAnswer {
   readonly kind: 'member';
@@ -193,6 +209,8 @@ export interface MemberAnswer {
   /** Null: it may serve. */
   readonly quarantine: Quarantine | null;
   readonly members: readonly ConfiguredMember[];
+  /** Not set: it knows of no archive. */
+  readonly archive?: ObservedArchive;
 }
 
 /** The answer of a slot to the last query. */

@@ -9,6 +9,7 @@
 import type { Plan, PlannedEvent, Step, Upkeep } from './action.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Concern, Intent, LedSituation, Situation } from './concern.ts';
+import { hold } from './concern.ts';
 import { transitionEvents } from './conditions.ts';
 import { bootstrap } from './steps/bootstrap.ts';
 import { fullStop } from './steps/full-stop.ts';
@@ -20,6 +21,7 @@ import { awaitConfChange, createMissing } from './steps/missing-stateful-sets.ts
 import type { Observed } from './observed.ts';
 import { slotsOf } from './slot.ts';
 import { problemsOf } from './problem.ts';
+import { endFork, restoreRefusal } from './steps/restore.ts';
 import { updateUnhealthy, updateHealthy } from './steps/rolling-update.ts';
 import type { Rules } from './rules.ts';
 import { RULES } from './rules.ts';
@@ -57,7 +59,8 @@ export function plan(observed: Observed, rules: Rules = RULES): Plan {
   const view = clusterId === null ? null : rules.viewCluster(clusterId, situation.slots);
   const { intent, decided } = decide(situation, clusterId, view);
   const held = resource.paused;
-  const upkeep = held ? [] : upkeepOf(situation, clusterId, view);
+  // The volumes that prevent a restore must not be resized, or be deleted with this object.
+  const upkeep = held || restoreRefusal(situation) !== null ? [] : upkeepOf(situation, clusterId, view);
   const problems = problemsOf(situation, clusterId, view, { intent, upkeep });
   const status = statusOf(situation, view, intent, problems, held ? null : decided);
   const events = eventsOf(situation, status.conditions ?? [], intent, upkeep);
@@ -74,9 +77,13 @@ export function plan(observed: Observed, rules: Rules = RULES): Plan {
 type Decision = Pick<ReturnType<typeof bootstrap>, 'decided'> & { readonly intent: Intent | null };
 
 function decide(situation: Situation, clusterId: string | null, view: ClusterView | null): Decision {
+  const refusal = restoreRefusal(situation);
+  if (refusal !== null) return { intent: hold('Bootstrapping', refusal.message), decided: null };
   const waiting = awaitSecrets(situation) ?? fullStop(situation);
   if (waiting !== null) return { intent: waiting, decided: null };
   if (clusterId === null) return bootstrap(situation);
+  const ending = endFork(situation);
+  if (ending !== null) return { intent: ending, decided: null };
   if (view === null) return { intent: withoutLeader(situation, clusterId), decided: null };
   return { intent: firstIntent({ ...situation, view }) ?? awaitUpkeep(situation), decided: null };
 }

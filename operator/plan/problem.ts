@@ -8,6 +8,7 @@ import type { Intent, Situation } from './concern.ts';
 import { clusterIdsOf } from './steps/bootstrap.ts';
 import { fullStopRefusal } from './steps/full-stop.ts';
 import { isReplaceable } from './steps/lost-volume.ts';
+import { restoreFailure, restoreRefusal } from './steps/restore.ts';
 import type { Slot } from './slot.ts';
 import { isForeign, unavailableReason } from './slot.ts';
 
@@ -36,14 +37,14 @@ export function problemsOf(
     fullStopRefusal(situation),
     secretUnreadable(situation),
     conflictingData(situation, clusterId),
-    strayClaims(situation),
+    restoreRefusal(situation) ?? strayClaims(situation),
     clusterId === null ? lostBeforeAdoption(situation) : null,
     view === null && clusterId !== null ? noLeader(situation, clusterId) : null,
     failedStep(situation, intent),
     failedUpkeep(situation, upkeep),
     ...(view === null ? [] : [...fullDisks(view), ...unhealthyMembers(situation, view)]),
     expansionStuck(situation, upkeep),
-    failingPods(situation, new Set(view?.voters.map(({ name }) => name))),
+    restoreFailure(situation) ?? failingPods(situation, new Set(view?.voters.map(({ name }) => name))),
   ];
   return found.filter((problem) => problem !== null);
 }

@@ -5,6 +5,7 @@
 import { isFormed } from '../api/cluster-status.ts';
 import type { ClusterStatus, MemberStatus } from '../api/cluster-status.ts';
 import { clusterSelectorText } from '../resources/names.ts';
+import { backupStatus } from './archiving.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
 import type { Decided } from './steps/bootstrap.ts';
 import { conditionsOf } from './conditions.ts';
@@ -43,6 +44,7 @@ export function statusOf(
     selector: clusterSelectorText(resource.name),
     ...(volumeSize === undefined ? {} : { volumeSize }),
     ...securityOf(situation),
+    ...backupStatus(situation.observed, view?.leader.slot?.answer),
     members: membersOf(situation, view),
     conditions: conditionsOf(situation, view, intent, problems),
   };

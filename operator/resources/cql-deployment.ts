@@ -12,8 +12,9 @@ import type { Built, Plain } from './built-object.ts';
 import { EVERYWHERE, MOUNT, securityFlags, serverContainer, tlsFlags } from './member-container.ts';
 import type { Flag } from './member-container.ts';
 import { clusterLabels, clusterSelector, peersDomain, PORTS, TEMPLATE_HASH_ANNOTATION } from './names.ts';
-import { SECRET_MODE, serverPodSpec } from './pod-template.ts';
+import { serverPodSpec } from './pod-template.ts';
 import type { PodTemplate } from './pod-template.ts';
+import { SECRET_MODE } from './security.ts';
 import { hashOf } from './template-hash.ts';
 
 /** How long Kubernetes nodes may still send new connections to a pod that is terminating. */

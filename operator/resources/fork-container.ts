@@ -1,48 +1,82 @@
 /**
- * The init container that creates a cluster from copied volumes (`spec.bootstrap.fromVolumes`). It
- * is part of the pod template only until the cluster exists. Then the rolling update removes it,
- * and the copies can be deleted. It copies the data once more, so that a failed attempt can be
+ * The init containers that create a cluster from copied volumes or from an archive
+ * (`spec.bootstrap`). They are part of the pod template only until the cluster exists. Then the
+ * copies can be deleted. A fork copies the data once more, so that a failed attempt can be
  * repeated, and nobody has to know beforehand which copy is the most up-to-date.
  */
 import type { V1Container, V1Volume } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import { archiveAccess } from './archive-access.ts';
 import type { Plain } from './built-object.ts';
 import { MOUNT, ownerOf, RESTRICTED, textResources, VOLUME } from './member-container.ts';
-import { DATA_VOLUME, FORK_CONTAINER } from './names.ts';
+import { DATA_VOLUME, INIT_CONTAINER } from './names.ts';
+import { isSecured } from './security.ts';
 
 const COPIES = '/copies';
 
-/** Whether the cluster is being created from copied volumes. */
+type Task = Pick<Plain<V1Container>, 'name' | 'args' | 'env' | 'volumeMounts'>;
+
+/** Whether the cluster is being created from copied volumes or from an archive. */
 export function isForking({ status }: GraveyarCluster): boolean {
   return status?.forkMember !== undefined && status.clusterId === undefined;
 }
 
-/** The init container of this member. Changes nothing if the volume has a cluster already. */
-export function forkContainer(cluster: GraveyarCluster, member: string): Plain<V1Container> {
+/** The init containers of this member. They keep the cluster that the volume may have already. */
+export function forkContainers(cluster: GraveyarCluster, member: string): Plain<V1Container>[] {
   const { image, resources } = cluster.spec;
-  const copies = copiedVolumes(cluster).map(({ name }) => ({ name, mountPath: `${COPIES}/${name}` }));
-  return {
-    name: FORK_CONTAINER,
+  const into = [`--into=${MOUNT.data}`, `--name=${member}`, `--owner=${ownerOf(cluster)}`];
+  const tasks = [restore(cluster, into) ?? fork(cluster, into), ...(isSecured(cluster) ? [RESET_ADMIN] : [])];
+  return tasks.map(({ volumeMounts = [], ...task }) => ({
+    ...task,
     image: image.reference,
     imagePullPolicy: image.pullPolicy,
-    args: [
-      ...['cluster', 'fork', ...copies.map(({ mountPath }) => mountPath)],
-      ...[`--into=${MOUNT.data}`, `--name=${member}`, `--owner=${ownerOf(cluster)}`],
-    ],
     ...(Object.keys(resources).length === 0 ? {} : { resources: textResources(resources) }),
     securityContext: RESTRICTED,
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [
       { name: DATA_VOLUME, mountPath: MOUNT.data },
       { name: VOLUME.scratch, mountPath: MOUNT.scratch },
-      ...copies,
+      ...volumeMounts,
     ],
+  }));
+}
+
+/** The volumes that only the init containers need; none once the cluster exists. */
+export function forkVolumes(cluster: GraveyarCluster): readonly Plain<V1Volume>[] {
+  if (!isForking(cluster)) return [];
+  return archiveAccess('restore', cluster.spec.bootstrap?.fromBackup)?.volumes ?? copiedVolumes(cluster);
+}
+
+/** The data has the users of the original, but the Secret of this cluster has another password. */
+const RESET_ADMIN: Task = {
+  name: INIT_CONTAINER.resetAdmin,
+  args: ['users', 'reset-admin', MOUNT.data, `--password-file=${MOUNT.admin}/password`],
+  volumeMounts: [{ name: VOLUME.admin, mountPath: MOUNT.admin, readOnly: true }],
+};
+
+function fork(cluster: GraveyarCluster, into: readonly string[]): Task {
+  const copies = copiedVolumes(cluster).map(({ name }) => ({ name, mountPath: `${COPIES}/${name}` }));
+  const args = ['cluster', 'fork', ...copies.map(({ mountPath }) => mountPath), ...into];
+  return { name: INIT_CONTAINER.fork, args, volumeMounts: copies };
+}
+
+function restore({ spec }: GraveyarCluster, into: readonly string[]): Task | null {
+  const source = spec.bootstrap?.fromBackup;
+  const access = archiveAccess('restore', source);
+  if (access === null) return null;
+  const optional = { '--key-file': access.keyFile, '--to-time': source?.time, '--lineage': source?.lineage };
+  const flags = Object.entries(optional).flatMap(([flag, value]) =>
+    typeof value === 'string' ? `${flag}=${value}` : [],
+  );
+  return {
+    name: INIT_CONTAINER.restore,
+    args: ['backup', 'restore', `--from=${access.url}`, ...flags, ...into, '--if-empty'],
+    env: [...access.env],
+    volumeMounts: [...access.mounts],
   };
 }
 
-/** The volumes with the copies, `copy-1` and so on; none once the cluster exists. */
-export function copiedVolumes(cluster: GraveyarCluster): Plain<V1Volume>[] {
-  if (!isForking(cluster)) return [];
-  const claims = cluster.spec.bootstrap?.fromVolumes ?? [];
+function copiedVolumes({ spec }: GraveyarCluster): Plain<V1Volume>[] {
+  const claims = spec.bootstrap?.fromVolumes ?? [];
   return claims.map((claimName, index) => ({ name: `copy-${index + 1}`, persistentVolumeClaim: { claimName } }));
 }

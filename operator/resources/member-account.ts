@@ -15,7 +15,7 @@ export function memberServiceAccount(cluster: GraveyarCluster): Built<V1ServiceA
   return {
     apiVersion: 'v1',
     kind: 'ServiceAccount',
-    metadata: ownedMetadata(cluster.metadata, accountName(cluster.metadata.name)),
+    metadata: ownedMetadata(cluster.metadata, accountName(cluster.metadata.name), cluster.spec.serviceAccount),
     automountServiceAccountToken: false,
   };
 }

@@ -6,6 +6,7 @@
  */
 import type { V1Container, V1ContainerPort, V1EnvVar, V1Probe } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import { archiveAccess } from './archive-access.ts';
 import type { Plain } from './built-object.ts';
 import { isSecured, secretNames, tlsOf } from './security.ts';
 import { clientAddress, CONTAINER, DATA_VOLUME, peerAddress, PORTS } from './names.ts';
@@ -66,10 +67,14 @@ export function serverContainer(cluster: GraveyarCluster, given: readonly Flag[]
     name: CONTAINER,
     image: image.reference,
     imagePullPolicy: image.pullPolicy,
-    args: ['serve', ...given.map(([name, value]) => (value === null ? name : `${name}=${value}`))],
+    args: [
+      'serve',
+      ...[...given, ...archiveFlags(cluster)].map(([name, value]) => (value === null ? name : `${name}=${value}`)),
+    ],
     env: [
       { name: 'POD_NAME', valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: 'metadata.name' } } },
       ...clientVariables(cluster),
+      ...(archiveAccess('backup', cluster.spec.backup)?.env ?? []),
     ],
     ports: [containerPort('grpc'), containerPort('metrics')],
     ...probes(),
@@ -118,6 +123,16 @@ function flags(cluster: GraveyarCluster, member: string): Flag[] {
     ...tlsFlags(cluster),
     ...securityFlags(cluster),
   ];
+}
+
+function archiveFlags({ spec: { backup } }: GraveyarCluster): Flag[] {
+  const access = archiveAccess('backup', backup);
+  const all = {
+    '--archive-to': access?.url,
+    '--archive-key-file': access?.keyFile,
+    '--archive-keep': backup?.retention,
+  };
+  return Object.entries(all).flatMap(([flag, value]): Flag[] => (typeof value === 'string' ? [[flag, value]] : []));
 }
 
 /** The server expects sizes such as 32MiB or 0B. */
@@ -181,6 +196,7 @@ function mounts(cluster: GraveyarCluster): Mounts {
     ...secret('peerTls', peers !== undefined),
     ...secret('admin', isSecured(cluster)),
     ...secret('operator', isSecured(cluster)),
+    ...(archiveAccess('backup', cluster.spec.backup)?.mounts ?? []),
   ];
 }
 

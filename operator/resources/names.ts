@@ -43,8 +43,8 @@ export const MEMBER_NUMBER_MAX = 9;
 /** Name of the member's container. */
 export const CONTAINER = 'graveyar';
 
-/** Name of the init container that creates a cluster from copied volumes. */
-export const FORK_CONTAINER = 'fork';
+/** Names of the init containers that create a cluster from copied volumes or from an archive. */
+export const INIT_CONTAINER = { fork: 'fork', restore: 'restore', resetAdmin: 'reset-admin' } as const;
 
 /** Name of the claim template and of the volume in the pod. */
 export const DATA_VOLUME = 'data';

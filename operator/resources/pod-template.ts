@@ -5,11 +5,12 @@
  */
 import type { V1Container, V1PodSpec, V1Volume } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import { archiveAccess } from './archive-access.ts';
 import type { Plain } from './built-object.ts';
-import { copiedVolumes, forkContainer, isForking } from './fork-container.ts';
+import { forkContainers, forkVolumes, isForking } from './fork-container.ts';
 import { memberContainer, VOLUME } from './member-container.ts';
 import { accountName, clusterLabels, clusterSelector, LABEL, TEMPLATE_HASH_ANNOTATION } from './names.ts';
-import { isSecured, secretNames, tlsOf } from './security.ts';
+import { isSecured, SECRET_MODE, secretNames, tlsOf } from './security.ts';
 import { hashOf } from './template-hash.ts';
 
 /** A pod template that contains its own hash. */
@@ -26,9 +27,6 @@ const USER_ID = 65_532;
  * store.
  */
 const SHUTDOWN_MARGIN_SECONDS = 10;
-
-/** Readable only by the group of the container. */
-export const SECRET_MODE = 0o440;
 
 /** The template of this member's pod. */
 export function podTemplate(cluster: GraveyarCluster, member: string): PodTemplate {
@@ -56,7 +54,7 @@ function unhashedTemplate(cluster: GraveyarCluster, member: string): PodTemplate
 function podSpec(cluster: GraveyarCluster, member: string): Plain<V1PodSpec> {
   return {
     automountServiceAccountToken: true,
-    ...(isForking(cluster) ? { initContainers: [forkContainer(cluster, member)] } : {}),
+    ...(isForking(cluster) ? { initContainers: forkContainers(cluster, member) } : {}),
     ...serverPodSpec(cluster, memberContainer(cluster, member)),
   };
 }
@@ -80,7 +78,7 @@ export function serverPodSpec(cluster: GraveyarCluster, container: Plain<V1Conta
     serviceAccountName: accountName(cluster.metadata.name),
     terminationGracePeriodSeconds: settings.gracePeriodSeconds + SHUTDOWN_MARGIN_SECONDS,
     topologySpreadConstraints: spread(cluster),
-    volumes: [...volumes(cluster), ...copiedVolumes(cluster)],
+    volumes: [...volumes(cluster), ...forkVolumes(cluster)],
     ...(scheduling.nodeSelector === undefined ? {} : { nodeSelector: scheduling.nodeSelector }),
     ...(scheduling.affinity === undefined ? {} : { affinity: scheduling.affinity }),
     ...(scheduling.tolerations === undefined ? {} : { tolerations: scheduling.tolerations }),
@@ -113,5 +111,6 @@ function volumes(cluster: GraveyarCluster): Plain<V1Volume>[] {
     ...secret(VOLUME.peerTls, peers?.secretName),
     ...secret(VOLUME.admin, names?.admin),
     ...secret(VOLUME.operator, names?.operator),
+    ...(archiveAccess('backup', cluster.spec.backup)?.volumes ?? []),
   ];
 }

@@ -7,6 +7,9 @@ import { peersServiceName, readServiceName, readWriteServiceName } from './names
 
 type Tls = NonNullable<GraveyarCluster['spec']['tls']>;
 
+/** Mounted Secrets are readable only by the group of the container. */
+export const SECRET_MODE = 0o440;
+
 /** Names of the Secrets that the operator makes for a cluster. */
 export interface SecretNames {
   /** The authority with its key. Only the operator reads it. */

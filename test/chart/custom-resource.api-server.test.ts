@@ -96,6 +96,17 @@ describe('a new cluster', () => {
     ['with volumes and a database', withStorage({ cql: MINIMAL_CQL }), /must have either size/],
     ['with neither volumes nor a database', minimal({ storage: {} }), /must have either size/],
     ['with a database and copied volumes', withCql({}, { bootstrap: { fromVolumes: ['a'] } }), /cannot be combined/],
+    [
+      'with a database and a restore',
+      withCql({}, { bootstrap: { fromBackup: { target: 's3://b' } } }),
+      /backup restore/,
+    ],
+    ['with an empty bootstrap', minimal({ bootstrap: {} }), /either fromVolumes or fromBackup/],
+    [
+      'with copied volumes and a restore',
+      minimal({ bootstrap: { fromVolumes: ['a'], fromBackup: { target: 's3://b' } } }),
+      /either fromVolumes or fromBackup/,
+    ],
     ['with a contact point without a port', withCql({ contactPoints: ['db'] }), /contactPoints.*should match/],
     ['without an image', { storage: { size: '1Gi' } }, /spec\.image: Required value/],
     ['without storage', { image: MINIMAL_SPEC.image }, /spec\.storage: Required value/],

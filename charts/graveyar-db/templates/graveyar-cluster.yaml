@@ -43,7 +43,7 @@ spec:
   tls:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- range $part := list "bootstrap" "resources" "security" "scheduling" "settings" "service" "pod" }}
+  {{- range $part := list "bootstrap" "backup" "serviceAccount" "resources" "security" "scheduling" "settings" "service" "pod" }}
   {{- with get $.Values $part }}
   {{ $part }}:
     {{- toYaml . | nindent 4 }}

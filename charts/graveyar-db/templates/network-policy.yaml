@@ -10,6 +10,7 @@ spec:
   podSelector:
     matchLabels:
       {{- include "graveyar-db.selector" . | nindent 6 }}
+  # Not Egress: members must reach the API server, and the target of their archive.
   policyTypes: [Ingress]
   ingress:
     # Members connect to the peer port, and to the client port to forward calls to the leader.

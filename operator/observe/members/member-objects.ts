@@ -51,7 +51,7 @@ export function extraClaims(
     if (!members.has(member) || deletionTimestamp !== undefined || !/^[1-9]\d*$/.test(replica)) return false;
     // Something else may have created a claim of that name, such as a copy with the same labels.
     const isOld = Date.parse(creationTimestamp) < Date.parse(metadata.creationTimestamp ?? '');
-    const isCopy = claim.spec?.dataSourceRef !== undefined || spec.bootstrap?.fromVolumes.includes(name) === true;
+    const isCopy = claim.spec?.dataSourceRef !== undefined || spec.bootstrap?.fromVolumes?.includes(name) === true;
     return !isOld && !isCopy;
   });
 }

@@ -2,14 +2,15 @@
  * Queries all members in parallel, each with a deadline. An unreachable member is a valid result.
  */
 import { PermissionDeniedError, UnauthenticatedError } from '../../../src/client/errors.ts';
-import type { ClusterMember, ClusterState } from '../../../src/client/cluster-state.ts';
+import type { ArchiveState, ClusterMember, ClusterState } from '../../../src/client/cluster-state.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import type { Answer, ConfiguredMember, MemberAnswer } from '../../plan/observed.ts';
+import type { Answer, ConfiguredMember, MemberAnswer, ObservedArchive } from '../../plan/observed.ts';
 import { CONTAINER, LABEL, memberHost, PORTS } from '../../resources/names.ts';
 import type { Pod } from '../kinds.ts';
 import type { MemberPool, MemberTarget } from './member-pool.ts';
 import type { MemberTls } from './member-tls.ts';
 import { errorMessage } from '../../../src/lib/error-message.ts';
+import { formatEventTime } from '../../../src/lib/text/event-time.ts';
 
 /** The address of a pod for clients, `host:port`; null: it has none yet. Replaced in tests. */
 export type PodAddress = (pod: Pod) => string | null;
@@ -76,7 +77,7 @@ const ROLES: readonly MemberAnswer['role'][] = ['leader', 'follower', 'candidate
  * now belongs to another pod.
  */
 export function answerOf(state: ClusterState, member: string): Answer {
-  const { clusterId, memberId, quarantine, quarantineKind } = state;
+  const { clusterId, memberId, quarantine, quarantineKind, archive = null } = state;
   const name = state.members.find(({ id }) => id === memberId)?.name ?? member;
   if (name !== member) return { kind: 'unreachable', reason: `its address belongs to ${name}` };
   if (clusterId === null) return { kind: 'waiting', memberId };
@@ -95,7 +96,18 @@ export function answerOf(state: ClusterState, member: string): Answer {
     changing: state.changing,
     quarantine: quarantine === null ? null : { kind: quarantineKind ?? 'unknown', text: quarantine },
     members: state.members.map(configuredMember),
+    ...(archive === null ? {} : { archive: observedArchive(archive, state.lineage ?? '') }),
   };
+}
+
+function observedArchive(archive: ArchiveState, lineage: string): ObservedArchive {
+  const { target, error, oldestUnarchivedMillis, restorable } = archive;
+  const window =
+    restorable === null
+      ? null
+      : { lineage, restorableFrom: formatEventTime(restorable.from), restorableTo: formatEventTime(restorable.to) };
+  const lost = archive.lost.map(({ from, to }) => `${formatEventTime(from)} to ${formatEventTime(to)}`);
+  return { target, error, oldestUnarchivedMillis, window, lost };
 }
 
 function configuredMember(member: ClusterMember): ConfiguredMember {

@@ -2,8 +2,9 @@
  * The conditions of a cluster over a CQL database. They mean the same as in `conditions.ts`.
  */
 import type { Upkeep } from '../action.ts';
+import { archivingVerdicts } from '../archiving.ts';
 import type { Verdict, Verdicts } from '../conditions.ts';
-import { isServing, leaderOf } from './cql-observed.ts';
+import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
 import { failedUpkeep, secretUnreadable } from '../problem.ts';
 import type { Problem } from '../problem.ts';
@@ -14,6 +15,7 @@ export function cqlVerdicts(observed: ObservedCql, upkeep: readonly Upkeep[]): V
     ['Available', available(observed)],
     ['Progressing', progressing(observed)],
     ['Degraded', degraded(observed, upkeep)],
+    ...archivingVerdicts(observed, bestAnswer(observed.servers), available(observed)),
   ];
 }
 

@@ -28,6 +28,11 @@ export function isServing({ deleting, state }: ObservedServer): boolean {
   return !deleting && state === 'ready';
 }
 
+/** The answer of the leader, which may run outside of this cluster, or else of any ready server. */
+export function bestAnswer(servers: readonly ObservedServer[]): Answer | undefined {
+  return (leaderOf(servers) ?? servers.find((one) => isServing(one) && one.answer.kind === 'member'))?.answer;
+}
+
 /** The server that leads in the newest epoch that any server reports; null: there is none. */
 export function leaderOf(servers: readonly ObservedServer[]): ObservedServer | null {
   const newest = Math.max(...servers.map(({ answer }) => (answer.kind === 'member' ? answer.term : 0)));

@@ -5,9 +5,10 @@
 import type { ClusterStatus, MemberStatus } from '../../api/cluster-status.ts';
 import { clusterSelectorText } from '../../resources/names.ts';
 import type { Plan, Upkeep } from '../action.ts';
+import { backupStatus } from '../archiving.ts';
 import { datedConditions, transitionEvents } from '../conditions.ts';
 import { cqlVerdicts } from './cql-conditions.ts';
-import { isServing, leaderOf } from './cql-observed.ts';
+import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
 import { BUSY_MILLIS, SETTLED_MILLIS } from '../plan.ts';
 import { MEMBERS_MAX } from '../status.ts';
@@ -18,9 +19,9 @@ export function planCql(observed: ObservedCql): Plan {
   if (deleting) return { status: before, upkeep: [], step: null, events: [], requeueAfterMillis: SETTLED_MILLIS };
   const upkeep = paused ? [] : upkeepOf(observed);
   const conditions = datedConditions(observed, cqlVerdicts(observed, upkeep));
-  const isBusy = conditions.some(({ type, status }) => type !== 'Available' && status === 'True');
+  const isBusy = conditions.some(({ type, status }) => ['Progressing', 'Degraded'].includes(type) && status === 'True');
   return {
-    status: { ...statusOf(observed), conditions },
+    status: { ...statusOf(observed), ...backupStatus(observed, bestAnswer(observed.servers)), conditions },
     upkeep,
     step: null,
     events: paused ? [] : transitionEvents(before.conditions, conditions),

@@ -6,8 +6,8 @@
  * cluster is adopted. Only if every volume is known to be empty, a new cluster id and the one
  * member that may bootstrap are written to the status. That member is called only afterwards.
  *
- * With `spec.bootstrap.fromVolumes`, and without kept volumes, the status first records the member
- * whose pod creates the cluster from the copies. That cluster is then adopted.
+ * With `spec.bootstrap`, and without kept volumes, the status first records the member whose pod
+ * creates the cluster from the copies or the archive. That cluster is then adopted.
  *
  * A bootstrap member that lost its volume is reported, not replaced: bootstrapping again could hide
  * a loss.
@@ -42,16 +42,19 @@ export type Decided = Pick<ClusterStatus, 'clusterId' | 'bootstrapMember' | 'for
 export function bootstrap(situation: Situation): BootstrapDecision {
   const { observed, slots } = situation;
   const all = [...slots.values()];
-  const { name: cluster, fork, copies, status } = observed.resource;
+  const { name: cluster, fork, restores, copies, status } = observed.resource;
   const unlabelled = observed.unlabelled.filter(({ object }) => object === 'claim').map(({ member }) => member);
   if (unlabelled.length > 0) {
     const message = `restoring the labels of the volume claims of ${unlabelled.join(', ')}, which may hold data`;
     return undecided(hold('Adopting', message));
   }
+  if (restores && all.length > 0 && status.forkMember === undefined) {
+    return undecided(hold('Bootstrapping', 'waiting until the pods of an earlier cluster are gone'));
+  }
   if (fork && all.length === 0 && status.forkMember === undefined) {
     const forkMember = freeName(cluster, new Set(copies)) ?? memberName(cluster, 1);
     return {
-      intent: hold('Bootstrapping', `creating ${forkMember} from the copied volumes`),
+      intent: hold('Bootstrapping', `creating ${forkMember} from ${restores ? 'the backup' : 'the copied volumes'}`),
       decided: { forkMember },
     };
   }
@@ -94,8 +97,8 @@ function chooseBootstrapMember({ observed }: Situation, all: readonly Slot[]): B
     return undecided(hold('Bootstrapping', `volume claims without a member may hold data: ${hidden.join(', ')}`));
   }
   if (observed.resource.fork) {
-    // A cluster without events must never replace the one in the copies.
-    return undecided(hold('Bootstrapping', 'the volumes are empty, although spec.bootstrap.fromVolumes is set'));
+    // A cluster without events must never replace the one in the copies or the archive.
+    return undecided(hold('Bootstrapping', 'the volumes are empty, although spec.bootstrap is set'));
   }
   const bootstrapMember = all[0];
   if (bootstrapMember?.answer.kind !== 'waiting')
@@ -141,7 +144,8 @@ function adopt({ observed, slots, rules }: Situation, clusterId: string, all: re
   }
   if (view !== null && unknown === undefined) {
     const { forkMember } = observed.resource.status;
-    const origin = forkMember === undefined ? 'the kept volumes hold' : 'the copied volumes are now';
+    const source = observed.resource.restores ? 'the restored backup is now' : 'the copied volumes are now';
+    const origin = forkMember === undefined ? 'the kept volumes hold' : source;
     const message = `${origin} cluster ${clusterId}, which ${view.leader.name} leads`;
     const event = { type: 'Normal', reason: 'AdoptedCluster', message } as const;
     return { intent: { ...hold('Adopting', message), event }, decided: { clusterId } };

@@ -35,6 +35,8 @@ export function observe(world: World, seen: Seen, deaf: ReadonlySet<string> = ne
       ...resource,
       deleting: false,
       fork: false,
+      restores: false,
+      archives: false,
       copies: [],
       security: 'Disabled',
       storageSize: String(resource.storageBytes),

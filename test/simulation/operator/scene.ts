@@ -76,6 +76,8 @@ export function observedScene(scene: Scene): Observed {
       whenDeleted: 'Retain',
       whenQuarantined: 'Replace',
       fork: false,
+      restores: false,
+      archives: false,
       copies: [],
       security: 'Disabled',
       status: scene.status ?? {

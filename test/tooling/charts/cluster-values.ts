@@ -32,6 +32,8 @@ export const clusterValues = z
       // `helm upgrade --reuse-values` of an earlier release lacks it.
       .exactOptional(),
     bootstrap: spec.bootstrap,
+    backup: spec.backup,
+    serviceAccount: spec.serviceAccount,
     resources: spec.resources,
     security: spec.security,
     tls: spec.tls,

@@ -37,6 +37,7 @@ function inTheCommand(observed: Observed): string | undefined {
   const others = { peerAddress: 'p:1', clientAddress: 'c:1', ...unknown };
   const state: ClusterState = {
     ...rest,
+    archive: null,
     events: 0,
     newestEventAt: null,
     quarantine: null,

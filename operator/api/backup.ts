@@ -1,0 +1,74 @@
+/**
+ * `spec.backup` and `spec.bootstrap.fromBackup` of a GraveyarCluster, which name an archive in the
+ * same way. The patterns admit no `$`, because Kubernetes expands `$(NAME)` in arguments.
+ */
+import { z } from 'zod';
+import { secretName } from './kubernetes-fields.ts';
+
+const archivePlace = z.object({
+  target: z
+    .string()
+    .max(512)
+    .regex(/^s3:\/\/[-A-Za-z0-9._]+(\/[-A-Za-z0-9_=][-A-Za-z0-9._=]*)*\/?$/)
+    .describe('Where the archive is: s3://bucket/prefix. The bucket must exist. Each store needs its own prefix.'),
+  endpoint: z
+    .string()
+    .max(512)
+    .regex(/^https?:\/\/([A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(\/[-A-Za-z0-9._/]*)?$/)
+    .describe('URL of the S3 server, as https://host:port. Default: AWS.')
+    .exactOptional(),
+  region: z
+    .string()
+    .max(64)
+    .regex(/^[-A-Za-z0-9_]+$/)
+    .describe('Region of the bucket. AWS needs it, unless the service account provides it.')
+    .exactOptional(),
+  pathStyle: z
+    .boolean()
+    .describe('Whether the bucket is in the path of requests instead of the host name. Default: only with an endpoint.')
+    .exactOptional(),
+  credentialsSecretName: secretName
+    .describe(
+      'Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Pods read it when they start. Default: the role of the service account <name>-members, never that of the node.',
+    )
+    .exactOptional(),
+  encryptionSecretName: secretName
+    .describe('Secret with the key of the archive (key), as from "openssl rand -hex 32". Default: no encryption.')
+    .exactOptional(),
+  authoritySecretName: secretName
+    .describe("Secret with the authority (ca.crt) of the endpoint's certificate. Default: the public authorities.")
+    .exactOptional(),
+});
+
+export const backup = archivePlace
+  .extend({
+    retention: z
+      .string()
+      .max(5)
+      .regex(/^[1-9][0-9]{0,3}[hd]$/)
+      .describe('How far back the archive can restore, in hours or days: 36h, 30d. Default: forever.')
+      .exactOptional(),
+  })
+  .describe('Archives all events continuously. A change restarts members one at a time. Default: no archive.');
+
+export const fromBackup = archivePlace
+  .extend({
+    time: z
+      .string()
+      .max(40)
+      .regex(/^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,6})?(Z|[+-][0-9]{2}:[0-9]{2})$/)
+      .describe('Restores the events up to this time, as 2026-03-01T09:14:00Z. Default: all.')
+      .exactOptional(),
+    lineage: z
+      .string()
+      .max(128)
+      .regex(/^[-A-Za-z0-9]+$/)
+      .describe('Which archive to restore, if the target has several. Each restored store has its own.')
+      .exactOptional(),
+  })
+  .describe(
+    'Restores an archive, under the cluster id that it has. Refused while volumes of a cluster of this name exist.',
+  );
+
+/** Where an archive is, and how to get at it. */
+export type ArchivePlace = z.output<typeof archivePlace>;

@@ -1,0 +1,107 @@
+// The plan with `spec.bootstrap.fromBackup`, and the status with `spec.backup`.
+import { describe, expect, it } from 'vitest';
+import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
+import { BEHIND_MILLIS } from '../../../../operator/plan/archiving.ts';
+import { planCql } from '../../../../operator/plan/cql/cql-plan.ts';
+import type { Observed, ObservedArchive } from '../../../../operator/plan/observed.ts';
+import { plan, SETTLED_MILLIS } from '../../../../operator/plan/plan.ts';
+import { defined } from '../../../../src/lib/assert.ts';
+import { member, planned, silent, stepOf } from '../../../simulation/operator/plan-rows.ts';
+import { CLUSTER_ID, observedScene } from '../../../simulation/operator/scene.ts';
+import type { Scene } from '../../../simulation/operator/scene.ts';
+
+const conditionOf = ({ conditions }: ClusterStatus, wanted: string) => conditions?.find(({ type }) => type === wanted);
+
+describe('a restore', () => {
+  const scene = (status: ClusterStatus, members: Scene['members'] = [], leader: number | null = null): Scene => ({
+    members,
+    leader,
+    replicas: 3,
+    status,
+    resource: { fork: true, restores: true, whenDeleted: 'Delete' },
+  });
+  const restoring = { forkMember: 'foo-1' };
+
+  it('is recorded, carried out by the first member, and adopted', () => {
+    expect(planned(scene({}))).toMatchObject({ step: null, status: restoring });
+    expect(stepOf(scene(restoring))).toBe('apply-stateful-set foo-1');
+    expect(planned(scene(restoring, [member(1)], 1)).status.clusterId).toBe(CLUSTER_ID);
+  });
+
+  it.each<[string, Scene]>([
+    ['data-foo-2-0', scene({}, [member(2, { role: 'none', pod: null, statefulSet: null, claim: { kept: true } })])],
+    ['data-foo-1-7', { ...scene({}), observed: { strayClaims: ['data-foo-1-7'] } }],
+  ])('is refused beside %s, which is left alone', (claim, beside) => {
+    const { step, upkeep, status } = planned(beside);
+    expect([step, upkeep, status.forkMember]).toEqual([null, [], undefined]);
+    expect(conditionOf(status, 'Degraded')).toMatchObject({ status: 'True', reason: 'RestoreRefused' });
+    expect(conditionOf(status, 'Degraded')?.message).toContain(claim);
+  });
+
+  it('that fails is reported with its cause', () => {
+    const pod = { state: 'failing', error: 'the archive ends before it' } as const;
+    const { status } = planned(scene(restoring, [member(1, { ...silent, role: 'none', pod })]));
+    expect(conditionOf(status, 'Degraded')?.reason).toBe('RestoreFailed');
+    expect(conditionOf(status, 'Degraded')?.message).toContain(pod.error);
+    expect(status.clusterId).toBeUndefined();
+  });
+
+  it.each([1, null])('is taken out of the StatefulSet before anything else (leader: %s)', (leader) => {
+    const first = member(1, { statefulSet: { forks: true, templateHash: 'old' }, pod: { templateHash: 'old' } });
+    expect(stepOf(scene({ clusterId: CLUSTER_ID }, [first], leader))).toBe('apply-stateful-set foo-1');
+  });
+});
+
+describe('the status of a cluster that archives', () => {
+  // Scenes are observed at 03:02:01.
+  const window = { lineage: 'a', restorableFrom: '2026-05-01T00:00:00.000Z', restorableTo: '2026-05-04T03:02:00.000Z' };
+  const healthy: ObservedArchive = { target: 's3://b/p', error: null, oldestUnarchivedMillis: 0, window, lost: [] };
+  const observe = (change: Partial<ObservedArchive> | null, before: ClusterStatus = {}): Observed => {
+    const status = { clusterId: CLUSTER_ID, ...before };
+    const observed = observedScene({ members: [member(1)], status, resource: { archives: true } });
+    const archive = change === null ? {} : { archive: { ...healthy, ...change } };
+    return {
+      ...observed,
+      answers: new Map([...observed.answers].map(([name, one]) => [name, { ...one, ...archive }])),
+    };
+  };
+
+  it.each<[Partial<ObservedArchive> | null, string, string, RegExp]>([
+    [{ oldestUnarchivedMillis: BEHIND_MILLIS }, 'True', 'ArchiveCurrent', /s3:\/\/b\/p/],
+    [{ oldestUnarchivedMillis: BEHIND_MILLIS + 1 }, 'False', 'ArchiveBehind', /older than a minute/],
+    [{ error: 'access denied' }, 'False', 'ArchivingFails', /access denied/],
+    [{ lost: ['1 to 2'] }, 'True', 'ArchiveCurrent', /Not restorable: 1 to 2/],
+    [{ window: null, oldestUnarchivedMillis: 1 }, 'False', 'NotStarted', /no restorable moment/],
+    [null, 'False', 'NotStarted', /not restarted/],
+  ])('with %j has Archiving=%s (%s)', (change, status, reason, message) => {
+    const condition = conditionOf(plan(observe(change)).status, 'Archiving');
+    expect(condition).toMatchObject({ status, reason });
+    expect(condition?.message).toMatch(message);
+  });
+
+  it('follows the end of the window once a minute, and its start at once', () => {
+    const after = (change: object) => plan(observe({}, { backup: { ...window, ...change } })).status.backup;
+    const recent = { restorableTo: '2026-05-04T03:01:01.001Z' };
+    expect(after(recent)).toMatchObject(recent);
+    expect(after({ restorableTo: '2026-05-04T03:01:01.000Z' })).toEqual(window);
+    expect(after({ ...recent, restorableFrom: '2026-04-01T00:00:00.000Z' })).toEqual(window);
+  });
+
+  it('keeps the window without a leader, and drops it with spec.backup', () => {
+    const status = { clusterId: CLUSTER_ID, backup: window };
+    const down = planned({ members: [member(1, silent)], leader: null, status, resource: { archives: true } }).status;
+    expect(down.backup).toEqual(window);
+    expect(conditionOf(down, 'Archiving')).toMatchObject({ status: 'False', reason: 'NoLeader' });
+    const off = planned({ members: [member(1)], status }).status;
+    expect([off.backup, conditionOf(off, 'Archiving')]).toEqual([undefined, undefined]);
+  });
+
+  it('is the same over a database, which counts as settled', () => {
+    const observed = observe({});
+    const answer = defined(observed.answers.get('foo-1'), 'an answer');
+    const servers = [{ name: 'foo-a', deleting: false, state: 'ready', error: null, current: true, answer } as const];
+    const { status, requeueAfterMillis } = planCql({ ...observed, servers, rolledOut: true, rolloutError: null });
+    expect([status.backup, conditionOf(status, 'Archiving')?.status]).toEqual([window, 'True']);
+    expect(requeueAfterMillis).toBe(SETTLED_MILLIS);
+  });
+});

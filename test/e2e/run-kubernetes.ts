@@ -1,10 +1,10 @@
 /**
  * The end-to-end run: a Kubernetes node with real pods, the charts installed by Helm, and a client
  * that appends through the Service without pause while pods are killed and the store is scaled,
- * upgraded and reinstalled. `--short` runs fewer phases; `--only TEXT` runs the first three and
- * those with this text in their names; `--report FILE` also writes the report as JSON. Exits with 1
- * if a phase fails, or if an acknowledged event is lost or duplicated. `--cql` runs the phases of
- * a store over Cassandra instead.
+ * upgraded and reinstalled. `--short` runs fewer phases; `--only TEXT` runs those with this text
+ * in their names, and those that they need; `--report FILE` also writes the report as JSON. Exits
+ * with 1 if a phase fails, or if an acknowledged event is lost or duplicated. `--cql` runs the
+ * phases of a store over Cassandra instead.
  *
  * Everything is downloaded and built first. The node then runs in an isolated machine
  * (`machine.ts`) without an external network.
@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { helmProgram, kubernetesVersion } from '../tooling/kubernetes/binaries.ts';
+import { condaPrograms } from '../tooling/kubernetes/conda-programs.ts';
 import { buildImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
@@ -67,6 +68,7 @@ async function outside(): Promise<number> {
   await prepareNode();
   if (form === 'full') await loadCompatibleSdk();
   if (form === 'cql') await cassandraJars();
+  else await condaPrograms('seaweedfs');
   const helm = await helmProgram();
   const { archive, bytes: imageBytes } = await buildImage(IMAGES[0].tag);
   const scratch = mkdtempSync(join(tmpdir(), 'graveyar-e2e-'));
@@ -107,10 +109,10 @@ async function inside({ form, only, report: file, diagnoses, helm, archive, imag
   };
   const reports: PhaseReport[] = [];
   const report: Report = { form, kubernetes: kubernetesVersion(), startSeconds, imageBytes, phases: reports };
-  // The first phases create the store that the others need.
-  const isWanted = ({ name }: Phase, at: number): boolean =>
-    at < 3 || only.length === 0 || only.some((text) => name.includes(text));
-  for (const phase of (form === 'cql' ? cqlPhases() : phases(form)).filter(isWanted)) {
+  const all = form === 'cql' ? cqlPhases() : phases(form);
+  const wanted = all.filter(({ name }) => only.length === 0 || only.some((text) => name.includes(text)));
+  const needed = Math.max(1, ...wanted.map(({ needs = 3 }) => needs));
+  for (const phase of all.filter((one, at) => at < needed || wanted.includes(one))) {
     const phaseReport = { ...(await runPhase(phase, scene, client)), notes: notes.splice(0) };
     for (const line of phaseReport.notes) console.log(`   ${line}`);
     reports.push(phaseReport);

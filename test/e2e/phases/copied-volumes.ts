@@ -53,10 +53,7 @@ export async function startCopies(scene: Scene): Promise<void> {
   await staging.settled(1);
   const { clusterId } = (await staging.resource())?.status ?? {};
   if (clusterId === (await cluster.resource())?.status?.clusterId) throw new Error('the copy has the same cluster id');
-  // The copy has the users of the original, and an authority of its own.
-  const { credentials } = await clientOptions(cluster, NAMESPACE);
-  const { tls } = await clientOptions(cluster, STAGING);
-  const events = await countEvents(staging.address, { tls, credentials });
+  const events = await countEvents(staging.address, await clientOptions(cluster, STAGING));
   if (events < before) throw new Error(`the copy has ${events} events, but ${before} were acknowledged before`);
   await checkUntouched(cluster);
   note(`${events} events in the copy, ${before} acknowledged before it was made`);

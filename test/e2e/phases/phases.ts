@@ -7,6 +7,7 @@ import { evictMembers } from './evict-members.ts';
 import { deleteCopies, startCopies } from './copied-volumes.ts';
 import { labelMillis } from './leader-label.ts';
 import { replaceAuthority } from './replaced-authority.ts';
+import { restoreBackup } from './restored-backup.ts';
 import { upgrade } from './rolling-upgrade.ts';
 import { replaceOwnAuthority, turnOnSecurity } from './secured-store.ts';
 import { sameStatus } from '../same-status.ts';
@@ -18,6 +19,8 @@ import { NAMESPACE, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluster.
 export interface Phase {
   readonly name: string;
   readonly run: (scene: Scene) => Promise<void>;
+  /** How many of the first phases must run before it. Default: the three that create the store. */
+  readonly needs?: number;
 }
 
 const PVC = `/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims`;
@@ -46,6 +49,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     { name: 'lose the leader without an operator', run: withoutOperator },
     { name: 'restart all pods', run: restartAll },
     { name: 'uninstall, install on kept volumes', run: reinstall },
+    { name: 'restore a backup after a mistake', run: restoreBackup, needs: 1 },
   ];
 }
 

@@ -11,9 +11,9 @@ import { clusterWith, MINIMAL_CQL } from '../../../support/operator/cluster-spec
 import { podOf, settingsOf, there } from '../../../support/operator/every-cluster.ts';
 
 const MEMBER = 'orders-1';
-const target = 's3://backups/shop';
+const TARGET = 's3://backups/shop';
 const PLACE = {
-  target,
+  target: TARGET,
   endpoint: 'https://[::1]:9000',
   region: 'eu-west-1',
   pathStyle: false,
@@ -58,17 +58,20 @@ describe('spec.backup', () => {
 
   it("without a Secret uses the service account's role, and not the node's", () => {
     const annotations = { 'example.com/role': 'backups' };
-    const cluster = clusterWith({ backup: { target }, serviceAccount: { annotations } });
+    const cluster = clusterWith({ backup: { target: TARGET }, serviceAccount: { annotations } });
     expect(memberServiceAccount(cluster).metadata.annotations).toEqual(annotations);
     const variables = podOf(cluster, MEMBER).container.env?.filter(({ name }) => name.startsWith('AWS_'));
     expect(variables).toEqual([{ name: 'AWS_EC2_METADATA_DISABLED', value: 'true' }]);
-    expect(settingsOf(cluster, MEMBER)).toMatchObject({ archiveTo: target, archiveKeep: null, archiveKeyFile: null });
+    expect(settingsOf(cluster, MEMBER)).toMatchObject({ archiveTo: TARGET, archiveKeep: null, archiveKeyFile: null });
   });
 
   it('reaches the servers over a database', () => {
-    const cluster = clusterWith({ storage: { cql: MINIMAL_CQL }, backup: { target, encryptionSecretName: 'key' } });
+    const cluster = clusterWith({
+      storage: { cql: MINIMAL_CQL },
+      backup: { target: TARGET, encryptionSecretName: 'key' },
+    });
     const spec = cqlDeployment(cluster, there(cluster.spec.storage.cql)).spec?.template.spec;
-    expect(spec?.containers[0]?.args).toContain(`--archive-to=${target}`);
+    expect(spec?.containers[0]?.args).toContain(`--archive-to=${TARGET}`);
     expect(spec?.containers[0]?.volumeMounts?.map(({ name }) => name)).toContain('backup-encryption');
     expect(spec?.volumes?.map(({ name }) => name)).toContain('backup-encryption');
   });
@@ -79,14 +82,14 @@ describe('spec.backup', () => {
 });
 
 describe('spec.bootstrap', () => {
-  const fromBackup = { target, encryptionSecretName: 'old-key', time: '2026-03-01T09:14:00Z', lineage: 'a-1' };
+  const fromBackup = { target: TARGET, encryptionSecretName: 'old-key', time: '2026-03-01T09:14:00Z', lineage: 'a-1' };
   const cluster = clusterWith({ security, backup: PLACE, bootstrap: { fromBackup } });
 
   it('restores with its own key, whatever spec.backup has', () => {
     const pod = podOf(forking(cluster), MEMBER);
     const keyFile = '/etc/graveyar/restore-encryption/key';
     expect(pod.spec.initContainers?.[0]?.args).toEqual([
-      ...['backup', 'restore', `--from=${target}`, `--key-file=${keyFile}`, '--to-time=2026-03-01T09:14:00Z'],
+      ...['backup', 'restore', `--from=${TARGET}`, `--key-file=${keyFile}`, '--to-time=2026-03-01T09:14:00Z'],
       ...['--lineage=a-1', '--into=/data', '--name=orders-1', '--owner=shop/orders', '--if-empty'],
     ]);
     expect(secretAt(pod, 'restore', keyFile)).toBe('old-key/key');

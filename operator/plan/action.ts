@@ -7,7 +7,7 @@
  * A *step* changes the membership or stops a process: a plan has at most one, and the next one
  * comes from a new observation.
  */
-import type { ClusterStatus } from '../api/cluster-status.ts';
+import type { ClusterCondition, ClusterStatus, CONDITION_TYPES } from '../api/cluster-status.ts';
 
 /** Safe at any time and in any order. One that fails blocks neither the others nor the step. */
 export type Upkeep =
@@ -136,4 +136,16 @@ export interface Plan {
   readonly events: readonly PlannedEvent[];
   /** The longest wait until the next plan. */
   readonly requeueAfterMillis: number;
+}
+
+type ConditionType = (typeof CONDITION_TYPES)[number];
+/** A condition before it has its type and its times. */
+export type Verdict = Pick<ClusterCondition, 'status' | 'reason' | 'message'>;
+export type Verdicts = readonly (readonly [ConditionType, Verdict])[];
+
+/** A cause of the condition Degraded. */
+export interface Problem {
+  /** CamelCase reason of the condition. */
+  readonly reason: string;
+  readonly message: string;
 }

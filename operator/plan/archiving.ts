@@ -2,11 +2,11 @@
  * `status.backup` and the condition Archiving, for either engine. Pure.
  */
 import type { ClusterStatus } from '../api/cluster-status.ts';
-import type { Verdict, Verdicts } from './conditions.ts';
+import type { Verdict, Verdicts } from './action.ts';
 import type { Answer, Observed, ObservedArchive } from './observed.ts';
 
 /** How long the end of the window in the status may lag. It moves with every append. */
-export const WINDOW_MILLIS = 60_000;
+const WINDOW_MILLIS = 60_000;
 /** The archive is normally at most ten seconds behind. */
 export const BEHIND_MILLIS = 60_000;
 

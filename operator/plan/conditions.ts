@@ -7,17 +7,12 @@
  *
  * `lastTransitionTime` changes only with the status of a condition.
  */
-import type { ClusterCondition, CONDITION_TYPES } from '../api/cluster-status.ts';
-import type { PlannedEvent } from './action.ts';
+import type { ClusterCondition } from '../api/cluster-status.ts';
+import type { PlannedEvent, Problem, Verdict, Verdicts } from './action.ts';
 import { archivingVerdicts } from './archiving.ts';
 import { majority } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Intent, Situation } from './concern.ts';
-import type { Problem } from './problem.ts';
-
-type ConditionType = (typeof CONDITION_TYPES)[number];
-export type Verdict = Pick<ClusterCondition, 'status' | 'reason' | 'message'>;
-export type Verdicts = readonly (readonly [ConditionType, Verdict])[];
 
 /** The limit of the API server. */
 const MESSAGE_LENGTH_MAX = 32_768;

@@ -2,7 +2,7 @@
  * Problems of a cluster, for the condition Degraded. Nothing is decided here.
  */
 import { hadMembers, isFormed } from '../api/cluster-status.ts';
-import type { Upkeep } from './action.ts';
+import type { Problem, Upkeep } from './action.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
 import type { Intent, Situation } from './concern.ts';
 import { clusterIdsOf } from './steps/bootstrap.ts';
@@ -11,12 +11,6 @@ import { isReplaceable } from './steps/lost-volume.ts';
 import { restoreFailure, restoreRefusal } from './steps/restore.ts';
 import type { Slot } from './slot.ts';
 import { isForeign, unavailableReason } from './slot.ts';
-
-export interface Problem {
-  /** CamelCase reason of the condition. */
-  readonly reason: string;
-  readonly message: string;
-}
 
 const RESTORE = 'Restore a volume, or delete the GraveyarCluster and create it again';
 

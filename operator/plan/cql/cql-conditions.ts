@@ -1,13 +1,11 @@
 /**
  * The conditions of a cluster over a CQL database. They mean the same as in `conditions.ts`.
  */
-import type { Upkeep } from '../action.ts';
+import type { Problem, Upkeep, Verdict, Verdicts } from '../action.ts';
 import { archivingVerdicts } from '../archiving.ts';
-import type { Verdict, Verdicts } from '../conditions.ts';
 import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
 import { failedUpkeep, secretUnreadable } from '../problem.ts';
-import type { Problem } from '../problem.ts';
 
 /** `upkeep`: what is planned now. Only its failures are reported. */
 export function cqlVerdicts(observed: ObservedCql, upkeep: readonly Upkeep[]): Verdicts {

@@ -6,9 +6,9 @@
  * data. Once the cluster exists, no new pod restores or forks.
  */
 import { claimName } from '../../resources/names.ts';
+import type { Problem } from '../action.ts';
 import type { Intent, Situation } from '../concern.ts';
 import { doStep } from '../concern.ts';
-import type { Problem } from '../problem.ts';
 import { hiddenClaims } from '../rules.ts';
 
 /** Why the restore does not begin. Null: it may, it has begun, or none is wanted. */

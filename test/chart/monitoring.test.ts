@@ -51,8 +51,12 @@ const CASES: readonly (readonly [alert: string, series: string, sound: string, f
   ['Errors', 'calls_total{code="UNAVAILABLE",', '0+5x90', '0+6x90'],
   ['DamagedData', 'damaged_reads_total{', '1x90', '0x80 1x10'],
   ['ClockWrong', 'clock_ahead_seconds{', '0x90', '9x90'],
+  ['ClockWrong', 'append_events_total{instance="held",', '1x90', '0+1x90'],
   ['ClockWrong', 'store_event_time_ahead_seconds{', '60x90', '61x90'],
 ];
+
+/** Only an append updates it, so it stays on a former leader and in an idle store. */
+const HELD_CLOCK = { series: 'graveyar_clock_ahead_seconds{instance="held",job="graveyar"}', values: '9x90' };
 
 let programs: string;
 let path: string;
@@ -91,6 +95,8 @@ describe('each alert', () => {
         input_series: [
           { series: `graveyar_${series}job="graveyar"}`, values },
           { series: 'graveyar_calls_total{code="OK",job="graveyar"}', values: '0+100x90' },
+          { series: 'graveyar_append_events_total{job="graveyar"}', values: '0+100x90' },
+          ...(series.includes('held') ? [HELD_CLOCK] : []),
         ],
         promql_expr_test: [
           {

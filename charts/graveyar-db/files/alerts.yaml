@@ -93,8 +93,9 @@ groups:
           summary: '{{ $labels.instance }} has found damaged data on its disk.'
           runbook_url: docs/operating/monitoring.md#graveyardamageddata
       - alert: GraveyarClockWrong
+        # Only an append updates the first gauge, so it is stale on a former leader and in an idle store.
         expr: >-
-          graveyar_clock_ahead_seconds{job="graveyar"} > 0
+          (graveyar_clock_ahead_seconds{job="graveyar"} > 0 and increase(graveyar_append_events_total{job="graveyar"}[15m]) > 0)
           or graveyar_store_event_time_ahead_seconds{job="graveyar"} > 60
         for: 5m
         labels: { severity: warning }

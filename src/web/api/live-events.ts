@@ -30,6 +30,8 @@ interface Kind {
 const HEARTBEAT_MILLIS = 15_000;
 const HEADERS = { 'content-type': 'text/event-stream', 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
 const EVENT_ID = /^(-1|\d{1,15})(?::([\w-]+):([\w-]*))?$/;
+/** Each line of an event gets a prefix. With more of them, its JSON is sent as text. */
+const LINES_MAX = 65_536;
 const [RESPONSE, EVENT] = [messageType('SubscribeResponse'), messageType('RecordedEvent')];
 
 /** Rejects with the failure that ends the subscription. */
@@ -41,7 +43,7 @@ export async function answerLive(served: ServedRequest, clock: Clock): Promise<v
   const idOf = (place: number | bigint | undefined): string => (place === undefined ? '' : `id: ${place}:${store}\n`);
   const textOf = ({ case: name, value }: Kind): string => {
     const write = (event: StoredEvent): string =>
-      `${idOf(isStream ? event.revision : event.position)}data: ${writeMessage(EVENT, event, served).replaceAll('\n', '\ndata: ')}\n\n`;
+      `${idOf(isStream ? event.revision : event.position)}data: ${eventLines(event, served)}\n\n`;
     if (value.events !== undefined) return value.events.map(write).join('');
     let place: number | bigint | undefined = name === 'checkpoint' && !isStream ? value.position : undefined;
     if (name === 'confirmed') {
@@ -69,6 +71,13 @@ export async function answerLive(served: ServedRequest, clock: Clock): Promise<v
   } finally {
     cancel();
   }
+}
+
+function eventLines(event: StoredEvent, served: ServedRequest): string {
+  const lines = writeMessage(EVENT, event, served).split('\n', LINES_MAX + 1);
+  return lines.length > LINES_MAX
+    ? writeMessage(EVENT, event, { ...served, payloads: 'text' })
+    : lines.join('\ndata: ');
 }
 
 /** The request, and the place after which it starts; undefined: at the end of all events. */

@@ -178,6 +178,14 @@ describe('live events', () => {
     expect(eventsOf(await again('caughtUp'))).toEqual([0]);
   });
 
+  it('carry JSON as text if its line breaks would multiply its size', async () => {
+    const api = await start();
+    const dataText = `[${'\n'.repeat(100_000)}]`;
+    await api.ok('POST /streams/s/events', some(1, { dataText, contentType: 'application/json' }));
+    const { data = '' } = (await (await api.live('/events/live'))('message')).at(-1) ?? {};
+    expect((JSON.parse(data) as { dataText?: string }).dataText === dataText).toBe(true);
+  });
+
   it.each(['it goes', 'the server stops'])('wait for a client that does not read, until %s', async (end) => {
     const service = await serviceOfTest();
     const { api, web } = await webOfTest(service);

@@ -9,6 +9,7 @@ import type { Terminal } from '../terminal.ts';
 import { addCreateCommand } from './create-command.ts';
 import { addListCommand } from './list-command.ts';
 import { addPruneCommand } from './prune-command.ts';
+import { addRetireCommand } from './retire-command.ts';
 import { addVerifyCommand } from './verify-command.ts';
 
 /** In the order of `--help`. */
@@ -17,6 +18,7 @@ const SUBCOMMANDS: readonly ((backup: Command, terminal: Terminal) => void)[] = 
   addListCommand,
   addVerifyCommand,
   addPruneCommand,
+  addRetireCommand,
   addRestoreCommand,
   addExtractCommand,
   addDrillCommand,

@@ -8,10 +8,8 @@
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { liveSource } from '../../pipeline/read/read-records.ts';
-import { endOf } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
-import { RemovedRange } from '../../storage/record/removed-records.ts';
-import { appendRecords } from '../../transfer/backup/append-records.ts';
+import { appendRecords, assertSameEnd, rolledBack } from '../../transfer/backup/append-records.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { BackupError } from '../../transfer/backup/backup-error.ts';
 import { gapsOf } from '../../transfer/backup/moments.ts';
@@ -95,27 +93,16 @@ export class ArchiveFeed {
     if (end <= store.appliedEnd) return;
     // A new leader may have written them.
     await store.awaitLinearizable(target.signal);
-    if (end > store.appliedEnd) throw rolledBack(target.url, 'more events than the store');
+    if (end > store.appliedEnd) throw rolledBack(`the archive in ${target.url} has more events than the store`);
   }
 
   /** Accepts what others have written, if it ends with an event of this store. */
   async #compare(): Promise<void> {
-    const { end, lastTime, target } = this.#archive;
-    // The time of a removed range is only a lower bound.
-    const isExact = (gapsOf(this.#archive).at(-1)?.to ?? 0) < end;
+    const { end } = this.#archive;
     for await (const [item] of end === 0 ? [] : this.#parts.store.records(end - 1)) {
-      if (item === undefined || item instanceof RemovedRange) break;
-      const isSameTime = isExact ? item.createdAt === lastTime : item.createdAt >= lastTime;
-      if (endOf(item) === end && isSameTime) break;
-      throw rolledBack(target.url, `another event than the store at position ${end - 1}`);
+      if (item !== undefined) assertSameEnd(this.#archive, end, item);
+      break;
     }
     [this.#isCompared, this.#end] = [true, end];
   }
-}
-
-function rolledBack(url: string, finding: string): BackupError {
-  return new BackupError(
-    'IDENTITY_CONFLICT',
-    `the archive in ${url} has ${finding}: the store was rolled back; give it a new lineage with "graveyar cluster fork", or use a new target`,
-  );
 }

@@ -108,7 +108,7 @@ export class ArchiveRun implements JobRun {
       const message = 'the archive has lost files, so their events are archived again: nothing else may remove them';
       parts.logger.warn(message, { target: parts.own.target, has: archive.end, had: archived });
     }
-    const upkeep = new ArchiveUpkeep(archive, parts, (await archive.target.oldVersions()) ?? caveat);
+    const upkeep = new ArchiveUpkeep(archive, parts, caveat);
     const opened = { archive, upkeep, feed: new ArchiveFeed(archive, parts), moments: new ArchiveMoments(archive) };
     this.#opened = opened;
     return opened;

@@ -8,6 +8,7 @@ import type { Archive } from '../../transfer/backup/archive.ts';
 import { carryOutErasures } from '../../transfer/backup/upkeep/erase-content.ts';
 import { mergeFiles } from '../../transfer/backup/upkeep/merge-files.ts';
 import { pruneArchive } from '../../transfer/backup/upkeep/prune-archive.ts';
+import { eraseElsewhere } from '../../transfer/backup/upkeep/related-lineages.ts';
 
 /** A listing finds what others have done to the archive, also while the store is idle. */
 export const LIST_MILLIS = 300_000;
@@ -33,7 +34,7 @@ export class ArchiveUpkeep {
   /** Why the target may keep erased content. */
   caveat: string | null;
   /** While it is true, the caveat of an erasure may be missing. */
-  isErasing = false;
+  isErasing = true;
   /** See `ArchiveCheckpoint`. */
   prunedAt = 0;
 
@@ -54,7 +55,8 @@ export class ArchiveUpkeep {
     }
     const { end } = archive;
     if (end !== this.#doneAt) {
-      if (archive.erasedBelow < end) await this.#erase();
+      // Others may have erased, or have added or retired a lineage, since the last listing.
+      if (archive.erasedBelow < end || this.#doneAt === null) await this.#erase();
       await mergeFiles(archive, fileBytes);
       this.#doneAt = end;
     }
@@ -63,9 +65,12 @@ export class ArchiveUpkeep {
 
   async #erase(): Promise<void> {
     this.isErasing = true;
-    const { rewritten, warnings } = await carryOutErasures(this.#archive);
+    const archive = this.#archive;
+    const isPending = archive.erasedBelow < archive.end;
+    const { rewritten, warnings } = await (isPending ? carryOutErasures : eraseElsewhere)(archive);
     this.caveat = warnings.length === 0 ? null : warnings.join('; ');
     this.isErasing = false;
+    if (!isPending) return;
     const { logger } = this.#parts;
     logger.info('erasures carried out in the archive', { files: rewritten });
     for (const warning of warnings) logger.warn(warning);
@@ -82,7 +87,7 @@ export class ArchiveUpkeep {
     const { position, freedBytes, warnings } = await pruneArchive(this.#archive, { before, streamsMax, fileBytes });
     this.prunedAt = now;
     // Pruning also carries out the erasures that are due.
-    if (warnings.length > 0) this.caveat = warnings.join('; ');
+    if (warnings.length > 0) await this.#erase();
     if (freedBytes > 0) logger.info('archive pruned', { position, freedBytes });
   }
 }

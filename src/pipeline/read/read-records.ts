@@ -3,14 +3,12 @@
  */
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { notServing, StoreError } from '../../domain/errors.ts';
-import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { ancestorsOf } from '../../domain/store-identity.ts';
 import type { Backups } from '../../ports/backups.ts';
 import { recordSource } from '../../ports/record-source.ts';
 import type { LiveRecordSource } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
 import { StoredRecord } from '../../storage/record/record.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
 import { readForks } from '../check-store-identity.ts';
 import { awaitConsistency } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
@@ -31,21 +29,11 @@ export function liveSource(store: Pick<Store, 'records' | 'appliedEnd'>, end: nu
     async *records(from) {
       for await (const items of source.records(from)) {
         // Read after the items, so that it covers the events that explain their removal.
-        if (items.some(isAltered)) consistentFrom = store.appliedEnd;
+        if (items.some((item) => !(item instanceof StoredRecord))) consistentFrom = store.appliedEnd;
         yield items;
       }
     },
   };
-}
-
-/**
- * Whether an earlier state of the store cannot be rebuilt from the item. Erased content is gone
- * from all moments, but an erased metadata event no longer says what it removed.
- */
-function isAltered(item: PageItem): boolean {
-  if (!(item instanceof StoredRecord)) return true;
-  if (!item.isSystem || subjectOf(item.streamId) === null) return false;
-  return Array.from({ length: item.count }, (_, ordinal) => item.event(ordinal)).some(({ erased }) => erased === true);
 }
 
 /** Returns `Backups.records` for the store. */

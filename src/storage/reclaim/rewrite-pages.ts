@@ -5,7 +5,7 @@
 import { keepsAll } from '../../domain/removal/retention.ts';
 import { defined } from '../../lib/assert.ts';
 import { writeU32 } from '../record/big-endian.ts';
-import { eraseEvents } from '../record/erase-events.ts';
+import { withoutErased } from '../record/erase-events.ts';
 import { currentItems, readHeads } from '../state/state-view.ts';
 import type { FetchedPage, StateView } from '../state/state-view.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
@@ -98,10 +98,7 @@ export async function planErasure(
 ): Promise<readonly PageRewrite[]> {
   const { erasures } = state;
   return (await itemsOf(state.view(), pages)).map(({ position, before }) => {
-    const after = before.map((item) => {
-      const isErasedRevision = item instanceof StoredRecord ? erasures.of(item.streamId) : null;
-      return item instanceof StoredRecord && isErasedRevision !== null ? eraseEvents(item, isErasedRevision) : item;
-    });
+    const after = before.map((item) => withoutErased(item, erasures));
     const isChanged = after.some((item, i) => item !== before[i]);
     return { position, before, after: isChanged ? after : before, endedStreams: [] };
   });

@@ -6,6 +6,7 @@ import { varintLength, writeVarint } from '../../lib/varint.ts';
 import { RECORD_HEADER_BYTES, StoredRecord } from './record.ts';
 import { writeU32 } from './big-endian.ts';
 import { EVENT_TAG } from './event-fields.ts';
+import type { PageItem } from './removed-records.ts';
 
 /**
  * The record after the erasure of the events for whose revisions `isErased` returns true. Returns
@@ -20,6 +21,15 @@ export function eraseEvents(record: StoredRecord, isErased: (revision: number) =
     parts.push(message === null ? record.wire(ordinal, ordinal + 1) : withLength(message));
   }
   return changed ? withEvents(record, parts) : record;
+}
+
+/** The item without the content of erased events; the item itself if it has none. */
+export function withoutErased<T extends PageItem>(
+  item: T,
+  erased: { of(streamId: string): ((revision: number) => boolean) | null },
+): T | StoredRecord {
+  const isErased = item instanceof StoredRecord ? erased.of(item.streamId) : null;
+  return item instanceof StoredRecord && isErased !== null ? eraseEvents(item, isErased) : item;
 }
 
 /** The record's header and stream id with other events. */

@@ -86,6 +86,7 @@ export function isSame(stored: PageItem, wanted: StoredAppend): boolean {
   }
   if (Buffer.compare(stored.bytes, wanted.bytes) === 0) return true;
   if (stored.firstPosition !== wanted.firstPosition || stored.count !== wanted.count) return false;
+  if (stored.firstRevision !== wanted.firstRevision) return false;
   const copies = [stored, new StoredRecord(wanted.bytes)];
   const isErased = (revision: number): boolean => {
     return copies.some((copy) => copy.event(revision - stored.firstRevision).erased === true);

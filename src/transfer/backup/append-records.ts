@@ -111,7 +111,6 @@ async function* continuation(
   source: RecordSource,
   from: number,
 ): AsyncGenerator<readonly PageItem[]> {
-  const last = archive.links[linkAt(archive.links, from - 1)]?.file;
   let isCompared = from === 0;
   for await (const items of source.records(Math.max(0, from - 1))) {
     archive.target.signal.throwIfAborted();
@@ -121,14 +120,23 @@ async function* continuation(
       continue;
     }
     isCompared = true;
-    if (last !== undefined && !couldEnd(first, last)) {
-      throw new BackupError(
-        'IDENTITY_CONFLICT',
-        `the store and its archive in ${archive.target.url} have different events at position ${from - 1}: the store was rolled back; give it a new lineage with "graveyar cluster fork", or use a new target`,
-      );
-    }
+    assertSameEnd(archive, from, first);
     yield itemsWithin(items, from, source.end);
   }
+}
+
+/** Throws IDENTITY_CONFLICT unless the store's item before `end` is the archive's last one. */
+export function assertSameEnd({ links, target }: Archive, end: number, item: PageItem): void {
+  const last = links[linkAt(links, end - 1)]?.file;
+  // A merge may have joined the last file with what another process has appended.
+  if (last?.to !== end || couldEnd(item, last)) return;
+  throw rolledBack(`the store and its archive in ${target.url} have different events at position ${end - 1}`);
+}
+
+/** The error for a store that lacks events of its archive. */
+export function rolledBack(finding: string): BackupError {
+  const advice = 'give it a new lineage with "graveyar cluster fork", or use a new target';
+  return new BackupError('IDENTITY_CONFLICT', `${finding}: the store was rolled back; ${advice}`);
 }
 
 /** Whether the item of a store can be the last one of the file. */

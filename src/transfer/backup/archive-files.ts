@@ -79,16 +79,16 @@ export class ArchiveFiles {
     return file;
   }
 
-  /** The digests that a mark lists. */
-  digests({ name }: Mark): Promise<ReadonlySet<string>> {
+  /** The lines of a mark after its stem. */
+  lines({ name }: Mark): Promise<ReadonlySet<string>> {
     return readChecked(this.#target, `${this.#folder}/${MARKS}/${name}`, (content) =>
       isIntact(this.#sealing.lineage, name, content) ? new Set(content.toString().split('\n').slice(1, -1)) : null,
     );
   }
 
-  async writeMark(facts: MarkFacts, digests: readonly string[]): Promise<Mark> {
+  async writeMark(facts: MarkFacts, lines: readonly string[]): Promise<Mark> {
     const stem = markStemOf(facts);
-    const content = Buffer.from([stem, ...digests, ''].join('\n'));
+    const content = Buffer.from([stem, ...lines, ''].join('\n'));
     const name = nameOf(this.#sealing.lineage, stem, content);
     await this.#target.write(`${this.#folder}/${MARKS}/${name}`, content);
     return { ...facts, name, bytes: content.length };

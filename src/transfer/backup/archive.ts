@@ -56,6 +56,11 @@ export class Archive {
     return end;
   }
 
+  /** What {@link end} would be if no file were missing. */
+  get reach(): number {
+    return Math.max(this.links.at(-1)?.to ?? 0, this.mark('end')?.position ?? 0);
+  }
+
   /** The time of the event before {@link end}, in microseconds; 0: there is none. */
   get lastTime(): number {
     return this.links[linkAt(this.links, this.end - 1)]?.file.lastTime ?? 0;
@@ -120,11 +125,10 @@ export class Archive {
     this.#pendingFrom = null;
   }
 
-  /** Writes a mark that lists these files, and removes the older marks of its kind. */
-  async setMark(facts: Omit<MarkFacts, 'erased'>, files: readonly RecordFile[] = []): Promise<void> {
-    const digests = files.map(digestOf);
-    const mark = await this.io.writeMark({ ...facts, erased: this.#erased.position }, digests);
-    if (mark.kind === 'erased') this.#noteErased(mark.position, new Set(digests));
+  /** Writes a mark with these lines, and removes the older marks of its kind. */
+  async setMark(facts: Omit<MarkFacts, 'erased'> & Partial<MarkFacts>, lines: readonly string[] = []): Promise<void> {
+    const mark = await this.io.writeMark({ erased: this.#erased.position, ...facts }, lines);
+    if (mark.kind === 'erased') this.#noteErased(mark.position, new Set(lines));
     const marks = [...this.#marks.filter(({ name }) => name !== mark.name), mark].sort(byAge);
     const older = marks.filter(({ kind }) => kind === mark.kind).slice(0, -1);
     this.#marks = marks.filter((one) => !older.includes(one));
@@ -166,7 +170,7 @@ export class Archive {
     }
     const erased = this.mark('erased');
     try {
-      if (erased !== undefined) this.#noteErased(erased.position, await this.io.digests(erased));
+      if (erased !== undefined) this.#noteErased(erased.position, await this.io.lines(erased));
     } catch (error) {
       // Without the mark, erasures are only carried out again.
       if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;

@@ -4,8 +4,8 @@
  */
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
-import { eraseEvents } from '../../storage/record/erase-events.ts';
-import { StoredRecord } from '../../storage/record/record.ts';
+import { withoutErased } from '../../storage/record/erase-events.ts';
+import type { StoredRecord } from '../../storage/record/record.ts';
 import { recordsIn, RemovedRange } from '../../storage/record/removed-records.ts';
 import type { PageItem, RecordStub } from '../../storage/record/removed-records.ts';
 import { ErasedRevisions } from '../../storage/state/erased-revisions.ts';
@@ -39,7 +39,9 @@ export function readArchive(archive: Archive, end = archive.end): RecordSource {
     end,
     async *records(from) {
       const erased = await erasedFrom(archive, archive.erasedBelow);
-      for await (const items of storedItems(archive, from, end, checked)) yield* chunksOf(withoutErased(items, erased));
+      for await (const items of storedItems(archive, from, end, checked)) {
+        yield* chunksOf(erased.additions === 0 ? items : items.map((item) => withoutErased(item, erased)));
+      }
     },
   };
 }
@@ -55,7 +57,7 @@ export async function* recordsOfStreams(
   const erased = await erasedFrom(archive, archive.erasedBelow);
   for await (const items of storedItems(archive, from, to, hasAnyOf(archive, wanted))) {
     const found = items.flatMap((item) => (item instanceof RemovedRange || !wanted.has(item.streamId) ? [] : [item]));
-    if (found.length > 0) yield withoutErased(found, erased);
+    if (found.length > 0) yield found.map((item) => withoutErased(item, erased));
   }
 }
 
@@ -71,18 +73,6 @@ export async function erasedFrom(archive: Archive, position: number): Promise<Er
   const erased = new ErasedRevisions();
   for await (const { streamId, ranges } of erasuresFrom(archive, position)) erased.add(streamId, ranges);
   return erased;
-}
-
-/** The items without erased content. An item that has none stays the same object. */
-export function withoutErased<T extends PageItem>(
-  items: readonly T[],
-  erased: ErasedRevisions,
-): readonly (T | StoredRecord)[] {
-  if (erased.additions === 0) return items;
-  return items.map((item) => {
-    const isErased = item instanceof StoredRecord ? erased.of(item.streamId) : null;
-    return item instanceof StoredRecord && isErased !== null ? eraseEvents(item, isErased) : item;
-  });
 }
 
 /** Accepts the files that may have records of these streams. */

@@ -5,15 +5,13 @@ import { forksIn, LINEAGE_STREAM } from '../../domain/store-identity.ts';
 import type { ForkPoint } from '../../domain/store-identity.ts';
 import { readStreamForwards } from '../../storage/state/read/read-stream.ts';
 import { readHeads } from '../../storage/state/state-view.ts';
-import { eraseEvents } from '../../storage/record/erase-events.ts';
+import { withoutErased } from '../../storage/record/erase-events.ts';
 import { Erasures } from '../../storage/state/erasures.ts';
 import { readAllForwards } from '../../storage/state/read/read-all.ts';
 import type { StateView } from '../../storage/state/state-view.ts';
 import type { KeyValueReader } from '../../storage/key-value/key-value.ts';
-import { StoredRecord } from '../../storage/record/record.ts';
 import { recordSource } from '../../ports/record-source.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
 import type { CopySource } from './ports.ts';
 
 /** A view of the pages below `end` that hides nothing. */
@@ -25,13 +23,6 @@ export function storedView(keyValue: KeyValueReader, end: number): StateView {
     visible: (appends) => Promise.resolve(appends),
     forgottenBelow: (streamIds) => Promise.resolve(streamIds.map(() => 0)),
   };
-}
-
-/** The item without the content of erased events; the item itself if it has none. */
-export function withoutErased(item: PageItem, erasures: Erasures): PageItem {
-  if (!(item instanceof StoredRecord) || !erasures.any) return item;
-  const isErased = erasures.of(item.streamId);
-  return isErased === null ? item : eraseEvents(item, isErased);
 }
 
 /** The forks that led to the source, oldest first. */
@@ -47,7 +38,7 @@ export function recordsOf({ reader, end }: CopySource): RecordSource {
   return recordSource(async function* (from) {
     const erasures = await Erasures.open(reader);
     for await (const items of readAllForwards(storedView(reader, end), from)) {
-      yield items.map((item) => withoutErased(item, erasures));
+      yield erasures.any ? items.map((item) => withoutErased(item, erasures)) : items;
     }
   }, end);
 }

@@ -11,7 +11,8 @@ import type { PageItem } from '../../storage/record/removed-records.ts';
 import { IndexCheck } from './index-check.ts';
 import { CopyRefused } from './ports.ts';
 import type { CopySource } from './ports.ts';
-import { recordsOf, storedView, withoutErased } from './stored-items.ts';
+import { withoutErased } from '../../storage/record/erase-events.ts';
+import { recordsOf, storedView } from './stored-items.ts';
 
 const PAGES_AT_ONCE = 128;
 

@@ -10,6 +10,7 @@ import { recordsIn } from '../../storage/record/removed-records.ts';
 import type { Archive } from '../backup/archive.ts';
 import { resolveMoment } from '../backup/moments.ts';
 import type { Moment } from '../backup/moments.ts';
+import { assertOneHistory } from '../backup/overlaps.ts';
 import { recordsOfStreams } from '../backup/read-archive.ts';
 import type { WantedMoment } from './restore-store.ts';
 
@@ -30,6 +31,7 @@ export async function extractStream(
   wanted: WantedMoment,
 ): Promise<ExtractedStream> {
   const moment = await resolveMoment(archive, wanted);
+  await archive.retrying(() => assertOneHistory(archive, moment.position));
   const metadata = { then: null as RecordedEvent | null, now: null as RecordedEvent | null };
   let lastRevision = -1;
   for await (const items of recordsOfStreams(archive, [streamId, metadataStreamOf(streamId)], 0, archive.end)) {
@@ -50,6 +52,8 @@ export async function extractStream(
         yield all.filter(({ revision }) => revision >= from.revision);
       }
     }
+    // Rejects if the moment was pruned meanwhile.
+    await resolveMoment(archive, { position: moment.position });
   }
   return { moment, exists: lastRevision >= 0 && streamExists(retention, lastRevision), metadata, events };
 }

@@ -12,6 +12,7 @@ import { recordsIn } from '../../storage/record/removed-records.ts';
 import type { StoredRecord } from '../../storage/record/record.ts';
 import type { Archive } from '../backup/archive.ts';
 import { resolveMoment } from '../backup/moments.ts';
+import { assertOneHistory } from '../backup/overlaps.ts';
 import { readArchive, recordsOfStreams } from '../backup/read-archive.ts';
 import { addMissing } from '../copy/add-missing.ts';
 import type { AddOptions } from '../copy/add-missing.ts';
@@ -61,6 +62,7 @@ export async function restoreStore(
   const parent = { clusterId: archive.manifest.clusterId, lineage: archive.manifest.lineage };
   const { signal, member, clusterId = parent.clusterId } = options;
   let moment = await resolveMoment(archive, options.moment);
+  await archive.retrying(() => assertOneHistory(archive, moment.position));
   const replica = `the backup of lineage ${parent.lineage}, as cluster ${clusterId}`;
   const target = await openTarget({ replica, kept: { clusterId, lineage: randomUUID() }, member });
   try {
@@ -104,8 +106,7 @@ async function forksBehind(archive: Archive, position: number): Promise<readonly
   return forksIn(ownRecords(archive, position)([LINEAGE_STREAM]));
 }
 
-function warningsOf(archive: Archive): readonly string[] {
-  const { end } = archive;
-  if (end >= Math.max(archive.links.at(-1)?.to ?? 0, archive.mark('end')?.position ?? 0)) return [];
+function warningsOf({ end, reach }: Archive): readonly string[] {
+  if (end >= reach) return [];
   return [`the archive lacks the file with position ${end}: repeat the erasures and revocations that came after it`];
 }

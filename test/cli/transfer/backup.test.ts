@@ -70,6 +70,20 @@ it('backs up a running and then a stopped store, erases, prunes and verifies', a
   expect(await backup('verify', '--from', at('a/b'))).toMatchObject({ code: 12, stderr: containing('no key file') });
 });
 
+it('retires a lineage only when that is confirmed, and only for a relative', async () => {
+  const parent = await archived('family', new History().append('a').append('b'));
+  const identity = { ...SHOP, lineage: 'second', ancestors: [{ lineage: 'first', position: 2 }] };
+  const child = await openOrCreateArchive(await target('family'), identity, null);
+  await appendRecords(child, new History().append('a').append('b').erase('a').source());
+  const retire = ['retire', '--from', at('family'), '--successor', 'second', '--lineage'];
+  expect(await backup(...retire, 'first')).toMatchObject({ code: 2, stderr: containing('Use --yes') });
+  for (const other of ['second', 'none', ''])
+    expect(await backup(...retire, other, '--yes')).toMatchObject({ code: 2 });
+  expect(dataIn(await storedIn(parent))).toEqual(['a:0', 'b:1']);
+  expect((await backup(...retire, 'first', '--yes')).stdout).toContain('rewrote 1 file');
+  expect(dataIn(await storedIn(parent))).toEqual(['b:1']);
+});
+
 it('says that the last file is missing', async () => {
   const { files } = await archived('cut', new History().append('a', 'b'));
   await rm(at(`cut/first/records/${files[0]?.name ?? ''}`));

@@ -8,11 +8,15 @@ import type { RecordSource } from '../../../src/ports/record-source.ts';
 import { encodeGroup } from '../../../src/storage/record/group.ts';
 import { recordsIn } from '../../../src/storage/record/removed-records.ts';
 import type { PageItem } from '../../../src/storage/record/removed-records.ts';
+import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../src/transfer/backup/archive.ts';
 import type { ArchiveIdentity } from '../../../src/transfer/backup/format/manifest.ts';
+import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { proposed } from '../events.ts';
 import { Decider } from '../store/decided.ts';
 import type { Wanted } from '../store/decided.ts';
+import { memoryTarget } from './memory-target.ts';
+import type { TargetFiles } from './memory-target.ts';
 
 export const SHOP: ArchiveIdentity = { clusterId: 'shop', lineage: 'first', ancestors: [] };
 export const KEY = Buffer.alloc(32, 7);
@@ -74,6 +78,18 @@ export class History {
     this.items.push(...encodeGroup(decided).appends);
     return this;
   }
+}
+
+/** Archives the history, with a file for each transaction. */
+export async function archived(
+  files: TargetFiles,
+  history: History,
+  identity: ArchiveIdentity = SHOP,
+  key: Buffer | null = null,
+): Promise<Archive> {
+  const archive = await openOrCreateArchive(memoryTarget(files), identity, key);
+  await appendRecords(archive, history.source(), { fileBytes: 1 });
+  return archive;
 }
 
 /** The data of the events that are neither removed, erased nor the store's own. */

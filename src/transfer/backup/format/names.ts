@@ -43,12 +43,14 @@ export type RecordFile = FileFacts & Named;
  * `end`: the archive had the positions below `position`, and the store no more at `time`.
  * `erased`: the erasures below `position` are carried out in the files that the mark lists. Its
  * `time` counts these marks.
+ * `retired`: while the archive ends at `position`, the erasures of the lineage that the mark names
+ * reach it. Those below `erased` are carried out. Its `time` counts the retirements.
  */
 export interface MarkFacts {
-  readonly kind: 'end' | 'erased';
+  readonly kind: 'end' | 'erased' | 'retired';
   readonly position: number;
   readonly time: number;
-  /** The position of the newest `erased` mark that its writer knew. */
+  /** In other kinds than `retired`: the position of the newest `erased` mark that was known. */
   readonly erased: number;
 }
 
@@ -115,7 +117,7 @@ export function parseRecordFile({ name, bytes }: Named): RecordFile | null {
 
 /** Null: it is not the name of a mark. */
 export function parseMark({ name, bytes }: Named): Mark | null {
-  const [, kind, position, time, erased] = /^(end|erased)-(\d{16})-(\d+)-(\d+)\.[\da-f]{32}$/.exec(name) ?? [];
-  if (kind !== 'end' && kind !== 'erased') return null;
+  const [, kind, position, time, erased] = /^(\w+)-(\d{16})-(\d+)-(\d+)\.[\da-f]{32}$/.exec(name) ?? [];
+  if (kind !== 'end' && kind !== 'erased' && kind !== 'retired') return null;
   return { kind, position: Number(position), time: Number(time), erased: Number(erased), name, bytes };
 }

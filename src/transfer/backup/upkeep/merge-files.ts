@@ -11,6 +11,7 @@ import type { Archive } from '../archive.ts';
 import { itemsWithin } from '../chain.ts';
 import type { Link } from '../chain.ts';
 import { gapsOf } from '../moments.ts';
+import { assertOneHistory } from '../overlaps.ts';
 import { provenanceOf, removeCovered, replace } from './replace-files.ts';
 
 /** So many tiny files are merged. A tiny file has less than this share of a full one. */
@@ -21,6 +22,7 @@ const READS_MAX = 8;
 export function mergeFiles(archive: Archive, fileBytes = FILE_BYTES): Promise<number> {
   let merges = 0;
   return archive.retrying(async () => {
+    await assertOneHistory(archive);
     await removeCovered(archive);
     for (let run = nextRun(archive, fileBytes); run !== null; run = nextRun(archive, fileBytes)) {
       const read = async ({ file, from, to }: Link): Promise<PageItem[]> =>

@@ -10,6 +10,7 @@ import { MissingFile } from '../backup-error.ts';
 import { itemsWithin, linkAt } from '../chain.ts';
 import type { RecordFile } from '../format/names.ts';
 import { lastRestorableAt } from '../moments.ts';
+import { assertOneHistory } from '../overlaps.ts';
 import { hasAnyOf } from '../read-archive.ts';
 import { carryOutErasures } from './erase-content.ts';
 import { mergeFiles } from './merge-files.ts';
@@ -45,6 +46,7 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
   const size = (): number => archive.files.reduce((sum, { from, bytes }) => sum + (from < end ? bytes : 0), 0);
   const bytesBefore = size();
   const warnings = new Set((await carryOutErasures(archive)).warnings);
+  await archive.retrying(() => assertOneHistory(archive));
   const position = await archive.retrying(() => lastRestorableAt(archive, before));
   let rewritten = 0;
   for await (const rules of removalRules(archive, position, streamsMax)) {

@@ -2,6 +2,7 @@
  * Reads a whole archive, and finds missing, cut and altered files. Changes nothing, and may run
  * beside writers.
  */
+import { errorMessage } from '../../../lib/error-message.ts';
 import { findingOf, isDamage } from '../../../storage/corruption.ts';
 import { verifyRecord } from '../../../storage/record/record.ts';
 import { recordsIn } from '../../../storage/record/removed-records.ts';
@@ -10,6 +11,7 @@ import { isBackupError, MissingFile } from '../backup-error.ts';
 import { MARKS, parseMark, parseRecordFile, RECORDS } from '../format/names.ts';
 import type { RecordFile } from '../format/names.ts';
 import { gapsOf } from '../moments.ts';
+import { assertOneHistory } from '../overlaps.ts';
 
 const READS_MAX = 3;
 
@@ -66,14 +68,20 @@ export async function verifyArchive(
       if (mark === null && parseRecordFile(file) === null)
         notes.push(`${kind}/${file.name} is not part of the archive`);
       if (mark === null) continue;
-      await check(mark.name, () => archive.io.digests(mark)).catch((error: unknown) => {
+      await check(mark.name, () => archive.io.lines(mark)).catch((error: unknown) => {
         // A newer mark has replaced it.
         if (!(error instanceof MissingFile)) throw error;
       });
     }
   }
-  const { files, end } = archive;
   const problems = [...findings.values()].filter((finding) => finding !== null);
+  await archive
+    .retrying(() => assertOneHistory(archive))
+    .catch((error: unknown) => {
+      if (!isBackupError(error, 'IDENTITY_CONFLICT')) throw error;
+      problems.push(errorMessage(error));
+    });
+  const { files, end } = archive;
   findMissing(archive, problems, notes);
   if ((gapsOf(archive).at(-1)?.to ?? 0) > end)
     notes.push('its end is not restorable: a backup runs, or was interrupted');

@@ -6,6 +6,7 @@ import { recordSource } from '../../../../src/ports/record-source.ts';
 import type { RecordSource } from '../../../../src/ports/record-source.ts';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { withoutErased } from '../../../../src/storage/record/erase-events.ts';
 import { joinGroup } from '../../../../src/storage/record/group.ts';
 import { recordsIn } from '../../../../src/storage/record/removed-records.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
@@ -16,12 +17,12 @@ import type { Archive } from '../../../../src/transfer/backup/archive.ts';
 import { isBackupError } from '../../../../src/transfer/backup/backup-error.ts';
 import { restorableWindows } from '../../../../src/transfer/backup/moments.ts';
 import { openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
-import { erasedFrom, readArchive, withoutErased } from '../../../../src/transfer/backup/read-archive.ts';
+import { erasedFrom, readArchive } from '../../../../src/transfer/backup/read-archive.ts';
 import { carryOutErasures } from '../../../../src/transfer/backup/upkeep/erase-content.ts';
 import { mergeFiles } from '../../../../src/transfer/backup/upkeep/merge-files.ts';
 import { pruneArchive } from '../../../../src/transfer/backup/upkeep/prune-archive.ts';
 import { verifyArchive } from '../../../../src/transfer/backup/upkeep/verify-archive.ts';
-import { storedView, withoutErased as asRead } from '../../../../src/transfer/copy/stored-items.ts';
+import { storedView } from '../../../../src/transfer/copy/stored-items.ts';
 import { itemsOf, SECOND, SHOP, storedIn } from '../../../support/backup/histories.ts';
 import { failingAfter, memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { BeforeOperation, TargetFiles } from '../../../support/backup/memory-target.ts';
@@ -58,7 +59,7 @@ async function expectOffered(archive: Archive, twins: Twins, ends: readonly numb
   for (const end of ends) {
     const original = recordSource(async function* (from) {
       for await (const items of stored(twins.plainKeys, end).records(from))
-        yield items.map((one) => asRead(one, erasures));
+        yield items.map((one) => withoutErased(one, erasures));
     }, end);
     expect(await answersFrom(readArchive(archive, end), twins)).toEqual(await answersFrom(original, twins));
   }
@@ -112,7 +113,8 @@ it('offers only moments that are right, and loses none that it must keep', async
       await expectOffered(archive, twins, random.shuffled(offered).slice(0, 4));
       await carryOutErasures(archive);
       const records = recordsIn(await storedIn(archive));
-      expect(withoutErased(records, await erasedFrom(archive, 0)).filter((one, i) => one !== records[i])).toEqual([]);
+      const erased = await erasedFrom(archive, 0);
+      expect(records.filter((one) => withoutErased(one, erased) !== one)).toEqual([]);
       expect(await verifyArchive(archive)).toMatchObject({ problems: [], notes: [] });
     },
   );

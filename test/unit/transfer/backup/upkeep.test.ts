@@ -1,9 +1,12 @@
 // Merging, erasing and pruning an archive.
 import { describe, expect, it } from 'vitest';
+import { ArchiveUpkeep } from '../../../../src/jobs/archive/archive-upkeep.ts';
 import type { StoredRecord } from '../../../../src/storage/record/record.ts';
 import { stubOf } from '../../../../src/storage/record/removed-records.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';
+import { BackupError } from '../../../../src/transfer/backup/backup-error.ts';
 import type { ArchiveIdentity } from '../../../../src/transfer/backup/format/manifest.ts';
 import { restorableWindows } from '../../../../src/transfer/backup/moments.ts';
 import { openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
@@ -11,21 +14,15 @@ import { readArchive } from '../../../../src/transfer/backup/read-archive.ts';
 import { carryOutErasures } from '../../../../src/transfer/backup/upkeep/erase-content.ts';
 import { mergeFiles } from '../../../../src/transfer/backup/upkeep/merge-files.ts';
 import { pruneArchive } from '../../../../src/transfer/backup/upkeep/prune-archive.ts';
+import { retireLineage } from '../../../../src/transfer/backup/upkeep/related-lineages.ts';
 import { replace } from '../../../../src/transfer/backup/upkeep/replace-files.ts';
-import { dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../../support/backup/histories.ts';
+import { verifyArchive } from '../../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { extractStream } from '../../../../src/transfer/restore/extract-stream.ts';
+import { restoreStore } from '../../../../src/transfer/restore/restore-store.ts';
+import { archived, dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../../support/backup/histories.ts';
 import { failingAfter, memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';
-
-async function archived(
-  files: TargetFiles,
-  history: History,
-  identity: ArchiveIdentity = SHOP,
-  key: Buffer | null = null,
-): Promise<Archive> {
-  const archive = await openOrCreateArchive(memoryTarget(files), identity, key);
-  await appendRecords(archive, history.source(), { fileBytes: 1 });
-  return archive;
-}
+import { ManualClock } from '../../../support/manual-clock.ts';
 
 /** Interrupts `work` after ever more operations, and runs it again each time. */
 async function interruptAndRepeat(
@@ -117,28 +114,121 @@ describe('an erasure', () => {
       expect(archive.erasedBelow).toBe(archive.end);
     }
   });
+});
 
-  it('reaches the events that other lineages share, and names those that it cannot open', async () => {
+describe('an erasure in one of several lineages', () => {
+  const fork = (lineage: string, position: number): ArchiveIdentity => ({
+    ...SHOP,
+    lineage,
+    ancestors: [{ lineage: 'first', position }],
+  });
+  const thrice = (): History => new History().append('a').append('b').append('a');
+  const left = async (archive: Archive): Promise<string[]> => dataIn(await storedIn(archive));
+  const WHOLE = ['a:0', 'b:1', 'a:2'];
+
+  it('leaves the others alone, and names those that share events', async () => {
     const files: TargetFiles = new Map();
-    const fork = (lineage: string, position: number): ArchiveIdentity => ({
-      ...SHOP,
-      lineage,
-      ancestors: [{ lineage: 'first', position }],
-    });
-    const thrice = (): History => new History().append('a').append('a').append('a');
-    const parent = await archived(files, thrice());
-    const sibling = await archived(files, thrice(), fork('sibling', 1));
-    const stranger = await archived(files, thrice(), { ...SHOP, lineage: 'unrelated' });
-    await archived(files, thrice(), fork('locked', 1), Buffer.alloc(32));
-    const child = await archived(files, thrice().erase('a'), fork('child', 2), KEY);
+    const others = [
+      await archived(files, thrice()),
+      await archived(files, thrice(), fork('sibling', 1)),
+      await archived(files, thrice(), { ...SHOP, lineage: 'unrelated' }),
+      await archived(files, thrice(), fork('locked', 1), Buffer.alloc(32)),
+    ];
+    const trial = await archived(files, thrice().erase('a'), fork('trial', 2), KEY);
     files.set(`newer/manifest.${'0'.repeat(32)}`, Buffer.from('{"format":2}'));
-    const { warnings } = await carryOutErasures(child);
+    const { warnings } = await carryOutErasures(trial);
+    for (const other of others) expect(await left(other)).toEqual(WHOLE);
     expect(warnings).toEqual([
+      expect.stringMatching(/lineage first shares 2 events.*backup retire --lineage first --successor trial/),
+      expect.stringMatching(/lineage sibling shares 1 event/),
       expect.stringMatching(/may remain in lineage locked.*another key/),
       expect.stringMatching(/lineage newer.*format 2/),
     ]);
-    const left = await Promise.all([parent, sibling, stranger].map(async (one) => dataIn(await storedIn(one))));
-    expect(left).toEqual([['a:2'], ['a:1', 'a:2'], ['a:0', 'a:1', 'a:2']]);
+  });
+
+  it('reaches the shared events of a retired lineage, but only from its successor', async () => {
+    const [files, history] = [new Map() as TargetFiles, thrice().erase('a')];
+    const parent = await archived(files, thrice());
+    const successor = await archived(files, history, fork('second', 2), KEY);
+    await carryOutErasures(successor);
+    expect(await retireLineage(successor, 'first')).toEqual({ rewritten: 1, warnings: [] });
+    await carryOutErasures(await archived(files, thrice().erase('b'), fork('trial', 3)));
+    expect(await left(parent)).toEqual(['b:1', 'a:2']);
+    await appendRecords(successor, history.erase('b').source());
+    expect((await carryOutErasures(successor)).warnings).toEqual([expect.stringContaining('lineage trial shares')]);
+    expect(await left(parent)).toEqual(['a:2']);
+    expect(await verifyArchive(parent)).toMatchObject({ problems: [], notes: [] });
+  });
+
+  it('spares a retired lineage that goes on', async () => {
+    const [files, history] = [new Map() as TargetFiles, thrice()];
+    const parent = await archived(files, thrice());
+    const successor = await archived(files, history, fork('second', 3));
+    await retireLineage(successor, 'first');
+    await appendRecords(parent, thrice().append('c').source());
+    await appendRecords(successor, history.erase('a').source());
+    expect((await carryOutErasures(successor)).warnings).toEqual([expect.stringContaining('since it was retired')]);
+    expect(await left(parent)).toEqual([...WHOLE, 'c:3']);
+  });
+
+  it('makes up for the erasures that a retired lineage has refused', async () => {
+    const [files, history] = [new Map() as TargetFiles, thrice()];
+    const parent = await archived(files, thrice());
+    let isLocked = false;
+    const target = memoryTarget(files, (operation, path) => {
+      if (isLocked && operation === 'write' && path.startsWith('first/'))
+        throw new BackupError('PERMISSION_DENIED', 'locked');
+    });
+    const successor = await openOrCreateArchive(target, fork('second', 3), null);
+    await retireLineage(successor, 'first');
+    isLocked = true;
+    await appendRecords(successor, history.erase('a').source());
+    expect((await carryOutErasures(successor)).warnings).toEqual([expect.stringContaining('locked')]);
+    isLocked = false;
+    await appendRecords(successor, history.erase('b').source());
+    expect((await carryOutErasures(successor)).warnings).toEqual([]);
+    expect(await left(parent)).toEqual([]);
+  });
+
+  it('is told with what it has left, also if another process has carried it out', async () => {
+    const files: TargetFiles = new Map();
+    await archived(files, thrice());
+    const open = (): Promise<Archive> => archived(files, thrice().erase('a'), fork('second', 3));
+    const outdated = await open();
+    await carryOutErasures(await open());
+    const parts = { clock: new ManualClock(), logger: silentLogger, fileBytes: 1, memoryBytes: 1 };
+    for (const archive of [outdated, await open()]) {
+      const upkeep = new ArchiveUpkeep(archive, parts, null);
+      await upkeep.step({ keepMillis: null, prunedAt: 0 });
+      expect(upkeep.caveat).toContain('lineage first shares');
+    }
+  });
+});
+
+describe('two stores with one lineage', () => {
+  it.each([
+    ['all', new History().append('a').append('copy').append('copy').append('copy')],
+    ['a part', new History().append('a').append('copy')],
+  ])('lose no file if one has written %s of the positions of the other', async (_, copied) => {
+    const files: TargetFiles = new Map();
+    const original = await archived(files, new History().append('a'));
+    await appendRecords(await archived(files, new History().append('a')), copied.source());
+    await appendRecords(original, new History().append('a').append('a').delete('a').source());
+    await original.refresh();
+    const before = new Map(files);
+    const found = 'different events at position 1';
+    await expect(mergeFiles(original)).rejects.toThrow(found);
+    await expect(pruneArchive(original, { before: 9 * SECOND })).rejects.toThrow(found);
+    expect(files).toEqual(before);
+    expect((await verifyArchive(original)).problems).toEqual([expect.stringContaining(found)]);
+    const restore = (position: number): Promise<unknown> =>
+      restoreStore(original, () => Promise.reject(new Error('opened')), {
+        moment: { position },
+        signal: original.target.signal,
+        onProgress: () => undefined,
+      });
+    await expect(restore(1)).rejects.toThrow('opened');
+    await expect(restore(3)).rejects.toThrow(found);
   });
 });
 
@@ -199,5 +289,12 @@ describe('pruning', () => {
     const source = readArchive(await archived(files, deleted()), 4);
     await pruneArchive(await archived(files, deleted()), { before: 5 * SECOND });
     await expect(itemsOf(source)).rejects.toThrow('was pruned meanwhile');
+  });
+
+  it('stops an extract whose moment it takes away', async () => {
+    const files: TargetFiles = new Map();
+    const stream = await extractStream(await archived(files, deleted()), 'a', { position: 4 });
+    await pruneArchive(await archived(files, deleted()), { before: 5 * SECOND });
+    await expect(Array.fromAsync(stream.events())).rejects.toThrow('reclaimed or pruned');
   });
 });

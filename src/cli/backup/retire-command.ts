@@ -1,0 +1,47 @@
+/**
+ * `graveyar backup retire`: lets the erasures of one lineage reach the archive of another.
+ */
+import type { Command } from 'commander';
+import { counted } from '../../lib/text/quantities.ts';
+import { retireLineage } from '../../transfer/backup/upkeep/related-lineages.ts';
+import { confirm } from '../stream/confirm.ts';
+import { write, writeJson } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { addKeyFlags, warn, withArchive } from './archive-flags.ts';
+import type { ArchiveFlags } from './archive-flags.ts';
+
+const HELP = `
+After a restore or a fork, the archives of the old and the new lineage share events. Erasures reach the old one only after
+this command, which also carries out the past ones. It stays restorable. If it gets new events, erasures spare it again.`;
+
+interface RetireFlags extends ArchiveFlags {
+  readonly lineage: string;
+  readonly successor: string;
+  readonly yes?: boolean;
+}
+
+/** Adds the command. */
+export function addRetireCommand(backup: Command, terminal: Terminal): void {
+  const command = backup
+    .command('retire')
+    .description('let erasures reach the archive of a store that is gone for good')
+    .requiredOption('--from <target>', 'where both archives are: a directory, or s3://bucket/prefix')
+    .requiredOption('--lineage <id>', 'the lineage of the store that is gone')
+    .requiredOption('--successor <id>', 'the lineage whose erasures reach it')
+    .option('--yes', 'do not ask for confirmation');
+  addKeyFlags(command)
+    .addHelpText('after', HELP)
+    .action((flags: RetireFlags) => retire(flags, terminal));
+}
+
+async function retire(flags: RetireFlags, terminal: Terminal): Promise<void> {
+  const { lineage, successor } = flags;
+  const report = await withArchive({ ...flags, lineage: successor }, terminal, async (archive) => {
+    await confirm(`Erase for good in the archive of lineage ${lineage} all that ${successor} erases?`, flags, terminal);
+    return retireLineage(archive, lineage);
+  });
+  warn(terminal, report.warnings);
+  const rewritten = `rewrote ${counted(report.rewritten, 'file')} without erased content`;
+  if (flags.json === true) await writeJson(terminal.stdout, report);
+  else await write(terminal.stdout, `retired lineage ${lineage}; ${rewritten}\n`);
+}

@@ -18,6 +18,7 @@ import { cqlNodes, reclaimingNode } from '../support/pipeline/load-subjects.ts';
 import { runRestores } from '../support/restore/restore-runs.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import * as archive from './archive-scenarios.ts';
+import * as backup from './backup-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
 import { tornFlushLeavesNothing } from './storage-scenarios.ts';
 
@@ -288,4 +289,7 @@ export const SCENARIOS = {
   'a leader without a target loses nothing': archive.mistakenLeaderLosesNothing,
   'an erasure reaches the archive': archive.erasureReachesArchive,
   'a rollback is noticed': archive.rollbackIsNoticed,
+  'an interrupted rewrite loses nothing': backup.rewritesLoseNothing,
+  'pruned moments are refused': backup.prunedMomentsAreRefused,
+  'a trial copy spares other archives': backup.trialSparesOriginal,
 } as const;

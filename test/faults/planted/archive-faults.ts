@@ -1,5 +1,5 @@
 /**
- * Faults in continuous archiving, and in how reclaiming and erasures wait for it.
+ * Faults in the upkeep of an archive, in archiving, and in how reclaiming and erasures wait for it.
  */
 import type { PlantedFault } from '../fault.ts';
 
@@ -52,5 +52,26 @@ export const ARCHIVE_FAULTS: readonly PlantedFault[] = [
     find: 'await this.#assertNotAhead();',
     replace: '',
     caughtBy: { scenario: 'a rollback is noticed' },
+  },
+  {
+    name: 'archive-file-removed-first',
+    mistake: 'a file of the archive is removed before its replacement is written',
+    find: 'if (after.every((item, i) => item === before[i])) return;',
+    replace: 'if (after.every((item, i) => item === before[i])) return; await archive.remove(file);',
+    caughtBy: { scenario: 'an interrupted rewrite loses nothing' },
+  },
+  {
+    name: 'pruned-moment-offered',
+    mistake: 'a pruned file gives up only its own moments, not all up to the deletion',
+    find: 'const consistentFrom = Math.max(position, file.gapFrom',
+    replace: 'const consistentFrom = Math.max(file.to, file.gapFrom',
+    caughtBy: { scenario: 'pruned moments are refused' },
+  },
+  {
+    name: 'trial-erases-in-original',
+    mistake: 'any lineage may erase in one that was retired in favour of another',
+    find: '&& (await relative.io.lines(mark)).has(own)',
+    replace: '',
+    caughtBy: { scenario: 'a trial copy spares other archives' },
   },
 ];

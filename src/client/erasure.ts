@@ -67,11 +67,12 @@ export function encodeEraseStream(streamId: string, options: EraseStreamOptions)
  */
 export async function untilErased(
   cluster: ClusterClient,
-  position: number,
+  position: number | null,
   clock: Clock,
   all: UntilErasedOptions,
 ): Promise<void> {
   const left = timeLeft(clock, all, 'the erasure');
+  if (position === null) return;
   const { onProgress, ...options } = all;
   let progress = await cluster.erasure(position, options);
   onProgress?.(progress);

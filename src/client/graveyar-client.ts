@@ -319,9 +319,9 @@ export class GraveyarClient {
 
   /**
    * Resolves when the content of an erasure is in no file of any member's data directory. Waits for
-   * members that are down. `position` is what {@link eraseEvents} returned.
+   * members that are down. `position` is what {@link eraseEvents} returned; null: no erasure.
    */
-  untilErased(position: number, options: UntilErasedOptions = {}): Promise<void> {
+  untilErased(position: number | null, options: UntilErasedOptions = {}): Promise<void> {
     return untilErased(this.cluster, position, this.#caller.settings.clock, options);
   }
 

@@ -101,8 +101,10 @@ export class Projection {
   /**
    * Resolves when the read model has all its events up to the position, such as that of an append.
    * Rejects with DeadlineExceededError after the client's `deadlineMillis`, or the one given here.
+   * Null, the position of a command that found and caused no events, is always reached.
    */
-  async until(position: number, options: CallOptions = {}): Promise<void> {
+  async until(position: number | null, options: CallOptions = {}): Promise<void> {
+    if (position === null) return;
     checkWhole(position, 'position');
     const { name, database } = this.#definition;
     const { clock, deadlineMillis } = this.#parts;

@@ -84,6 +84,11 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
     expect(await define().lag()).toEqual({ positions: 0, millis: 0 });
   });
 
+  it('does not wait for a command without a position', async () => {
+    const { define } = await scene(2);
+    await expect(define().until(null)).resolves.toBeUndefined();
+  });
+
   it('names the event at which a handler fails, and keeps nothing of its batch', async () => {
     const { db, define, start } = await scene(25);
     const handle: ProjectionOptions<Counted, Tx>['handle'] = async ({ position }, tx) => {

@@ -123,9 +123,13 @@ describe('snapshots', () => {
     await load();
     await other.eraseEvents('a', [1], { reason: 'r' });
     expect(await load()).toEqual([1, 2, 3]);
-    await other.untilErased((await handler({ snapshots }).forget('a')) ?? NaN);
+    await other.untilErased(await handler({ snapshots }).forget('a'));
     expect(await kept()).toEqual([undefined]);
     expect(await load()).toEqual([1, 0, 3]);
+  });
+
+  it('leave no erasure to wait for if they are off', async () => {
+    await expect(other.untilErased(await handler({}).forget('a'))).resolves.toBeUndefined();
   });
 
   it('are not stored by a load that began before forget', async () => {

@@ -12,7 +12,7 @@ import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import { createHttpServer } from '../telemetry/http-server.ts';
 import type { HttpServer } from '../telemetry/http-server.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { createMemberMetrics } from '../telemetry/metrics/member-metrics.ts';
 import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { History } from '../web/history.ts';
@@ -20,7 +20,7 @@ import { WebHandler } from '../web/web-handler.ts';
 import type { ServerTls } from './access/open-tls.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { Readiness } from './readiness.ts';
-import { webPolicy } from './web-policy.ts';
+import { pageAddress, webPolicy, webWarning } from './web-policy.ts';
 
 interface MonitoringParts {
   readonly logger: Logger;
@@ -37,13 +37,14 @@ interface OpenMember {
   readonly admin: ClusterAdmin;
   readonly access: AccessControl;
   readonly memory: { readonly requestBytesMax: number };
-  /** Where gRPC listens. */
+  /** Where gRPC listens, and where this server does. */
   readonly bound: BoundAddress;
+  readonly metrics: BoundAddress;
 }
 
 export interface MonitoringServer extends HttpServer {
-  /** Begins to serve the HTTP API. */
-  serveApi(member: OpenMember): void;
+  /** Begins to serve the HTTP API. Returns the addresses of the page and the port, for the log. */
+  serveApi(member: OpenMember): LogFields;
   /** Refuses new requests of the HTTP API, and resolves when the others have ended. */
   stopApi(graceMillis: number): Promise<void>;
 }
@@ -84,13 +85,14 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
   });
   return {
     ...server,
-    serveApi: ({ admin, bound, memory: { requestBytesMax }, ...member }) => {
+    serveApi: ({ admin, bound, metrics, memory: { requestBytesMax }, ...member }) => {
       createMemberMetrics(registry, () => admin.status());
       open = { access: member.access, history: new History(registry, () => admin.status(), clock) };
       const { name, storage, auditRetention: auditRetentionMillis } = settings;
       const facts = { name, storage, auditRetentionMillis, startedAt, notReady, tls: tls.clients !== null };
       const endpoint = clientAddressOf({ ...settings, port: bound.port });
-      web.policy = webPolicy({ ...settings, host: bound.host });
+      const listening = { ...settings, host: bound.host };
+      web.policy = webPolicy(listening);
       web.serve({
         ...member,
         ...open,
@@ -99,6 +101,9 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
         endpoint,
         certificates: () => certificates.map((read) => read()),
       });
+      const warning = webWarning(listening, metrics);
+      if (warning !== null) logger.warn(warning);
+      return { page: pageAddress(listening, metrics), metricsHost: metrics.host, metricsPort: metrics.port };
     },
     stopApi: (graceMillis) => {
       open?.history.stop();

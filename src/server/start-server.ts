@@ -60,7 +60,6 @@ import type { ServerTls } from './access/open-tls.ts';
 import { Readiness } from './readiness.ts';
 import { reportInherited } from './report-inherited.ts';
 import { reportRisks } from './access/report-risks.ts';
-import { pageAddress, webWarning } from './web-policy.ts';
 import { countWorkers, planWorkers } from './worker-plan.ts';
 
 /** The process-wide parts that a server uses. */
@@ -131,13 +130,10 @@ export async function startServer(settings: Settings, context: ServerContext): P
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
-    http.serveApi({ bound, memory, handlers: grpc.handlers, admin: node.admin, access });
-    const listening = { ...settings, host: bound.host };
-    const warning = webWarning(listening, metrics);
-    if (warning !== null) logger.warn(warning);
+    const web = http.serveApi({ bound, metrics, memory, handlers: grpc.handlers, admin: node.admin, access });
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
-    logger.info('serving', { ...BUILD, ...bound, ...describeServing(listening, metrics, node, memory), startMillis });
+    logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     void reportInherited(node.store, logger);
     label?.follow(node.admin);
     const parts = { ...served, grpc, http, label, clock };
@@ -165,13 +161,12 @@ export async function startServer(settings: Settings, context: ServerContext): P
 /** What the log says about a server that has started, besides its address. */
 function describeServing(
   settings: Settings,
-  { host, port }: BoundAddress,
+  web: LogFields,
   { store }: ReplicatedNode,
   { workers }: MemoryPlan,
 ): LogFields {
   const { tlsCertificate, dataDirectory } = settings;
-  const metrics = { page: pageAddress(settings, { host, port }), metricsHost: host, metricsPort: port };
-  return { tls: tlsCertificate !== null, ...metrics, dataDirectory, events: store.appliedEnd, workers };
+  return { tls: tlsCertificate !== null, ...web, dataDirectory, events: store.appliedEnd, workers };
 }
 
 function hasOtherVoters({ storage }: Settings, { admin }: ReplicatedNode): boolean {

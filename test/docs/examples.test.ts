@@ -15,7 +15,12 @@ const PRELUDE = `import { GraveyarClient } from 'graveyar-client';
 using client = new GraveyarClient('127.0.0.1:4000');
 `;
 
-const applicationPages = listFiles().filter((path) => path.startsWith('docs/applications/'));
+/** test/package/client.test.ts follows the first, and test/kurrent/manual.test.ts the second. */
+const FOLLOWED_ELSEWHERE = ['docs/applications/example.md', 'docs/applications/python-and-go.md'];
+
+const applicationPages = listFiles().filter(
+  (path) => path.startsWith('docs/applications/') && !FOLLOWED_ELSEWHERE.includes(path),
+);
 
 /** Times, ids and positions depend on the run, and on the pages that were followed before. */
 const comparable = (text: string): string =>

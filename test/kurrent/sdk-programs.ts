@@ -43,7 +43,7 @@ async function installed(manifest: string, install: string): Promise<string> {
 }
 
 /** The directory with the Python SDK, its dependencies and our programs. */
-function installPython(): Promise<string> {
+export function installPython(): Promise<string> {
   return installed('python/requirements.txt', 'python3 -m pip install --no-compile --target . -r requirements.txt');
 }
 

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as sdk from '../../src/client/index.ts';
+import { codeBlocks, commandsOf } from '../docs/markdown.ts';
+import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../tooling/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
@@ -158,4 +160,23 @@ describe('with the tools of a developer', () => {
     const flags = ['--noEmit', '--strict', '--module', 'node16', '--target', 'es2022', '--types', 'node'];
     expect(await tool('tsc', ...flags, 'typed.mts', 'typed.cts')).toBe('');
   });
+});
+
+it("the manual's application compiles, passes its tests and runs", async () => {
+  const folder = join(scratch.path, 'accounts');
+  await install(folder, { type: 'module' });
+  mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
+  for (const name of ['@types', '.bin/tsc']) {
+    symlinkSync(join(ROOT, 'node_modules', name), join(folder, 'node_modules', name));
+  }
+  const blocks = codeBlocks(readFileSync(join(ROOT, 'docs/applications/example.md'), 'utf8'));
+  for (const { text } of blocks.filter(({ language }) => language === 'ts')) {
+    expect(text).not.toMatch(/\bas (?!const\b)|\bany\b|@ts-/);
+    writeFileSync(join(folder, text.slice('// '.length, text.indexOf('\n'))), text);
+  }
+  const env = { ...userShell(NEWEST, scratch.path), GRAVEYAR_ADDRESS: (await serviceOfTest()).address };
+  const commands = blocks.filter(({ language }) => language === 'console').flatMap(commandsOf);
+  const outputs = [];
+  for (const { command } of commands) outputs.push(await run(folder, env, 'sh', '-c', command));
+  expect(outputs).toEqual(['', expect.stringMatching(/ pass 2$/m), `${commands[2]?.shown.join('\n') ?? ''}\n`]);
 });

@@ -20,7 +20,7 @@ const STREAM = 'order-7';
 const TYPES = ['placed', 'paid'];
 const SECRETS = { s3: S3_ENVIRONMENT, 'backup-key': { key: '5e'.repeat(32) } };
 
-/** The store of the run takes no part, so its appends pause. */
+/** The store of the run takes no part, so its appends pause. The restored one stays. */
 export async function restoreBackup(scene: Scene): Promise<void> {
   await scene.quietly(() =>
     withS3(async (bucket, endpoint) => {
@@ -43,7 +43,6 @@ export async function restoreBackup(scene: Scene): Promise<void> {
       const { length } = (await store.pods()).filter((pod) => 'initContainers' in pod.spec);
       if (length > 0) throw new Error(`${length} pods would restore again`);
       scene.note(`restored to ${time}`);
-      await store.deleteNamespace();
     }),
   );
   await appendsGoOn(scene);

@@ -29,6 +29,20 @@ export const LOAD_FAULTS: readonly PlantedFault[] = [
     caughtBy: ON_ONE_NODE,
   },
   {
+    name: 'condition-skips-a-match',
+    mistake: 'a condition is spared the search also below the last match that a load has found',
+    find: ' && from >= gap.from ? ',
+    replace: ' ? ',
+    caughtBy: ON_ONE_NODE,
+  },
+  {
+    name: 'gap-beyond-the-load',
+    mistake: 'a backwards load from a position vouches for the newer events too',
+    find: '[0, Math.min(appliedEnd, from + 1), found[0]]',
+    replace: '[0, appliedEnd, found[0]]',
+    caughtBy: ON_ONE_NODE,
+  },
+  {
     name: 'stale-head-in-memory',
     mistake: 'a node over a CQL database keeps the heads that loads have read, but does not update them',
     find: 'this.#heads.take(new Map(appends.map((append) => [append.streamId, headAfter(append)])));',

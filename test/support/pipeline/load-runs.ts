@@ -1,9 +1,12 @@
 /**
  * A seeded run of appends, retention, deletions, erasures, ACLs and disturbances. After each step,
- * concurrent loads on all nodes must equal {@link LifeModel}. Throws if one does not.
+ * concurrent loads on all nodes must equal {@link LifeModel}, and so must the conditions that
+ * follow them. Throws if one does not.
  */
 import { deepStrictEqual, ok } from 'node:assert/strict';
+import type { Append, AppendResult } from '../../../src/domain/append.ts';
 import { isStoreError, StoreError } from '../../../src/domain/errors.ts';
+import type { Query } from '../../../src/domain/query/query.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
@@ -12,7 +15,7 @@ import { GuardedPipeline } from '../../../src/security/guarded-pipeline.ts';
 import { OpenOperations } from '../../../src/security/open-operations.ts';
 import { ALL_STREAMS } from '../../../src/security/role.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { proposed } from '../events.ts';
+import { ANY, proposed } from '../events.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { LifeModel } from '../store/life-model.ts';
 import { appendOfStep, applyStep } from '../store/life-steps.ts';
@@ -33,6 +36,7 @@ export async function runLoads(open: () => Promise<LoadSubject>, seed: number): 
     for (let step = 1; step <= STEPS; step += 1) {
       await run.change();
       if (step % 15 === 0) await subject.disturb();
+      await run.compareCondition();
       await Promise.all(subject.readers().map((reader) => run.compare(reader)));
     }
   } catch (cause) {
@@ -47,6 +51,8 @@ class LoadRun {
   readonly #random: SeededRandom;
   readonly #model = new LifeModel();
   readonly #hidden = new Set<string>();
+  /** Of the events with a tag, by their number. */
+  readonly #positions = new Map<number, number>();
   #ids = 1;
 
   constructor(subject: LoadSubject, random: SeededRandom) {
@@ -72,13 +78,37 @@ class LoadRun {
     }));
     const modelled = hides ? { ...step, maxCount: null, maxAgeSeconds: null, truncateBefore: null } : step;
     const outcome = applyStep(this.#model, modelled, ids, this.#now);
-    let found: unknown;
-    do {
-      const leader = await this.#subject.leader();
-      found = await leader.append({ streams: parts, condition: null }, signal).then(() => 'done', codeOf);
-    } while (found === 'NOT_LEADER' || found === 'NOT_SERVING' || found === 'OUTCOME_UNKNOWN');
-    deepStrictEqual(found, outcome);
-    if (outcome === 'done' && step.kind === 'metadata') this.#hidden[hides ? 'add' : 'delete'](step.name);
+    const found = await this.#append({ streams: parts, condition: null });
+    deepStrictEqual(typeof found === 'string' ? found : 'done', outcome);
+    if (typeof found === 'string') return;
+    if (step.kind === 'metadata') this.#hidden[hides ? 'add' : 'delete'](step.name);
+    if (step.kind === 'append') ids.forEach((id, i) => this.#positions.set(id, found.firstPosition + i));
+  }
+
+  /**
+   * The last load by its query was any part of it, or the whole before the last change. Whoever
+   * made it, the condition fails for exactly the matches that remain.
+   */
+  async compareCondition(): Promise<void> {
+    const random = this.#random;
+    const name = defined(random.pick(NAMES), 'a name');
+    const matches = this.#tagged(name).map((id) => defined(this.#positions.get(id), 'a position'));
+    const near = (): number | null => {
+      const position = (random.chance(0.5) ? matches.at(-1) : random.pick([...this.#positions.values()])) ?? -1;
+      return position < 1 ? null : position - random.below(2);
+    };
+    if (random.chance(0.5)) {
+      const [leader, position] = [await this.#subject.leader(), near()];
+      const { direction, limit, consistency } = this.#read(name);
+      const from = position === null ? null : ({ kind: 'position', position } as const);
+      const read = { direction, from, limit, filter: { kind: 'query', query: queryOf(name) }, consistency } as const;
+      await (random.chance(0.5) ? leader : guarded(leader)).loadAll(read, signal);
+    }
+    const afterPosition = near();
+    const streams = [{ streamId: 'decisions', events: [proposed(this.#ids++)], expectedVersion: ANY }];
+    const found = await this.#append({ streams, condition: { query: queryOf(name), afterPosition } });
+    const fails = (matches.at(-1) ?? -1) > (afterPosition ?? -1);
+    deepStrictEqual(typeof found === 'string' ? found : 'done', fails ? 'APPEND_CONDITION_FAILED' : 'done');
   }
 
   /** The first loads also make the node apply the newest ACLs, which are checked before a load. */
@@ -99,6 +129,21 @@ class LoadRun {
       ]);
       await Promise.all(loads);
     }
+  }
+
+  /** The result for its first stream, or the code of its error. */
+  async #append(append: Append): Promise<AppendResult | string> {
+    for (;;) {
+      const leader = await this.#subject.leader();
+      const found = await leader.append(append, signal).then(([first]) => defined(first, 'a result'), codeOf);
+      if (found !== 'NOT_LEADER' && found !== 'NOT_SERVING' && found !== 'OUTCOME_UNKNOWN') return found;
+    }
+  }
+
+  /** The events that have this tag. The tag of an event is the name of its stream. */
+  #tagged(name: string): number[] {
+    const visible = this.#model.read(name, this.#now);
+    return typeof visible === 'string' ? [] : visible.filter((id) => id > 0);
   }
 
   #step(): LifeStep {
@@ -159,12 +204,10 @@ class LoadRun {
     );
   }
 
-  /** The tag of an event is the name of its stream. */
   async #compareTag(pipeline: CallerPipeline, hidden: ReadonlySet<string>, name: string): Promise<void> {
-    const visible = hidden.has(name) ? [] : this.#model.read(name, this.#now);
-    const wanted = typeof visible === 'string' ? [] : visible.filter((id) => id > 0);
+    const wanted = hidden.has(name) ? [] : this.#tagged(name);
     const { direction, limit, consistency } = this.#read(name);
-    const filter = { kind: 'query', query: { items: [{ types: [], tags: [name] }] } } as const;
+    const filter = { kind: 'query', query: queryOf(name) } as const;
     const batches = await Array.fromAsync(
       pipeline.readAll({ direction, from: null, limit, filter, consistency }, signal),
     );
@@ -189,6 +232,10 @@ export function guarded(pipeline: ComposedPipeline): CallerPipeline {
       refuse: (action, target) => new StoreError('PERMISSION_DENIED', 'refused', { action, target }),
     },
   );
+}
+
+function queryOf(tag: string): Query {
+  return { items: [{ types: [], tags: [tag] }] };
 }
 
 function codeOf(error: unknown): string {

@@ -39,7 +39,8 @@ const DEADLINE_MILLIS = 5_000;
 
 /**
  * Runs the clients until the signal is aborted. Every second one appends through a session that
- * they share. Resolves when all have stopped. Rejects when one gets an unexpected error.
+ * they share, and its loads share a call with theirs. Resolves when all have stopped. Rejects when
+ * one gets an unexpected error.
  */
 export async function runSdkClients(options: SdkClientsOptions): Promise<void> {
   const { addresses, count, recorder, workload, signal, restMillis } = options;
@@ -48,7 +49,7 @@ export async function runSdkClients(options: SdkClientsOptions): Promise<void> {
   const run = async (index: number): Promise<void> => {
     // Each client starts with a different member.
     const turned = addresses.map((_, at) => addresses[(at + index) % addresses.length] ?? '');
-    const access = new SdkAccess(turned, index % 2 === 0 ? null : session);
+    const access = new SdkAccess(turned, index % 2 === 0 ? null : { client: shared, session });
     try {
       const client = new RecordingClient(access, workload, recorder);
       await client.run(
@@ -66,16 +67,21 @@ export async function runSdkClients(options: SdkClientsOptions): Promise<void> {
   }
 }
 
+interface Shared {
+  readonly client: GraveyarClient;
+  readonly session: AppendSession;
+}
+
 class SdkAccess implements StoreAccess {
   readonly #client: GraveyarClient;
   /** For reads that may be stale: they go to one member. */
   readonly #single: GraveyarClient;
-  readonly #session: AppendSession | null;
+  readonly #shared: Shared | null;
 
-  constructor(addresses: readonly string[], session: AppendSession | null) {
+  constructor(addresses: readonly string[], shared: Shared | null) {
     this.#client = new GraveyarClient(addresses, { deadlineMillis: DEADLINE_MILLIS });
     this.#single = new GraveyarClient(addresses[0] ?? '', { deadlineMillis: DEADLINE_MILLIS });
-    this.#session = session;
+    this.#shared = shared;
   }
 
   append(intent: AppendIntent): Promise<Answer | null> {
@@ -94,7 +100,7 @@ class SdkAccess implements StoreAccess {
   async #append({ kind, parts, condition }: AppendIntent): Promise<readonly AppendResult[]> {
     if (kind === 'append') {
       const [{ stream, expected }] = parts;
-      const to = this.#session ?? this.#client;
+      const to = this.#shared?.session ?? this.#client;
       return [await to.append(stream, eventsOf(parts[0]), { expectedVersion: expected })];
     }
     const appends = parts.map((part) => ({
@@ -111,7 +117,7 @@ class SdkAccess implements StoreAccess {
   }
 
   async #read({ stream, direction, from, consistency }: ReadIntent): Promise<readonly RecordedEvent[]> {
-    const client = consistency === 'linearizable' ? this.#client : this.#single;
+    const client = consistency === 'linearizable' ? (this.#shared?.client ?? this.#client) : this.#single;
     const range = direction === 'backwards' ? { limit: NEWEST_EVENTS } : { from };
     const wanted = typeof consistency === 'string' ? consistency : { atLeastPosition: consistency.atLeast };
     const options = { direction, ...range, consistency: wanted, deadlineMillis: DEADLINE_MILLIS };

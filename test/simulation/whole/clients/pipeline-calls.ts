@@ -74,6 +74,11 @@ export async function readAt(
   const fresh: ReadConsistency =
     typeof consistency === 'string' ? { kind: consistency } : { kind: 'at-least', position: consistency.atLeast };
   const [start, limit] = direction === 'forwards' ? [from, null] : [null, NEWEST_EVENTS];
+  // Calls never arrive in the same turn, so nothing else would share a read index with this one.
+  if (stream !== null && direction === 'backwards') {
+    const other = { streamId: 'busy-0', direction, fromRevision: null, limit: 1, consistency: fresh };
+    pipeline.loadStream(other, signal).catch(() => undefined);
+  }
   const batches =
     stream === null
       ? pipeline.readAll(

@@ -17,10 +17,10 @@ export async function pause(clock: Clock, millis: number, signal: AbortSignal | 
 
 /**
  * Returns the result of `work`. Rejects with the error from `late` after `millis`, and with the
- * signal's reason.
+ * signal's reason. The signal of `work` is aborted then.
  */
 export async function waitFor<T>(
-  work: () => Promise<T>,
+  work: (signal: AbortSignal) => Promise<T>,
   clock: Clock,
   millis: number,
   signal: AbortSignal | undefined,

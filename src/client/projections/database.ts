@@ -35,7 +35,7 @@ export const SQL = {
 /** The checkpoint in a row. Drivers return a bigint as a number, a bigint or text. */
 export function checkpointOf(row: unknown): Checkpoint | null {
   if (row === undefined) return null;
-  const { position, store, claim } = row as Checkpoint & { position: unknown };
+  const { position, store, claim } = row as Omit<Checkpoint, 'position'> & { position: unknown };
   return { position: position === null ? null : Number(position), store, claim };
 }
 

@@ -5,10 +5,11 @@
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkFunction, checkKeys, checkObject, checkOptions, checkText, checkWhole } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
-import { pause } from '../connection/pause.ts';
-import { timeLeft } from '../connection/time-left.ts';
+import { pause, waitFor } from '../connection/pause.ts';
+import { DeadlineExceededError } from '../errors.ts';
 import { filterMessage } from '../read/read-requests.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { DomainEvent, TypedEvent } from '../typed/typed-event.ts';
@@ -107,37 +108,47 @@ export class Projection {
     if (position === null) return;
     checkWhole(position, 'position');
     const { name, database } = this.#definition;
-    const { clock, deadlineMillis } = this.#parts;
-    const what = `the wait for position ${position} in the projection ${JSON.stringify(name)}`;
-    const left = timeLeft(clock, { deadlineMillis, ...options }, what);
     const backoff = new Backoff(POLL_MILLIS);
-    for (let lacks = -1; ; await pause(clock, backoff.next(), options.signal)) {
-      const saved = await database.checkpoint(name);
-      const reached = saved?.position ?? -1;
-      if (reached >= position) return;
-      const limits = { ...options, ...left() };
-      if (saved === null || reached < lacks) continue;
-      // The checkpoint passes events that do not match only now and then.
-      lacks = (await this.#firstAfter(saved, limits))?.position ?? Infinity;
-      if (lacks > position) return;
-    }
+    await this.#within(options, `the wait for position ${position} in`, async (signal) => {
+      for (let looks = 0, lacks = -1; ; looks += 1) {
+        if (looks > 0) await pause(this.#parts.clock, backoff.next(), signal);
+        const saved = await database.checkpoint(name);
+        const reached = saved?.position ?? -1;
+        if (reached >= position) return;
+        if (saved === null || reached < lacks) continue;
+        // The checkpoint passes events that do not match only now and then.
+        lacks = (await this.#firstAfter(saved, signal))?.position ?? Infinity;
+        if (lacks > position) return;
+      }
+    });
   }
 
   /** How far the read model is behind. */
-  async lag(options: CallOptions = {}): Promise<ProjectionLag> {
-    const { client, clock, deadlineMillis } = this.#parts;
-    const limits = { deadlineMillis, ...options };
-    const saved = await this.#definition.database.checkpoint(this.#definition.name);
-    const first = await this.#firstAfter(saved ?? BEGINNING, limits);
-    if (first === undefined) return { positions: 0, millis: 0 };
-    const [last = first] = await client.readAll({ ...limits, direction: 'backwards', limit: 1 }).toArray();
-    const millis = Math.max(0, Math.round((clock.nowMicros() - first.createdAt) / 1000));
-    return { positions: last.position - first.position + 1, millis };
+  lag(options: CallOptions = {}): Promise<ProjectionLag> {
+    const { client, clock } = this.#parts;
+    return this.#within(options, 'measuring the lag of', async (signal) => {
+      const saved = await this.#definition.database.checkpoint(this.#definition.name);
+      const first = await this.#firstAfter(saved ?? BEGINNING, signal);
+      if (first === undefined) return { positions: 0, millis: 0 };
+      const [last = first] = await client.readAll({ signal, direction: 'backwards', limit: 1 }).toArray();
+      const millis = Math.max(0, Math.round((clock.nowMicros() - first.createdAt) / 1000));
+      return { positions: last.position - first.position + 1, millis };
+    });
   }
 
-  async #firstAfter({ position, store }: Checkpoint, limits: CallOptions): Promise<RecordedEvent | undefined> {
+  /** Ends at the deadline or the abort, even while the database does not answer. */
+  async #within<T>(options: CallOptions, what: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    checkOptions(options, 'options');
+    const { signal, deadlineMillis = this.#parts.deadlineMillis } = options;
+    const subject = `${what} the projection ${JSON.stringify(this.#definition.name)}`;
+    const late = (): Error =>
+      new DeadlineExceededError(`${subject} did not end within its deadline of ${describeDuration(deadlineMillis)}`);
+    return waitFor(work, this.#parts.clock, deadlineMillis, signal, late);
+  }
+
+  async #firstAfter({ position, store }: Checkpoint, signal: AbortSignal): Promise<RecordedEvent | undefined> {
     const within = store === null ? {} : { store: JSON.parse(store) as StoreIdentity };
-    const read = { ...limits, ...this.#definition.filter, ...within, from: (position ?? -1) + 1, limit: 1 };
+    const read = { signal, ...this.#definition.filter, ...within, from: (position ?? -1) + 1, limit: 1 };
     return (await this.#parts.client.readAll(read).toArray())[0];
   }
 }

@@ -9,6 +9,7 @@ import { randomUUID } from 'node:crypto';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { errorMessage } from '../../lib/error-message.ts';
+import { unlessAborted, withAnySignal } from '../../lib/flow/deadline.ts';
 import { pause } from '../connection/pause.ts';
 import { GraveyarError } from '../errors.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
@@ -67,8 +68,10 @@ export class Projector {
     const { name, database, reset, takeOverMillis } = this.#definition;
     const { clock } = this.#parts;
     let seen = { claim: '', since: 0 };
-    for (this.#own = BEGINNING; ; await pause(clock, takeOverMillis / BEATS, signal)) {
-      const claim = (await database.checkpoint(name))?.claim ?? null;
+    this.#own = BEGINNING;
+    for (let looks = 0; ; looks += 1) {
+      if (looks > 0) await pause(clock, takeOverMillis / BEATS, signal);
+      const claim = (await unlessAborted(signal, () => database.checkpoint(name)))?.claim ?? null;
       if (claim !== null && claim !== seen.claim) seen = { claim, since: clock.monotonicMillis() };
       if (claim !== null && clock.monotonicMillis() - seen.since < takeOverMillis) continue;
       const taken: Checkpoint[] = [];
@@ -82,12 +85,15 @@ export class Projector {
     }
   }
 
-  /** Rejects with {@link LOST}, the signal's reason or a failure, once nothing of it runs. */
+  /** Ends once nothing of it runs. Rejects with {@link LOST} or a failure, also after a stop. */
   async #project(stop: AbortSignal): Promise<void> {
     const failed = new AbortController();
-    const signal = AbortSignal.any([stop, failed.signal]);
-    const tasks = [this.#follow(signal), this.#beat(signal)];
-    await Promise.all(tasks.map((task) => task.catch((error: unknown) => failed.abort(error))));
+    const fail = (error: unknown): void => {
+      if (!stop.aborted || error !== stop.reason) failed.abort(error);
+    };
+    await withAnySignal([stop, failed.signal], (signal) =>
+      Promise.all([this.#follow(signal).catch(fail), this.#beat(signal).catch(fail)]),
+    );
     failed.signal.throwIfAborted();
   }
 

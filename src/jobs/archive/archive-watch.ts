@@ -80,7 +80,8 @@ export class ArchiveWatch {
     const age =
       this.#oldest === null ? 0 : Math.max(1, Math.round((clock.nowMicros() - this.#oldest.createdAt) / 1000));
     const isSilent = Math.min(age, clock.monotonicMillis() - this.#newestSince) >= SILENCE_MILLIS;
-    const failure = checkpoint?.isOn === true ? (checkpoint.error ?? (isSilent ? SILENT_LEADER : null)) : null;
+    const silence = isSilent && (checkpoint?.isOn === true || this.#archivesItself()) ? SILENT_LEADER : null;
+    const failure = (checkpoint?.isOn === true ? checkpoint.error : null) ?? silence;
     // The archiver finds the same when it gets there, but its target may be away until then.
     const overrun = this.#parts.leadership.leader().self ? this.#parts.overrun() : null;
     const doomed =
@@ -120,6 +121,11 @@ export class ArchiveWatch {
     return checkpoint?.isOn === true || checkpoint?.target === this.#parts.own?.target ? checkpoint : null;
   }
 
+  /** Its settings are then the leader's, however late the checkpoint that says so comes. */
+  #archivesItself(): boolean {
+    return this.#parts.own !== null && this.#parts.leadership.leader().self;
+  }
+
   #difference(): string | null {
     const since = this.#differsSince ?? Infinity;
     const isLasting = this.#parts.clock.monotonicMillis() - since >= DIFFERENCE_MILLIS;
@@ -149,7 +155,7 @@ export class ArchiveWatch {
     if (stored.revision !== this.#stored.revision) this.#newestSince = clock.monotonicMillis();
     this.#stored = stored;
     const { leaderId, self } = leadership.leader();
-    const differs = leaderId !== null && differenceOf(own, checkpoint) !== null;
+    const differs = leaderId !== null && !this.#archivesItself() && differenceOf(own, checkpoint) !== null;
     this.#differsSince = differs ? (this.#differsSince ?? clock.monotonicMillis()) : null;
     const difference = this.#difference();
     if (difference !== null && difference !== this.#warned) logger.warn(difference);

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import { reclaimableBelow } from '../../../src/domain/removal/archive-checkpoint.ts';
 import { APPEND_MILLIS } from '../../../src/jobs/archive/archive-feed.ts';
+import { ArchiveWatch } from '../../../src/jobs/archive/archive-watch.ts';
 import { delay } from '../../../src/lib/clock.ts';
 import { openCqlNode } from '../../../src/storage/cql/node/open-cql-node.ts';
 import { readArchiveCheckpoint } from '../../../src/storage/reclaim/read-archive-checkpoint.ts';
@@ -42,6 +43,24 @@ it('writes nothing while the store is idle, also while the target fails', () =>
     const [end, attempts] = [store.appliedEnd, scene.writes];
     await eventually('more attempts', () => scene.writes > attempts + 3);
     expect(store.appliedEnd).toBe(end);
+  }));
+
+it('blames no settings while the archiver of this leader has not reported yet', () =>
+  ArchivedCluster.run([], async (scene) => {
+    await scene.open('a', null, scene.cluster.initial(['a']));
+    await scene.append(1, 's');
+    const { store, admin: leadership } = scene.cluster.member('a').node;
+    const watch = new ArchiveWatch({
+      ...{ store, leadership, pipeline: scene.member('a').pipeline, clock: fastClock, logger: scene.logger },
+      ...{ own: { target: scene.target, keepMillis: null }, overrun: () => null },
+    });
+    try {
+      await severalIntervals();
+      expect(watch.status()).toMatchObject({ archivedEvents: 0, error: null });
+      expect(scene.complaints).toEqual([]);
+    } finally {
+      watch.stop();
+    }
   }));
 
 it('lets every member see a leader whose target hangs, and takes appends meanwhile', () =>

@@ -33,6 +33,7 @@ export function restoreText(report: RestoreReport, into: StorePlace, member: Mem
     '',
     'Next (settings and certificates are not in the archive):',
     ...nextSteps(report, into, member),
+    '  Nothing archives the new store until you give every server --archive-to, and --archive-key-file to encrypt.',
   ];
   return `${lines.map((line) => printable(line)).join('\n')}\n`;
 }

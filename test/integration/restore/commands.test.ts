@@ -82,6 +82,7 @@ describe('backup restore', () => {
     const text = await graveyar(...restore);
     for (const part of [`token ${id} of user keeper stays revoked`, 'Sign in as keeper', 'cluster invite'])
       expect(text).toContain(part);
+    expect(text).toContain('--archive-to');
     expect(await graveyar('check', at('new'))).toContain('is sound');
     expect(await run(restore)).toMatchObject({
       code: 9,
@@ -226,13 +227,15 @@ describe('backup drill', () => {
     expect(await readdir(directory.path)).toEqual(before);
   });
 
-  it('refuses the archive of another lineage, and never guesses between two', async () => {
+  it('takes the lineage of the running store, refuses another, and never guesses', async () => {
     await backUp();
     const { lineage } = JSON.parse(
       await graveyar('backup', 'restore', ...FROM, '--into', at('child'), '--json'),
     ) as RestoreReport;
     await graveyar('backup', 'create', '--from', at('child'), '--to', at('archive'));
     expect((await run(['backup', 'restore', ...FROM, '--into', at('refused')])).stderr).toContain('several lineages');
+    expect((await run(['backup', 'drill', ...FROM, '--offline'])).stderr).toContain('several lineages');
+    expect(await graveyar('backup', 'drill', ...FROM)).toContain('the archive restores');
     expect(await run(['backup', 'drill', ...FROM, '--lineage', lineage])).toMatchObject({ code: 9 });
     expect(await graveyar('backup', 'drill', ...FROM, '--lineage', lineage, '--offline')).toContain(
       'the archive restores',

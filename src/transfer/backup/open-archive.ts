@@ -103,7 +103,8 @@ async function withKey(target: BackupTarget, manifest: Manifest, key: Uint8Array
     const [isPlain, hasKey] = [manifest.keyCheck === null, key !== null];
     const encrypted = hasKey ? 'is encrypted with another key' : 'is encrypted, but no key file was given';
     const plain = 'is not encrypted, but a key file was given: leave it out, or use a new target';
-    throw new BackupError('PERMISSION_DENIED', `${what} ${isPlain ? plain : `${encrypted}: give its key file`}`);
+    const advice = 'name its key file with --key-file (servers: --archive-key-file)';
+    throw new BackupError('PERMISSION_DENIED', `${what} ${isPlain ? plain : `${encrypted}: ${advice}`}`);
   }
   const archive = new Archive(target, manifest, key);
   await archive.refresh();

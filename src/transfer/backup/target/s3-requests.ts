@@ -46,7 +46,9 @@ function explain(error: unknown, bucket: string): readonly [BackupError['code'],
   const { name, code, $metadata } = error as Error & { code?: string; $metadata?: { httpStatusCode?: number } };
   const [status, message] = [$metadata?.httpStatusCode ?? 0, errorMessage(error) || (code ?? name)];
   const keys = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
-  if (name === 'NoSuchBucket') return ['INVALID_ARGUMENT', `the bucket ${bucket} does not exist; create it first`];
+  if (name === 'NoSuchBucket') {
+    return ['INVALID_ARGUMENT', `the bucket ${bucket} does not exist; check its name and the endpoint, or create it`];
+  }
   if (name === 'CredentialsProviderError') {
     return ['PERMISSION_DENIED', `no credentials were found (${message}); set ${keys}, AWS_PROFILE, or a role`];
   }

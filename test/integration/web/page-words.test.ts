@@ -5,6 +5,7 @@ import { rawChildren } from '../../../src/lib/text/raw-members.ts';
 import { commandLine } from '../../../src/web/page/core/command.ts';
 import { listText, parseCount, parseList } from '../../../src/web/page/core/format.ts';
 import type { ClusterState, Member, Server } from '../../../src/web/page/core/shapes.ts';
+import { loneValues } from '../../../src/web/page/overview/lone-values.ts';
 import { problemsOf } from '../../../src/web/page/overview/problems.ts';
 
 const ODD = [
@@ -55,6 +56,10 @@ it('splits JSON into its raw children, up to a limit', () => {
     ['"a"', '[2]'],
   ]);
   expect(rawChildren('[ ]', 3)).toEqual([]);
+});
+
+it('marks the values of a chart that no line reaches', () => {
+  expect(loneValues([0, null, 1, 2, null, 3, null, null, 4])).toEqual([0, 5, 8]);
 });
 
 describe('problems', () => {

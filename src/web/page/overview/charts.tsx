@@ -10,6 +10,7 @@ import { localTime, measured } from '../core/format.ts';
 import { useLoad } from '../core/use-load.ts';
 import { Await } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
+import { loneValues } from './lone-values.ts';
 
 const POLL_MILLIS = 5_000;
 const HEIGHT = 116;
@@ -106,6 +107,12 @@ function Chart({ title, blank, time, values }: ChartProps): VNode {
 
 function optionsOf(point: (index: number | null) => void): uPlot.Options {
   const axis = { stroke: COLOURS.text, font: '11px Inter, system-ui, sans-serif', ticks: { show: false } };
+  const points: uPlot.Series.Points = {
+    show: false,
+    size: 5,
+    fill: COLOURS.line,
+    filter: ({ data: [, values = []] }) => loneValues(values),
+  };
   const minutes = [60, 120, 300, 600, 900, 1800];
   return {
     width: 0,
@@ -123,7 +130,7 @@ function optionsOf(point: (index: number | null) => void): uPlot.Options {
       },
       y: { range: (_, __, highest) => [0, highest > 0 ? highest * 1.1 : 1] },
     },
-    series: [{}, { stroke: COLOURS.line, fill: COLOURS.fill, width: 1.5, points: { show: false } }],
+    series: [{}, { stroke: COLOURS.line, fill: COLOURS.fill, width: 1.5, points }],
     axes: [
       {
         ...axis,

@@ -143,5 +143,6 @@ function ofCertificates({ name, certificates, now }: Server): Problem[] {
 function ofGroup({ name: group, stall, parked }: Group): Problem[] {
   if (stall !== undefined) return [bad(`The consumer group ${group} is stalled`, stall.message, { group })];
   const title = `The consumer group ${group} has ${counted(parked, 'parked event')}`;
-  return parked === 0 ? [] : [warning(title, 'Remove the cause, and then replay or discard them.', { group })];
+  const advice = `Remove the cause, and then replay or discard ${parked === 1 ? 'it' : 'them'}.`;
+  return parked === 0 ? [] : [warning(title, advice, { group })];
 }

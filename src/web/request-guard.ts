@@ -69,7 +69,7 @@ export function guardRequest({ socket, headers }: Arrival, isApi: boolean, polic
   }
   if (policy.needsTls && !isEncrypted) {
     const refusal = forbidden('this server has TLS: use https:// on the same port');
-    return isApi || name === '' ? refusal : { ...refusal, status: 307, headers: { location: `https://${host}/` } };
+    return isApi || name === '' ? refusal : { ...refusal, headers: { refresh: `0; url=https://${host}/` } };
   }
   // A link from another site may open the page, which holds no data.
   const isForeign =

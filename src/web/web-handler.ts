@@ -72,7 +72,8 @@ export class WebHandler {
     response.setHeaders(SECURITY_HEADERS).setTimeout(STALLED_MILLIS);
     const refusal = guardRequest(request, isApi, this.policy) ?? this.#overload(isLive);
     if (refusal !== null) {
-      refuse(response, refusal);
+      // Health checks may ask for `/`, so it succeeds like the probes, and only says why not.
+      refuse(response, path === '/' ? { ...refusal, status: 200 } : refusal);
       return;
     }
     const closed = new Promise((resolve) => response.once('close', resolve));

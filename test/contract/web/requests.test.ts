@@ -124,9 +124,9 @@ describe('a port with TLS', () => {
   it('serves the page and the API only with it, and probes and metrics without', async () => {
     const upgrade = optionalTls(fixedTls({ cert, key, ca: null }), systemClock, () => undefined);
     const { api, port } = await webOfTest(await startSecured(), { upgrade, needsTls: true });
-    for (const path of ['metrics', 'livez', 'readyz']) expect((await api.send(`GET //${path}`)).status).toBe(200);
+    for (const path of ['', 'metrics', 'livez', 'readyz']) expect((await api.send(`GET //${path}`)).status).toBe(200);
     expect(await api.with(basic(ADMIN)).failure('GET /me')).toMatch(/^403 .*use https/);
-    expect((await api.send('GET //')).headers.location).toBe(`https://127.0.0.1:${port}/`);
+    expect((await api.send('GET //')).headers['refresh']).toBe(`0; url=https://127.0.0.1:${port}/`);
     const secure = new ApiClient(`https://localhost:${port}`, { ca });
     expect(await secure.send('GET /me')).toMatchObject({ status: 401, headers: { 'www-authenticate': 'Bearer' } });
     expect(await secure.with(basic(ADMIN)).ok('GET /me')).toMatchObject({ user: 'admin', administrator: true });

@@ -36,7 +36,7 @@ export interface BuiltImage {
 }
 
 /**
- * The size limit of the image. It has 284 MB: Node 127, Debian 85, the rest ours. New versions of
+ * The size limit of the image. It has 296 MB: Node 127, Debian 85, the rest ours. New versions of
  * Node and Debian may add a little.
  */
 export const IMAGE_BYTES_MAX = 300e6;

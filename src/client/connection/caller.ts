@@ -125,14 +125,17 @@ export class Caller {
     }
   }
 
+  /** The member whose turn it is to be read from. */
+  reader(): Connection {
+    return this.#endpoints.next('read');
+  }
+
   /**
    * Tries once to read in one piece, on a call that concurrent reads share. Null: use
    * {@link stream}, which also connects. Rejects like that.
    */
-  async load(attempt: LoadAttempt): Promise<Loaded> {
+  async load(connection: Connection, attempt: LoadAttempt): Promise<Loaded> {
     const { signal } = attempt;
-    signal?.throwIfAborted();
-    const connection = this.#endpoints.next('read');
     const client = connection.ready;
     if (client === null || !this.#loads.isShared(client, attempt)) return null;
     const given = this.#authorizationFor(connection, Infinity, signal);
@@ -156,11 +159,16 @@ export class Caller {
    * ending the iteration cancels the call. A signal whose reason is a DeadlineExceededError marks
    * the member as too slow.
    */
-  async *stream(path: string, request: Uint8Array, options: CallOptions): AsyncGenerator<Buffer, void, undefined> {
+  async *stream(
+    path: string,
+    request: Uint8Array,
+    options: CallOptions,
+    chosen?: Connection,
+  ): AsyncGenerator<Buffer, void, undefined> {
     checkOptions(options, 'options');
     const { signal, deadlineMillis } = options;
     signal?.throwIfAborted();
-    const connection = this.#endpoints.next('read');
+    const connection = this.#endpoints.next('read', chosen);
     const deadline = deadlineMillis === undefined ? Infinity : this.#now() + deadlineMillis;
     const authorization = await this.#authorizationFor(connection, deadline, signal);
     const client = connection.ready ?? (await this.#connectedOrFailed(connection, deadline, signal));

@@ -105,9 +105,10 @@ export class Endpoints {
   }
 
   /** The connection for the next call. Throws CLOSED after {@link close}. */
-  next(purpose: Purpose): Connection {
+  next(purpose: Purpose, chosen?: Connection): Connection {
     if (this.#closed) throw new GraveyarError('CLOSED', 'the client is closed', false);
-    return this.#connection(purpose === 'append' ? this.#current : this.#reader());
+    // A read that was handed back keeps its member, or members would not take turns evenly.
+    return this.#connection(chosen?.address ?? (purpose === 'append' ? this.#current : this.#reader()));
   }
 
   /**

@@ -71,15 +71,17 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
         const request = this.#method.request({ last, count });
         if (request === null) return;
         try {
+          signal?.throwIfAborted();
+          const reader = this.#caller.reader();
           const tag = count === 0 ? this.#method.tag() : null;
-          const loaded = tag === null ? null : await this.#caller.load({ request, tag, signal });
+          const loaded = tag === null ? null : await this.#caller.load(reader, { request, tag, signal });
           if (loaded !== null) {
             time.answered();
             if (loaded.length > 0) yield decodeEvents(loaded);
             return;
           }
           const options = signal === undefined ? {} : { signal };
-          for await (const message of this.#caller.stream(this.#method.path, request, options)) {
+          for await (const message of this.#caller.stream(this.#method.path, request, options, reader)) {
             time.answered();
             const events = decodeEvents(message);
             last = events.at(-1) ?? last;

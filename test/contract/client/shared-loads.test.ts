@@ -84,6 +84,18 @@ describe('reads that are made together', () => {
     expect(calls).toEqual(['LoadUnordered', 'ReadStream']);
   });
 
+  it('take turns between members, and share a call at each', async () => {
+    const members = [await start(), await start()];
+    const clock = Object.assign(new ManualClock(), { micros: Date.now() * 1000 });
+    using client = new GraveyarClient(
+      members.map(({ address }) => address),
+      { discover: false, clock },
+    );
+    for (let n = 0; n < 10; n++) await client.readStream('s-0').toArray();
+    const each = ['ReadStream', 'ReadStream', 'LoadUnordered'];
+    expect(members.map(({ calls }) => calls)).toEqual([each, each]);
+  });
+
   it('leave a long stream to a call of its own', async () => {
     const { sdk, calls, load } = await start();
     await sdk.append('long', events(1_000, 'x'.repeat(200)));
@@ -158,10 +170,7 @@ describe('reads that are made together', () => {
 describe('LoadUnordered', () => {
   async function call(...messages: LoadRequest[]) {
     const service = await start();
-    await service.sdk.append(
-      'big',
-      events(4, 'x').map((event) => ({ ...event, data: Buffer.alloc(16 * 1024) })),
-    );
+    for (let n = 0; n < 4; n++) await service.sdk.append('big', [{ type: 't', data: Buffer.alloc(16 * 1024) }]);
     const { path, requestSerialize, responseDeserialize } = EventStoreService.loadUnordered;
     const duplex = service.raw().client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
     for (const message of messages) duplex.write(message);

@@ -9,12 +9,8 @@ import { StoreError } from '../../../src/domain/errors.ts';
 import { UNSENT_BYTES_MAX } from '../../../src/grpc/native/load-call.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import { noCallObserver } from '../../../src/telemetry/call-observer.ts';
-import {
-  EventStoreService,
-  LoadRequest,
-  LoadResponse,
-  ReadStreamRequest,
-} from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { EventStoreService, ReadStreamRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import type { LoadRequest, LoadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

@@ -36,7 +36,7 @@ async function fill(directory: string): Promise<void> {
 export async function startOne(directory: string, flags: readonly string[] = []): Promise<RunningPeer> {
   await copyFilled('graveyar', directory, fill);
   const server = await startServerProcess({ dataDirectory: join(directory, 'data'), flags });
-  return { address: server.address, version: 'graveyar', end: async () => void (await server.stop()) };
+  return { address: server.address, version: 'graveyar', end: () => server.stop().then(() => undefined) };
 }
 
 /** The caller is no administrator, so each stream's ACL is looked up. */

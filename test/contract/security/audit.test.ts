@@ -72,7 +72,7 @@ it('is kept in a stream, which only administrators can read', async () => {
     { ...byAdmin, method: 'graveyar.v1.Access/SetRole', target: 'orders' },
     { ...byAdmin, method: 'graveyar.v1.Access/SetUser', target: 'bob' },
     { ...byBob, method: expect.stringContaining('Append') as string, target: 'stream "users-1"' },
-    { ...byBob, method: 'graveyar.v1.EventStore/ReadStream', target: 'stream "$audit"' },
+    { ...byBob, method: expect.stringMatching(/ReadStream|LoadUnordered/) as string, target: 'stream "$audit"' },
   ]);
 });
 

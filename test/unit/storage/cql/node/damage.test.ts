@@ -8,7 +8,7 @@ import { memoryTables } from '../../../../support/cql/memory-tables.ts';
 import { ANY, proposed } from '../../../../support/events.ts';
 
 const { signal } = new AbortController();
-const ADVICE = /is damaged: [^;]*; repair the keyspace [^"]*$/;
+const ADVICE = /is damaged: [^;]*; repair the keyspace [^;]*; [^;]* into a new keyspace$/;
 const DAMAGE = { code: 'STORAGE_CORRUPT', message: expect.stringMatching(ADVICE) as string };
 /** So large that its page is stored in chunks. */
 const EVENT = { ...proposed(1), data: randomBytes(40_000) };

@@ -32,7 +32,8 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
   },
 });
-const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 500 };
+/** After another load, caches fill and V8 compiles again for about two seconds. */
+const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 3_000 };
 const rounds = Number(values.rounds);
 /** For each kind of client, of every system. */
 const warmUpMillis = Number(values['warm-up']) * 1000;

@@ -17,7 +17,7 @@ import {
 import type { StreamInfo } from '../wire/gen/graveyar/v1/event_store.ts';
 import { systemClock } from '../lib/clock.ts';
 import { AccessClient } from './access-client.ts';
-import type { AppendOptions } from './append/append-options.ts';
+import type { AppendOptions, ChangeOptions } from './append/append-options.ts';
 import { AppendSession } from './append/append-session.ts';
 import type { SessionOptions } from './append/append-session.ts';
 import { readDestination } from './connection/connection-string.ts';
@@ -55,8 +55,6 @@ import type { TracedEvent } from './traces/traces.ts';
 import { EventCodec } from './typed/event-codec.ts';
 import { TypedClient } from './typed/typed-client.ts';
 import type { DomainEvent, JsonEvent, TypedOptions } from './typed/typed-event.ts';
-
-type ChangeOptions = Omit<AppendOptions, 'missedEvents'>;
 
 /** Options of {@link GraveyarClient.listStreams}. */
 export interface ListStreamsOptions extends CallOptions {

@@ -47,9 +47,14 @@ export interface StreamMetadata {
   readonly custom?: Readonly<Record<string, any>> & { readonly [Symbol.toStringTag]?: never };
 }
 
+/** Metadata that was read. Its custom members must be checked before they are used. */
+interface StoredMetadata extends StreamMetadata {
+  readonly custom?: Readonly<Record<string, unknown>>;
+}
+
 /** The current metadata of a stream. */
 export interface StreamMetadataState {
-  readonly metadata: Omit<StreamMetadata, 'custom'> & { readonly custom?: Readonly<Record<string, unknown>> };
+  readonly metadata: StoredMetadata;
   /** Pass it as `expectedVersion` to change the metadata. Null when it was never set. */
   readonly revision: number | null;
   /** Whether the stream is deleted: it does not exist until its next append. */

@@ -350,7 +350,18 @@ describe('the status', () => {
         .split('\n')
         .map((line) => line.split(/ {2,}/));
     expect(await columns()).toEqual([
-      ['NAME', 'MEMBERS', 'READY', 'LEADER', 'AVAILABLE', 'STATUS', 'AGE'],
+      [
+        'NAME',
+        'MEMBERS',
+        'READY',
+        'LEADER',
+        'AVAILABLE',
+        'STATUS',
+        'ARCHIVING',
+        'RESTORABLE-FROM',
+        'RESTORABLE-TO',
+        'AGE',
+      ],
       ['lived', '3', '2', 'lived-2', 'True', 'RollingUpdate', expect.stringMatching(/^\d+[sm]/) as string],
     ]);
     expect((await columns('-o', 'wide'))[1]).toEqual([

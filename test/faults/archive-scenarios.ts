@@ -94,10 +94,11 @@ export function erasureReachesArchive(): Promise<void> {
     await eventually('the store erases', async () => (await admin.erasure(position, AbortSignal.timeout(9_000))).done);
     assert.equal((await watch.erasure(position))?.done, false, 'the erasure waits for the archive');
     assert.deepEqual(await scene.inArchive('secret'), ONE);
+    // The upkeep asks for this before it writes.
+    scene.oldVersions = 'the bucket keeps versions';
     scene.fault = 'hangs-on-upkeep';
     await scene.archived('a', position);
     assert.equal((await watch.erasure(position))?.done, false, 'an archived erasure is not yet carried out');
-    scene.oldVersions = 'the bucket keeps versions';
     scene.fault = null;
     await eventually('the archive erases', async () => (await watch.erasure(position))?.done === true);
     assert.deepEqual(await scene.inArchive('secret'), ['', '']);

@@ -86,6 +86,8 @@ export const ADMIN_TASKS: Tasks = {
     await visitor.press('Edit', visitor.row('ben'));
     await page.getByRole('checkbox', { name: 'monitor' }).check();
     await visitor.press('Save');
+    // The dialog lies in the row, and names every role.
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
     await visitor.row('monitor').waitFor();
     await visitor.inspect();
     expect(await access.users()).toContainEqual({ name: 'ben', roles: ['monitor', 'billing'], hasPassword: true });

@@ -12,8 +12,14 @@ import { cleanEnvironment, MAIN } from '../support/processes/server-process.ts';
 
 const WIDE = { width: 1280, height: 800 };
 const PHONE = { width: 360, height: 740 };
-const VIOLATIONS = `axe.run({ resultTypes: ['violations'] }).then(({ violations }) =>
-  violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)))`;
+/** Text that is fading has too little contrast, so animations wait at their start meanwhile. */
+const VIOLATIONS = `(async () => {
+  const animations = document.getAnimations();
+  for (const animation of animations) { animation.pause(); animation.currentTime = 0; }
+  const { violations } = await axe.run({ resultTypes: ['violations'] });
+  for (const animation of animations) if (animation.playState === 'paused') animation.play();
+  return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html));
+})()`;
 
 export class Visitor {
   readonly page: Page;

@@ -1,17 +1,14 @@
 /**
- * The CustomResourceDefinition of GraveyarCluster, generated from `cluster-spec.ts` and
- * `cluster-status.ts` as a structural OpenAPI v3 schema
- * (kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definitions). `npm
- * run generate` writes it into the operator's chart.
+ * The CustomResourceDefinition of GraveyarCluster. `npm run generate` writes it into the operator's
+ * chart.
  */
-import { z } from 'zod';
 import { BOOTSTRAP_RULES } from './bootstrap.ts';
 import { clusterSpec } from './cluster-spec.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { MODE_RULE } from './security.ts';
-import { API_GROUP, API_VERSION, KIND, PLURAL } from './graveyar-cluster.ts';
-
-type Schema = Record<string, unknown>;
+import { KIND, PLURAL } from './graveyar-cluster.ts';
+import { resourceDefinition } from './resource-definition.ts';
+import type { Schema } from './resource-definition.ts';
 
 /**
  * The maximum length of a cluster name. The pod label `controller-revision-hash` holds the member's
@@ -109,86 +106,23 @@ const COLUMNS = [
 
 /** The complete definition. */
 export function customResourceDefinition(): Schema {
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: `${PLURAL}.${API_GROUP}` },
-    spec: {
-      group: API_GROUP,
-      names: { kind: KIND, listKind: `${KIND}List`, plural: PLURAL, singular: KIND.toLowerCase(), shortNames: ['gyc'] },
-      scope: 'Namespaced',
-      versions: [
-        {
-          name: API_VERSION,
-          served: true,
-          storage: true,
-          additionalPrinterColumns: COLUMNS,
-          subresources: {
-            status: {},
-            scale: {
-              specReplicasPath: '.spec.replicas',
-              statusReplicasPath: '.status.replicas',
-              labelSelectorPath: '.status.selector',
-            },
-          },
-          schema: { openAPIV3Schema: objectSchema() },
-        },
-      ],
-    },
-  };
-}
-
-function objectSchema(): Schema {
-  return {
-    type: 'object',
+  return resourceDefinition({
+    kind: KIND,
+    plural: PLURAL,
+    shortName: 'gyc',
     description: 'A replicated event store, with its members, volumes and Services.',
-    required: ['spec'],
-    properties: {
-      apiVersion: { type: 'string', description: 'API version of this object.' },
-      kind: { type: 'string', description: 'Kind of this object.' },
-      // The API server needs the limit to estimate the cost of the rules for the name.
-      metadata: { type: 'object', properties: { name: { type: 'string', maxLength: 63 } } },
-      spec: structural(clusterSpec),
-      // Helm and Flux take an object without a status for ready.
-      status: { ...structural(clusterStatus), default: { observedGeneration: 0 } },
-    },
-    'x-kubernetes-validations': OBJECT_RULES,
-  };
-}
-
-/** JSON Schema in the subset that the API server accepts. */
-export function structural(schema: z.ZodType): Schema {
-  const made: Schema = z.toJSONSchema(schema, {
-    target: 'openapi-3.0',
-    io: 'input',
-    reused: 'inline',
-    override: ({ jsonSchema }) => {
-      const node: Schema = jsonSchema;
-      // Not allowed next to `additionalProperties`.
-      delete node['propertyNames'];
-      if (node['x-kubernetes-int-or-string'] === true) node['anyOf'] = [{ type: 'integer' }, { type: 'string' }];
-      // The bounds of safe integers are not part of the API.
-      if (node['maximum'] === Number.MAX_SAFE_INTEGER) delete node['maximum'];
-      if (node['minimum'] === Number.MIN_SAFE_INTEGER) delete node['minimum'];
+    // The API server needs the limit to estimate the cost of the rules for the name.
+    nameLengthMax: 63,
+    spec: clusterSpec,
+    status: clusterStatus,
+    columns: COLUMNS,
+    rules: OBJECT_RULES,
+    subresources: {
+      scale: {
+        specReplicasPath: '.spec.replicas',
+        statusReplicasPath: '.status.replicas',
+        labelSelectorPath: '.status.selector',
+      },
     },
   });
-  delete made['$schema'];
-  completeDefaults(made);
-  return made;
-}
-
-/**
- * Completes the defaults of objects: the API server validates a default before it fills in missing
- * fields.
- */
-function completeDefaults(schema: Schema): void {
-  const properties = (schema['properties'] ?? {}) as Record<string, Schema>;
-  for (const property of Object.values(properties)) completeDefaults(property);
-  const fallback = schema['default'];
-  if (typeof fallback !== 'object' || fallback === null || Array.isArray(fallback)) return;
-  const parts = Object.entries(properties).filter(([, property]) => 'default' in property);
-  schema['default'] = {
-    ...Object.fromEntries(parts.map(([key, property]) => [key, property['default']])),
-    ...fallback,
-  };
 }

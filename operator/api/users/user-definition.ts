@@ -2,8 +2,8 @@
  * The CustomResourceDefinition of GraveyarUser. `npm run generate` writes it into the operator's
  * chart.
  */
-import { structural } from '../custom-resource-definition.ts';
-import { API_GROUP, API_VERSION } from '../graveyar-cluster.ts';
+import { resourceDefinition } from '../resource-definition.ts';
+import type { Schema } from '../resource-definition.ts';
 import { USER_KIND, USER_PLURAL, userSpec, userStatus } from './graveyar-user.ts';
 
 /** With a prefix and the namespace, it must fit the 128 characters of a role's name. */
@@ -22,39 +22,15 @@ const COLUMNS = [
 ];
 
 /** The complete definition. */
-export function userDefinition(): Record<string, unknown> {
-  const openAPIV3Schema = {
-    type: 'object',
+export function userDefinition(): Schema {
+  return resourceDefinition({
+    kind: USER_KIND,
+    plural: USER_PLURAL,
+    shortName: 'gyu',
     description: 'A user of an event store, with a Secret from which applications connect.',
-    required: ['spec'],
-    properties: {
-      apiVersion: { type: 'string', description: 'API version of this object.' },
-      kind: { type: 'string', description: 'Kind of this object.' },
-      metadata: { type: 'object', properties: { name: { type: 'string', maxLength: USER_NAME_MAX } } },
-      spec: structural(userSpec),
-      // Without a status, tools that wait for Ready would take a new object as ready.
-      status: { ...structural(userStatus), default: { observedGeneration: 0 } },
-    },
-  };
-  const singular = USER_KIND.toLowerCase();
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: `${USER_PLURAL}.${API_GROUP}` },
-    spec: {
-      group: API_GROUP,
-      names: { kind: USER_KIND, listKind: `${USER_KIND}List`, plural: USER_PLURAL, singular, shortNames: ['gyu'] },
-      scope: 'Namespaced',
-      versions: [
-        {
-          name: API_VERSION,
-          served: true,
-          storage: true,
-          additionalPrinterColumns: COLUMNS,
-          subresources: { status: {} },
-          schema: { openAPIV3Schema },
-        },
-      ],
-    },
-  };
+    nameLengthMax: USER_NAME_MAX,
+    spec: userSpec,
+    status: userStatus,
+    columns: COLUMNS,
+  });
 }

@@ -70,7 +70,7 @@ function withConfig(cluster: GraveyarCluster, container: Container): Container {
   const { args = [], ports = [] } = container;
   if (args[0] !== 'serve') return container;
   const given = Object.entries(cluster.spec.config ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-  const kept = args.filter((arg) => !given.some(([key]) => arg.startsWith(`${flagOf(key)}=`)));
+  const kept = args.filter((arg) => !given.some(([key]) => arg.split('=', 1)[0] === flagOf(key)));
   // Kubernetes expands `$(NAME)` in arguments, and turns `$$` into `$`.
   const flags = given.map(([key, value]) => `${flagOf(key)}=${String(value).replaceAll('$', () => '$$')}`);
   const containerPort = kurrentPortOf(cluster);

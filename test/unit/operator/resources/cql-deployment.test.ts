@@ -49,6 +49,12 @@ it('has valid settings, mounts their files, and advertises a name in its certifi
   fc.assert(property, { numRuns: runs(50) });
 });
 
+it('lets config override a switch', () => {
+  const cluster = clusterWith({ storage: { cql }, config: { cqlAcceptUnsynced: 'false' } });
+  const { args = [] } = cqlDeployment(cluster, cql).spec?.template.spec?.containers[0] ?? {};
+  expect(args.filter((arg) => arg.startsWith('--cql-accept'))).toEqual(['--cql-accept-unsynced=false']);
+});
+
 it('names pods by their addresses, and takes no other name for one', () => {
   expect(podAddressIn(podHost('10.1.2.3', 'a.b.svc'))).toBe('10.1.2.3');
   expect(podHost('fd00:1::', 'a.b.svc')).toBe('fd00-1--0.a.b.svc');

@@ -118,9 +118,11 @@ export function clientAddress(cluster: string, namespace: string, member: string
   return `${memberHost(cluster, namespace, member)}:${PORTS.grpc}`;
 }
 
+const APPLICATION = 'graveyar-db';
+
 /** The selector of all pods of a cluster. */
 export function clusterSelector(cluster: string): Record<string, string> {
-  return { 'app.kubernetes.io/name': 'graveyar-db', [LABEL.cluster]: cluster };
+  return { 'app.kubernetes.io/name': APPLICATION, [LABEL.cluster]: cluster };
 }
 
 /** The same selector as a string, for `status.selector` and lists. */
@@ -135,8 +137,13 @@ export function memberSelector(cluster: string, member: string): Record<string, 
 
 /** Labels of every object of a cluster. */
 export function clusterLabels(cluster: string): Record<string, string> {
+  return { ...clusterSelector(cluster), ...recommendedLabels(cluster) };
+}
+
+/** Those that Kubernetes recommends. They do not make an object a part of the cluster. */
+export function recommendedLabels(cluster: string): Record<string, string> {
   return {
-    ...clusterSelector(cluster),
+    'app.kubernetes.io/name': APPLICATION,
     'app.kubernetes.io/instance': cluster,
     'app.kubernetes.io/managed-by': FIELD_MANAGER,
   };

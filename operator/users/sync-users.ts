@@ -97,7 +97,7 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
   }
   const token = (await store?.tokenFor(user, held, now)) ?? null;
   const address = `${readWriteServiceName(cluster.metadata.name)}.${cluster.metadata.namespace}.svc:${PORTS.grpc}`;
-  await writeUserSecret(api, user, found, { address, authority, token }, limits());
+  await writeUserSecret(api, { cluster, user }, found, { address, authority, token }, limits());
   if (token === null) {
     const message = `the cluster has no users, so Secret ${ref.name} has no token, and the grants have no effect`;
     return { reason: 'SecurityDisabled', message, issued: { secretName: ref.name } };

@@ -5,6 +5,7 @@
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { API_GROUP_VERSION } from '../api/graveyar-cluster.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { USER_KIND } from '../api/users/graveyar-user.ts';
 import type { GraveyarUser } from '../api/users/graveyar-user.ts';
 import { isApiError } from '../kubernetes/api-error.ts';
@@ -13,7 +14,9 @@ import type { ObjectRef } from '../kubernetes/object.ts';
 import { secretKind } from '../observe/kinds.ts';
 import type { Secret } from '../observe/kinds.ts';
 import { textIn } from '../observe/read-secret.ts';
-import { FIELD_MANAGER } from '../resources/names.ts';
+import { inherit } from '../resources/additions/inherited-metadata.ts';
+import type { Metadata } from '../resources/additions/inherited-metadata.ts';
+import { recommendedLabels } from '../resources/names.ts';
 
 const USER_LABEL = 'graveyar.dev/user';
 const TOKEN_IDS = 'graveyar.dev/token-ids';
@@ -58,7 +61,7 @@ export function tokenIn(found: Secret | null): HeldToken | null {
  */
 export async function writeUserSecret(
   api: KubernetesApi,
-  user: GraveyarUser,
+  { cluster, user }: { readonly cluster: GraveyarCluster; readonly user: GraveyarUser },
   found: Secret | null,
   { address, authority, token }: SecretContents,
   limits: CallLimits,
@@ -66,8 +69,10 @@ export async function writeUserSecret(
   const { name, namespace, uid } = user.metadata;
   const ref = secretRef(user);
   const data = { address: encode(address), 'ca.crt': encode(authority), token: encode(token?.secret ?? null) };
-  const annotations = { [TOKEN_IDS]: token?.ids.join() ?? null, [TOKEN_HASH]: token && hash('sha256', token.secret) };
-  const labels = { [USER_LABEL]: name, 'app.kubernetes.io/managed-by': FIELD_MANAGER };
+  const own: Metadata = { labels: { ...recommendedLabels(cluster.metadata.name), [USER_LABEL]: name } };
+  const { labels = {}, annotations: inherited } = inherit(cluster, { metadata: own }).metadata;
+  const ofToken = { [TOKEN_IDS]: token?.ids.join() ?? null, [TOKEN_HASH]: token && hash('sha256', token.secret) };
+  const annotations = { ...inherited, ...ofToken };
   const ownerReferences = [{ apiVersion: API_GROUP_VERSION, kind: USER_KIND, name, uid, controller: true }];
   if (found === null) {
     const metadata = { name: ref.name, namespace, labels, annotations: present(annotations), ownerReferences };

@@ -50,6 +50,24 @@ describe('a GraveyarUser', () => {
     expect(await append(scene.application('billing'), 'orders-1')).toBe('PERMISSION_DENIED');
   });
 
+  it('has the usual labels on its Secret, but not the one that gives a Secret to a cluster', async () => {
+    const scene = await withUser();
+    const inheritedMetadata = { labels: { team: 'shop' }, annotations: { contact: 'ops' } };
+    scene.changeCluster({ inheritedMetadata });
+    await scene.reconcile();
+    const { metadata } = scene.api.objects.get('billing/store') ?? {};
+    expect(metadata).toMatchObject(inheritedMetadata);
+    expect(metadata?.labels).toEqual({
+      ...inheritedMetadata.labels,
+      'app.kubernetes.io/name': 'graveyar-db',
+      'app.kubernetes.io/instance': 'orders',
+      'app.kubernetes.io/managed-by': 'graveyar-db-operator',
+      'app.kubernetes.io/component': 'database',
+      'app.kubernetes.io/version': '1',
+      'graveyar.dev/user': 'app',
+    });
+  });
+
   it('can have every action but those that make an administrator, under the longest names', async () => {
     expect(ACTIONS.filter((action) => !GRANTABLE_ACTIONS.some((one) => one === action))).toEqual([
       'cluster-admin',

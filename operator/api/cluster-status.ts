@@ -139,6 +139,10 @@ export const clusterStatus = z
         'What spec.backup can restore. The condition Archiving names gaps. Not set until there is such a moment.',
       )
       .exactOptional(),
+    lastValidSpec: z
+      .string()
+      .describe('The last valid spec as JSON, without replicas and access. The operator uses it while spec is invalid.')
+      .exactOptional(),
     members: z
       .array(member)
       .max(16)

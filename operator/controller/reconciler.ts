@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../src/lib/clock.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
 import type { Logger } from '../../src/telemetry/logger.ts';
-import { InvalidCluster, parseGraveyarCluster } from '../api/graveyar-cluster.ts';
+import { InvalidCluster } from '../api/graveyar-cluster.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { applyAction } from '../apply/apply-action.ts';
@@ -40,7 +40,7 @@ import { planCql } from '../plan/cql/cql-plan.ts';
 import { planForInvalid } from '../plan/invalid-object.ts';
 import type { ObservedFailure } from '../plan/observed.ts';
 import { plan } from '../plan/plan.ts';
-import { checkAdditions } from '../resources/additions/check-additions.ts';
+import { validCluster, withLastValidSpec } from '../resources/additions/valid-spec.ts';
 
 /** Called after each action. */
 export interface ReconcileObserver {
@@ -140,8 +140,7 @@ export class Reconciler {
 
   async #look(key: string, known: ClusterObjects, signal: AbortSignal): Promise<Look> {
     const { api, clock, missingPods } = this.#options;
-    const cluster = parseGraveyarCluster(known.cluster);
-    checkAdditions(cluster);
+    const { cluster, specError } = validCluster(known.cluster);
     const { objects, unlabelled, strayClaims } = await findUnlabelled(api, cluster, known, { signal });
     const statuses = await fetchMemberStatuses(this.#options, key, cluster, objects, { signal });
     const found = await this.#options.secrets.of(cluster, { signal });
@@ -153,6 +152,7 @@ export class Reconciler {
       secretError: statuses.secretError ?? found.error,
       secrets: found.secrets,
       authorities: await readAuthorities(api, cluster, { signal }),
+      specError,
       unlabelled,
       strayClaims,
       podErrors,
@@ -161,7 +161,8 @@ export class Reconciler {
     const { cql } = cluster.spec.storage;
     const planned =
       cql === undefined ? plan(observed) : planCql(observeCql(cluster, cql, objects, observed, podErrors));
-    return { cluster, objects, members: statuses.targets, plan: planned };
+    const status = withLastValidSpec(planned.status, cluster);
+    return { cluster, objects, members: statuses.targets, plan: { ...planned, status } };
   }
 
   async #carryOut(key: string, look: Look, signals: ReconcileSignals): Promise<Outcome> {
@@ -197,7 +198,7 @@ export class Reconciler {
     return { ...done, stepped };
   }
 
-  /** Nothing is changed for an object that cannot be read, but its status says why. */
+  /** Nothing is changed for an object without any valid spec, but its status says why. */
   async #reportInvalid(
     key: string,
     objects: ClusterObjects,

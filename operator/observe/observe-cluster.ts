@@ -24,6 +24,7 @@ export interface Circumstances extends ReadSecrets {
   readonly freshClusterId: string;
   readonly answers: ReadonlyMap<string, Answer>;
   readonly secretError: string | null;
+  readonly specError?: string | null;
   /** By the name of a StatefulSet, pod or claim: why it does not get ahead. */
   readonly podErrors: ReadonlyMap<string, string>;
   readonly unlabelled: readonly ObservedUnlabelled[];
@@ -40,6 +41,7 @@ export function observeCluster(
     freshClusterId,
     answers,
     secretError,
+    specError = null,
     podErrors,
     unlabelled,
     strayClaims,
@@ -70,6 +72,7 @@ export function observeCluster(
       archives: spec.backup !== undefined,
       copies: copiesOf(cluster),
       security: spec.security.mode,
+      ...(specError === null ? {} : { specError }),
       status,
     },
     templateHash: templateHash(cluster),

@@ -1,6 +1,6 @@
 /**
- * The plan for an object that the operator cannot read, although the API server has accepted it:
- * change nothing, and say why in the status. Pure.
+ * The plan for an object that the operator cannot read, and that has no earlier valid spec: change
+ * nothing, and say why in the status. Pure.
  */
 import type { ClusterCondition, ClusterStatus } from '../api/cluster-status.ts';
 import type { Plan } from './action.ts';

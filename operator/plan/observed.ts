@@ -52,6 +52,8 @@ export interface ObservedResource {
   readonly copies: readonly string[];
   /** `spec.security.mode`. */
   readonly security: SecurityMode;
+  /** Why the spec is invalid. If set, the other fields are those of the last valid one. */
+  readonly specError?: string;
   /** `status` as it is in the API server; `{}` when there is none. */
   readonly status: ClusterStatus;
 }

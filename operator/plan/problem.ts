@@ -28,6 +28,7 @@ export function problemsOf(
 ): Problem[] {
   const voters = new Set(view?.voters.map(({ name }) => name));
   const found = [
+    invalidSpec(situation.observed),
     intent?.problem ?? null,
     fullStopRefusal(situation),
     situation.observed.secretProblem,
@@ -46,6 +47,12 @@ export function problemsOf(
       : mutePods(situation, voters),
   ];
   return found.filter((problem) => problem !== null);
+}
+
+/** Null: the operator works with the current spec. */
+export function invalidSpec({ resource: { specError } }: Pick<Situation['observed'], 'resource'>): Problem | null {
+  if (specError === undefined) return null;
+  return { reason: 'InvalidObject', message: `${specError}. The cluster keeps its last valid spec`, lasts: true };
 }
 
 /** The observed failures, for either engine. */

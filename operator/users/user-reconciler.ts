@@ -6,13 +6,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { UnauthenticatedError } from '../../src/client/errors.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
-import { isPaused, parseGraveyarCluster } from '../api/graveyar-cluster.ts';
+import { isPaused } from '../api/graveyar-cluster.ts';
 import type { Outcome, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
 import type { CallLimits } from '../kubernetes/kubernetes-api.ts';
 import { time } from '../kubernetes/micro-time.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';
 import type { ClusterObjects } from '../observe/cluster-objects.ts';
 import { usesTls } from '../observe/members/query-members.ts';
+import { validCluster } from '../resources/additions/valid-spec.ts';
 import { isSecured } from '../resources/security.ts';
 import { openStore, readyPods } from './open-store.ts';
 import type { StoreAccess } from './open-store.ts';
@@ -93,7 +94,7 @@ export class UserReconciler {
     const last = this.#synced.get(key);
     // After a failure, the next reconciliation starts over.
     this.#synced.delete(key);
-    const cluster = parseGraveyarCluster(object);
+    const { cluster } = validCluster(object);
     if (isPaused(cluster)) throw new Error('it is paused');
     if (own.length > 0) source.distrust(cluster);
     // While TLS is turned on, clients must do without it until the last member has restarted.

@@ -76,10 +76,12 @@ it('changes existing claims, and restarts no member for it', slow, async () => {
   expect(await podUids()).toEqual(before);
 });
 
-it('restarts no member for a setting that the server would refuse', slow, async () => {
+it('restarts no member for a setting that the server would refuse, and goes on repairing', slow, async () => {
   const before = await podUids();
   await cluster.change({ config: { maxClockStep: 'soon' } });
   await expect.poll(() => textOf(`${cluster.path}/foo`), soon).toMatch(/maxClockStep.* must be a duration/);
+  await plane.api.delete(`${CORE}/services/foo-r`);
+  await expect.poll(() => plane.api.find(`${CORE}/services/foo-r`), soon).not.toBeNull();
   await cluster.change({ config: null });
   await settle();
   expect(await podUids()).toEqual(before);

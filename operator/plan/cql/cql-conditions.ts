@@ -5,7 +5,7 @@ import type { Problem, Upkeep, Verdict, Verdicts } from '../action.ts';
 import { archivingVerdicts } from '../archiving.ts';
 import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
-import { failedUpkeep, secretUnreadable } from '../problem.ts';
+import { failedUpkeep, invalidSpec, secretUnreadable } from '../problem.ts';
 import { readinessVerdicts, summaryOf } from '../report/readiness.ts';
 import { awaitSecurity } from '../upkeep.ts';
 
@@ -74,6 +74,7 @@ function problemsOf(observed: ObservedCql, upkeep: readonly Upkeep[]): Problem[]
   const isLate = clusterId !== undefined || servers.some(({ overdue }) => overdue === true);
   const isDown = isLate && servers.length > 0 && !servers.some(isServing);
   return [
+    invalidSpec(observed),
     observed.secretProblem,
     secretUnreadable({ observed }),
     among('ConflictingData', true, ({ answer }) =>

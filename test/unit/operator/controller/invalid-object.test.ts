@@ -1,10 +1,13 @@
-// An object that the API server accepts and the operator cannot read: its status says why.
-import { beforeEach, expect, it } from 'vitest';
+// An object that the API server accepts and the operator cannot use: its status says why.
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { ClusterSpecInput } from '../../../../operator/api/cluster-spec.ts';
+import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
 import { API_GROUP_VERSION, KIND } from '../../../../operator/api/graveyar-cluster.ts';
 import { Reconciler } from '../../../../operator/controller/reconciler.ts';
 import type { Outcome } from '../../../../operator/controller/reconciler.ts';
 import { EventRecorder } from '../../../../operator/kubernetes/event-recorder.ts';
-import type { KubernetesObject } from '../../../../operator/kubernetes/object.ts';
+import type { Kind } from '../../../../operator/kubernetes/kind.ts';
+import type { KubernetesObject, ObjectRef } from '../../../../operator/kubernetes/object.ts';
 import { ClusterCaches } from '../../../../operator/observe/cluster-caches.ts';
 import { ClusterSecrets } from '../../../../operator/observe/cluster-secrets.ts';
 import { clusterKind } from '../../../../operator/observe/kinds.ts';
@@ -12,8 +15,9 @@ import { MemberPool } from '../../../../operator/observe/members/member-pool.ts'
 import { MemberTlsSource } from '../../../../operator/observe/members/member-tls.ts';
 import { MissingPods } from '../../../../operator/observe/missing-pods.ts';
 import { podAddress } from '../../../../operator/observe/members/query-members.ts';
+import { validCluster } from '../../../../operator/resources/additions/valid-spec.ts';
 import { silentLogger as logger } from '../../../../src/telemetry/logger.ts';
-import { MINIMAL_SPEC } from '../../../support/operator/cluster-specs.ts';
+import { MINIMAL_CQL, MINIMAL_SPEC } from '../../../support/operator/cluster-specs.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { ScriptedApi } from '../../../support/operator/scripted-api.ts';
 
@@ -21,22 +25,43 @@ const ref = { namespace: 'shop', name: 'orders' };
 const { signal } = new AbortController();
 const BEFORE = { clusterId: 'c1', formed: true, replicas: 3 };
 
-let api: ScriptedApi;
+/** It keeps only the cluster and its Secrets, because other objects share their names. */
+class Api extends ScriptedApi {
+  readonly applied: KubernetesObject[] = [];
+
+  override apply<T extends KubernetesObject>(kind: Kind<T>, object: T): Promise<T> {
+    this.applied.push(object);
+    return kind.kind === KIND || kind.kind === 'Secret' ? super.apply(kind, object) : Promise.resolve(object);
+  }
+
+  override get<T extends KubernetesObject>(kind: Kind<T>, at: ObjectRef): Promise<T> {
+    return super.get(kind, kind.kind === 'Secret' ? at : { ...at, name: 'none' });
+  }
+}
+
+let api: Api;
+let change: (spec: Partial<ClusterSpecInput>, status?: ClusterStatus) => Promise<void>;
 let reconcile: () => Promise<Outcome>;
 
+const statusNow = (): ClusterStatus => api.objects.get('shop/orders')?.status ?? {};
+
 beforeEach(async () => {
-  api = new ScriptedApi();
+  api = new Api();
   const clock = new ManualClock();
   const world = { api, clock, random: () => 0.5, logger };
   const caches = new ClusterCaches({ ...world, namespaces: null, relistMillis: 1000, changed: () => undefined });
-  const object = await api.apply<KubernetesObject>(clusterKind, {
-    apiVersion: API_GROUP_VERSION,
-    kind: KIND,
-    metadata: { ...ref, uid: 'u1', generation: 7 },
-    spec: { ...MINIMAL_SPEC, resources: { requests: { cpu: -1 } } },
-    status: BEFORE,
-  });
-  caches.put({ cluster: object });
+  let generation = 7;
+  change = async (spec, status = statusNow()) => {
+    const object = await api.apply<KubernetesObject>(clusterKind, {
+      apiVersion: API_GROUP_VERSION,
+      kind: KIND,
+      metadata: { ...ref, uid: 'u1', generation: generation++ },
+      spec: { ...MINIMAL_SPEC, ...spec },
+      status,
+    });
+    caches.put({ cluster: object });
+  };
+  await change({ resources: { requests: { cpu: -1 } } }, BEFORE);
   const reconciler = new Reconciler({
     ...world,
     caches,
@@ -78,4 +103,57 @@ it('is not written again while nothing changes', async () => {
   expect(writes()).toBe(1);
   expect(await reconcile()).toMatchObject({ kind: 'done' });
   expect(writes()).toBe(1);
+});
+
+describe.each([
+  ['volumes', { size: '1Gi' }],
+  ['a database', { cql: MINIMAL_CQL }],
+])('an invalid setting of a cluster over %s', (_, storage) => {
+  const valid = { storage, security: { mode: 'Required' }, config: { audit: 'appends' } } as const;
+  const degraded = (): unknown => statusNow().conditions?.find(({ type }) => type === 'Degraded');
+
+  it.each<Partial<ClusterSpecInput>>([{ config: { audit: 'apends' } }, { security: { mode: 'Preferred' } }])(
+    'is reported and not rolled out, while certificates and objects are repaired: %j',
+    async (mistake) => {
+      await change(valid);
+      await reconcile();
+      await change({ ...valid, ...mistake, image: { reference: 'graveyar_db:2' } });
+      api.objects.delete('shop/orders-tls');
+      api.applied.length = 0;
+      await reconcile();
+      await reconcile();
+      expect(degraded()).toMatchObject({ status: 'True', reason: 'InvalidObject', observedGeneration: 9 });
+      expect(JSON.stringify(degraded())).toContain('audit');
+      expect(api.objects.has('shop/orders-tls')).toBe(true);
+      expect(api.applied.map(({ kind }) => kind)).toContain('Service');
+      expect(JSON.stringify(api.applied)).not.toMatch(/apends|tls-optional|graveyar_db:2/);
+      await change(valid);
+      await reconcile();
+      expect(degraded()).not.toMatchObject({ reason: 'InvalidObject' });
+    },
+  );
+
+  it('does not hold back the number of members, access, or the policy for volumes', async () => {
+    await change({ ...valid, access: [{ namespaces: ['billing'], grants: [] }] });
+    await reconcile();
+    await change({
+      ...valid,
+      config: { audit: 'apends' },
+      replicas: 5,
+      storage: { ...storage, whenDeleted: 'Delete' },
+    });
+    const { spec } = validCluster(api.objects.get('shop/orders')).cluster;
+    expect(spec).toMatchObject({ config: valid.config, replicas: 5, storage: { whenDeleted: 'Delete' } });
+    expect(spec.access).toBeUndefined();
+  });
+
+  it('keeps a new cluster from starting', async () => {
+    api.lists = [{ items: [], resourceVersion: '1', continueToken: null }];
+    await change(valid, {});
+    await reconcile();
+    await change({ ...valid, config: { audit: 'apends' } });
+    api.applied.length = 0;
+    await reconcile();
+    expect([degraded(), api.applied]).toMatchObject([{ reason: 'InvalidObject' }, []]);
+  });
 });

@@ -1,0 +1,63 @@
+/**
+ * The spec that the operator works with. An invalid one is not rolled out, not even in part, but it
+ * must not stop repairs and renewals either. So the status records the last valid one. Pure.
+ */
+import { z } from 'zod';
+import type { ClusterStatus } from '../../api/cluster-status.ts';
+import { InvalidCluster, parseGraveyarCluster } from '../../api/graveyar-cluster.ts';
+import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
+import { canonicalJson } from '../template-hash.ts';
+import { checkAdditions } from './check-additions.ts';
+
+/** A cluster with a valid spec. */
+export interface ValidCluster {
+  readonly cluster: GraveyarCluster;
+  /** Why it has the last valid spec; null: it has the current one. */
+  readonly specError: string | null;
+}
+
+/** What holds also in an invalid spec: it decides who has access, and whether data is deleted. */
+const invalidObject = z.looseObject({
+  spec: z.object({
+    replicas: z.unknown().optional(),
+    access: z.unknown().optional(),
+    storage: z.object({ whenDeleted: z.unknown().optional() }),
+  }),
+  status: z.looseObject({ lastValidSpec: z.string() }),
+});
+const recordedSpec = z.looseObject({ storage: z.looseObject({}) });
+
+/** Throws {@link InvalidCluster} if the spec is invalid and no valid one is recorded. */
+export function validCluster(object: unknown): ValidCluster {
+  try {
+    return { cluster: checked(object), specError: null };
+  } catch (error) {
+    const cluster = error instanceof InvalidCluster ? withRecordedSpec(object) : null;
+    if (cluster === null) throw error;
+    return { cluster, specError: (error as InvalidCluster).message };
+  }
+}
+
+/** Nothing is recorded until the cluster exists: it must not begin with an outdated spec. */
+export function withLastValidSpec(status: ClusterStatus, { spec }: GraveyarCluster): ClusterStatus {
+  if (status.clusterId === undefined) return status;
+  return { ...status, lastValidSpec: canonicalJson({ ...spec, replicas: undefined, access: undefined }) };
+}
+
+function checked(object: unknown): GraveyarCluster {
+  const cluster = parseGraveyarCluster(object);
+  checkAdditions(cluster);
+  return cluster;
+}
+
+/** Null: there is none, or this version of the operator cannot use it. */
+function withRecordedSpec(object: unknown): GraveyarCluster | null {
+  try {
+    const { spec, ...rest } = invalidObject.parse(object);
+    const recorded = recordedSpec.parse(JSON.parse(rest.status.lastValidSpec));
+    return checked({ ...rest, spec: { ...recorded, ...spec, storage: { ...recorded.storage, ...spec.storage } } });
+  } catch (error) {
+    if (error instanceof z.ZodError || error instanceof SyntaxError || error instanceof InvalidCluster) return null;
+    throw error;
+  }
+}

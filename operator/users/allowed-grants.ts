@@ -5,20 +5,26 @@ import type { Grant } from '../../src/client/access-client.ts';
 import { matches, matchesAll } from '../../src/security/role.ts';
 import type { AccessRule } from '../api/users/grants.ts';
 
+/** What `metadata` can give to any user through an ACL, besides itself. */
+const ACL_ACTIONS = ['read', 'append', 'delete'];
+
 /** The most that users of the namespace get; null: it may not ask for a user. */
 export function limitOf(rules: readonly AccessRule[], namespace: string): readonly Grant[] | null {
   const own = rules.filter(({ namespaces }) => namespaces.some((pattern) => matches(pattern, namespace)));
   return own.length === 0 ? null : own.flatMap(({ grants }) => grants);
 }
 
-/** Splits grants by their actions. One is allowed if a grant of `limit` covers all its streams. */
+/**
+ * Splits grants by their actions. One is allowed if a grant of `limit` covers all its streams, and
+ * the same holds for every action that it can hand out.
+ */
 export function splitGrants(
   asked: readonly Grant[],
   limit: readonly Grant[],
 ): Readonly<Record<'allowed' | 'refused', readonly Grant[]>> {
   const part = (isAllowed: boolean): Grant[] =>
     asked.flatMap(({ actions, streams }) => {
-      const some = [...new Set(actions)].filter((one) => limit.some((by) => covers(by, one, streams)) === isAllowed);
+      const some = [...new Set(actions)].filter((one) => allows(limit, one, streams) === isAllowed);
       return some.length === 0 ? [] : [{ actions: some, streams }];
     });
   return { allowed: part(true), refused: part(false) };
@@ -27,6 +33,18 @@ export function splitGrants(
 /** As `graveyar roles set` takes them. */
 export function printGrants(grants: readonly Grant[]): string {
   return grants.map(({ actions, streams }) => `"${actions.join()} on ${streams}"`).join(', ') || 'nothing';
+}
+
+/** Why `limit` does not allow these grants. It follows the name of the policy. */
+export function explainRefusal(refused: readonly Grant[], limit: readonly Grant[]): string {
+  const most = `allows at most ${printGrants(limit)}`;
+  if (!refused.some(({ actions }) => actions.includes('metadata'))) return most;
+  return `${most}; metadata can change ACLs, so read, append and delete must be allowed on its streams too`;
+}
+
+function allows(limit: readonly Grant[], action: string, pattern: string): boolean {
+  const needed = action === 'metadata' ? [action, ...ACL_ACTIONS] : [action];
+  return needed.every((one) => limit.some((by) => covers(by, one, pattern)));
 }
 
 function covers({ actions, streams }: Grant, action: string, pattern: string): boolean {

@@ -2,16 +2,20 @@
  * The users, roles and tokens that the operator keeps in a store, as one reconciliation has listed
  * them. Every change is safe to repeat.
  *
- * Invariant: a user is the operator's only if it holds the role that is named after it.
+ * Invariant: a user is the operator's only if it holds the role that is named after it. Several
+ * clusters can share a CQL keyspace. There, a user also holds an empty role that names its cluster,
+ * and no other one removes it.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AccessClient, Grant, Role, Token, User } from '../../src/client/access-client.ts';
 import type { CallOptions } from '../../src/client/client-options.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { GraveyarUser } from '../api/users/graveyar-user.ts';
 import type { HeldToken } from './user-secret.ts';
 
 const USER_PREFIX = 'k8s.';
 const ROLE_PREFIX = 'k8s-role.';
+const CLUSTER_PREFIX = 'k8s-cluster.';
 /** Begins the description of the operator's tokens. */
 const ISSUER = 'GraveyarUser ';
 /** Only frequent changes of the lifetime leave more than two tokens valid. */
@@ -33,24 +37,28 @@ export function userName({ metadata: { namespace, name } }: GraveyarUser): strin
 export class StoreUsers {
   readonly #access: AccessClient;
   readonly #call: () => CallOptions;
+  /** The role that marks the users of this cluster; null: no other cluster has its store. */
+  readonly #mark: string | null;
   readonly #users: ReadonlyMap<string, User>;
   readonly #roles: ReadonlyMap<string, Role>;
   readonly #tokens: ReadonlyMap<string, readonly Token[]>;
 
   /** `call` returns the options of each call, and throws if the operator may no longer act. */
-  static async list(access: AccessClient, call: () => CallOptions): Promise<StoreUsers> {
+  static async list(access: AccessClient, cluster: GraveyarCluster, call: () => CallOptions): Promise<StoreUsers> {
     // One after the other, so that a wrong password is tried once.
     const listed = [await access.users(call()), await access.roles(call()), await access.tokens(call())] as const;
-    return new StoreUsers(access, call, listed);
+    return new StoreUsers(access, cluster, call, listed);
   }
 
   private constructor(
     access: AccessClient,
+    { metadata, spec }: GraveyarCluster,
     call: () => CallOptions,
     [users, roles, tokens]: readonly [readonly User[], readonly Role[], readonly Token[]],
   ) {
     this.#access = access;
     this.#call = call;
+    this.#mark = spec.storage.cql === undefined ? null : `${CLUSTER_PREFIX}${metadata.namespace}.${metadata.name}`;
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#roles = new Map(roles.map((role) => [role.name, role]));
     this.#tokens = Map.groupBy(tokens, ({ user }) => user);
@@ -61,17 +69,21 @@ export class StoreUsers {
     return this.#users.has(name) && !this.#isOwn(name);
   }
 
-  /** Removes the operator's users, roles and tokens, except those of these users. */
-  async keepOnly(names: ReadonlySet<string>): Promise<void> {
+  /** Removes this cluster's users, roles and tokens, except those of these users. */
+  async keepOnly(wanted: ReadonlySet<string>): Promise<void> {
+    const ofOthers = [...this.#users.values()].filter(({ roles }) => roles.some((role) => this.#marksOthers(role)));
+    const names = new Set([...wanted, ...ofOthers.map(({ name }) => name)]);
     for (const name of [...this.#users.keys()].filter((one) => one.startsWith(USER_PREFIX) && !names.has(one))) {
       if (this.#isOwn(name)) await this.#access.removeUser(name, this.#call());
       // Somebody has taken the user over by replacing its roles.
       else await this.#revoke(name, ({ description }) => description.startsWith(ISSUER));
     }
     const kept = new Set([...names].map(roleOf));
-    for (const role of [...this.#roles.keys()].filter((one) => one.startsWith(ROLE_PREFIX) && !kept.has(one))) {
-      await this.#access.removeRole(role, this.#call());
-    }
+    const isUnused = (role: string): boolean =>
+      role.startsWith(CLUSTER_PREFIX)
+        ? !this.#marksOthers(role) && (role !== this.#mark || wanted.size === 0)
+        : role.startsWith(ROLE_PREFIX) && !kept.has(role);
+    for (const role of [...this.#roles.keys()].filter(isUnused)) await this.#access.removeRole(role, this.#call());
   }
 
   /** What the user's role granted when it was listed. */
@@ -79,12 +91,14 @@ export class StoreUsers {
     return this.#roles.get(roleOf(name))?.grants ?? [];
   }
 
-  /** Makes the user exist, with these grants and no others. */
+  /** Makes the user exist and belong to this cluster, with these grants and no others. */
   async grant(name: string, grants: readonly Grant[]): Promise<void> {
-    const roles = [roleOf(name)];
-    if (!isDeepStrictEqual(this.#roles.get(roleOf(name))?.grants, grants)) {
-      await this.#access.setRole(roleOf(name), grants, this.#call());
+    const wanted = new Map<string, readonly Grant[]>(this.#mark === null ? [] : [[this.#mark, []]]);
+    for (const [role, given] of wanted.set(roleOf(name), grants)) {
+      if (isDeepStrictEqual(this.#roles.get(role)?.grants, given)) continue;
+      await this.#access.setRole(role, given, this.#call());
     }
+    const roles = [...wanted.keys()];
     if (isDeepStrictEqual(this.#users.get(name)?.roles, roles)) return;
     await this.#access.setUser(name, { ...this.#call(), roles });
   }
@@ -122,6 +136,10 @@ export class StoreUsers {
   async #revoke(name: string, isRevoked: (token: Token) => boolean): Promise<void> {
     const tokens = (this.#tokens.get(name) ?? []).filter(isRevoked);
     for (const { id } of tokens) await this.#access.revokeToken(id, this.#call());
+  }
+
+  #marksOthers(role: string): boolean {
+    return this.#mark !== null && role !== this.#mark && role.startsWith(CLUSTER_PREFIX);
   }
 
   #isOwn(name: string): boolean {

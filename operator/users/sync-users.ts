@@ -12,7 +12,7 @@ import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts'
 import { time } from '../kubernetes/micro-time.ts';
 import { findSecret, SecretUnreadable } from '../observe/read-secret.ts';
 import { PORTS, readWriteServiceName } from '../resources/names.ts';
-import { limitOf, printGrants, splitGrants } from './allowed-grants.ts';
+import { explainRefusal, limitOf, printGrants, splitGrants } from './allowed-grants.ts';
 import { userName } from './store-users.ts';
 import type { StoreUsers } from './store-users.ts';
 import type { UserObject } from './user-caches.ts';
@@ -105,7 +105,7 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
   const issued = { user: name, secretName: ref.name, tokenExpiresAt: time(token.expiresAt.getTime() * 1000) };
   const facts = { issued, dueAt: token.renewAt };
   if (refused.length === 0) return { reason: 'Issued', message: `Secret ${ref.name} has a valid token`, ...facts };
-  const message = `the user does not get ${printGrants(refused)}: ${policyOf(cluster)} allows at most ${printGrants(limit)}`;
+  const message = `the user does not get ${printGrants(refused)}: ${policyOf(cluster)} ${explainRefusal(refused, limit)}`;
   return { reason: 'GrantsNotAllowed', message, ...facts };
 }
 

@@ -111,7 +111,7 @@ export class UserReconciler {
     const hasUsers = tls !== null && isSecured(cluster);
     const client = hasUsers ? await openStore(this.#options, cluster, pods, tls, limits()) : null;
     try {
-      const store = client === null ? null : await StoreUsers.list(client.access, limits);
+      const store = client === null ? null : await StoreUsers.list(client.access, cluster, limits);
       await syncUsers({ api, cluster, authority, store, now, limits }, own, results);
     } catch (error) {
       // Members slow down an address that keeps sending a wrong password.

@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { onTestFinished } from 'vitest';
 import type { ClusterSpecInput } from '../../../operator/api/cluster-spec.ts';
+import type { GraveyarCluster } from '../../../operator/api/graveyar-cluster.ts';
 import { EventRecorder } from '../../../operator/kubernetes/event-recorder.ts';
 import type { Kind } from '../../../operator/kubernetes/kind.ts';
 import { keyOf } from '../../../operator/kubernetes/object.ts';
@@ -31,14 +32,13 @@ import { clusterWith } from '../../support/operator/cluster-specs.ts';
 import { ScriptedApi } from '../../support/operator/scripted-api.ts';
 
 const PERIOD = { from: new Date(Date.now() - 3_600_000), until: new Date(Date.now() + 90 * 24 * 3_600_000) };
-const CLUSTER = { namespace: 'shop', name: 'orders' };
 
 /** A new authority. */
 export const newAuthority = (): ReturnType<typeof createAuthority> =>
   createAuthority({ name: randomUUID(), ...PERIOD });
 
 const AUTHORITY = newAuthority();
-const HOSTS = ['localhost', '*.orders-peers.shop.svc'];
+const HOSTS = ['localhost', '*.orders-peers.shop.svc', '*.orders-peers.mall.svc'];
 const PAIR = issueCertificate(AUTHORITY, { name: 'orders', hosts: HOSTS, purposes: ['server'], ...PERIOD });
 
 /** Follows RFC 7386 in patches. */
@@ -62,6 +62,7 @@ export class UsersScene {
   #aheadMillis = 0;
   #version = 1_000;
   #address = '';
+  #ref = { namespace: 'shop', name: 'orders' };
   #spec: Partial<ClusterSpecInput> = { security: { mode: 'Required' } };
   readonly #ended = new AbortController();
   readonly #clock: Clock = {
@@ -76,15 +77,17 @@ export class UsersScene {
   #users = new UserCaches(this.#watching);
   #reconciler = this.#newReconciler();
 
-  static async start(spec: Partial<ClusterSpecInput>): Promise<UsersScene> {
+  /** With `beside`, the cluster is `mall/orders`, and has the store of that scene. */
+  static async start(spec: Partial<ClusterSpecInput>, beside?: UsersScene): Promise<UsersScene> {
     const scene = new UsersScene();
     onTestFinished(() => {
       scene.#ended.abort(new Error('the test is over'));
     });
-    await scene.replaceStore();
+    if (beside === undefined) await scene.replaceStore();
+    else [scene.#address, scene.#ref] = [beside.#address, { namespace: 'mall', name: 'orders' }];
     scene.changeCluster(spec);
     scene.setPod({});
-    const cluster = clusterWith(scene.#spec);
+    const cluster = scene.#cluster();
     scene.put(operatorSecret(cluster, 'unused'));
     scene.setPassword(ADMIN.password);
     scene.trust('');
@@ -118,7 +121,7 @@ export class UsersScene {
   /** Changes top-level fields of the spec. */
   changeCluster(spec: Partial<ClusterSpecInput>, annotations: Record<string, string> = {}): void {
     this.#spec = { ...this.#spec, ...spec };
-    const cluster = clusterWith(this.#spec);
+    const cluster = this.#cluster();
     this.#caches.put({ cluster: { ...cluster, metadata: { ...cluster.metadata, ...this.#next(), annotations } } });
   }
 
@@ -126,7 +129,7 @@ export class UsersScene {
   setPod({ isReady = true, args = ['--tls-certificate=tls.crt'] }): void {
     const member = this.#spec.storage?.cql === undefined ? { [LABEL.member]: 'orders-1' } : {};
     const pod: Pod = {
-      metadata: { namespace: 'shop', name: 'pod', labels: { ...clusterLabels('orders'), ...member }, ...this.#next() },
+      metadata: { ...this.#ref, name: 'pod', labels: { ...clusterLabels('orders'), ...member }, ...this.#next() },
       spec: { containers: [{ name: 'graveyar', args }] },
       status: { conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }] },
     };
@@ -135,12 +138,12 @@ export class UsersScene {
 
   /** Changes the admin Secret, but not the store. */
   setPassword(password: string): void {
-    this.put(adminSecret(clusterWith(this.#spec), password));
+    this.put(adminSecret(this.#cluster(), password));
   }
 
   /** Adds an authority, in PEM, to the members' bundle. */
   trust(authority: string): void {
-    this.put(certificateSecret(clusterWith(this.#spec), PAIR, AUTHORITY.certificate + authority));
+    this.put(certificateSecret(this.#cluster(), PAIR, AUTHORITY.certificate + authority));
   }
 
   /** Stores an object as somebody else would. */
@@ -155,7 +158,7 @@ export class UsersScene {
     const user = {
       ...before,
       metadata: { namespace, name: 'app', uid: before?.metadata?.uid ?? randomUUID(), ...metadata, ...this.#next() },
-      spec: { cluster: CLUSTER, secretName: 'store', ...spec },
+      spec: { cluster: this.#ref, secretName: 'store', ...spec },
     };
     this.#resources.set(namespace, user);
     this.put(user);
@@ -172,7 +175,7 @@ export class UsersScene {
   async reconcile(afterSeconds = 0): Promise<void> {
     this.#aheadMillis += afterSeconds * 1000;
     const { signal } = this.#ended;
-    await this.#reconciler.reconcile(keyOf(CLUSTER), CLUSTER, { signal, stopping: signal });
+    await this.#reconciler.reconcile(keyOf(this.#ref), this.#ref, { signal, stopping: signal });
     for (const namespace of this.#resources.keys()) {
       const stored = defined(this.api.objects.get(`${namespace}/app`), 'the resource') as UserObject;
       // The API server of this scene counts its versions from 1.
@@ -206,6 +209,10 @@ export class UsersScene {
     const client = new GraveyarClient(this.#address, { tls, credentials, discover: false });
     onTestFinished(() => client.close());
     return client;
+  }
+
+  #cluster(): GraveyarCluster {
+    return clusterWith(this.#spec, this.#ref.name, this.#ref.namespace);
   }
 
   #next(): { resourceVersion: string; generation: number } {

@@ -189,6 +189,31 @@ describe('spec.access', () => {
     });
   });
 
+  it.each(['read', 'append', 'delete'] as const)(
+    'allows metadata, and so ACLs, only together with %s',
+    async (last) => {
+      const others = (['metadata', 'read', 'append', 'delete'] as const).filter((action) => action !== last);
+      const allowing = (streams: string): AccessRule[] => [
+        { namespaces: ['billing'], grants: [{ actions: others, streams: '*' }] },
+        { namespaces: ['*'], grants: [{ actions: [last], streams }] },
+      ];
+      const scene = await UsersScene.start({ access: allowing('invoices-1*') });
+      scene.ask('billing', { grants: [{ actions: ['metadata'], streams: 'invoices-*' }] });
+      await scene.reconcile();
+      const open = (): Promise<unknown> =>
+        scene.application('billing').setStreamMetadata('invoices-2', { acl: { read: ['$all'] } });
+      await expect(open()).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+      expect(scene.status('billing')).toMatchObject({
+        reason: 'GrantsNotAllowed',
+        message: expect.stringMatching(/not get "metadata on invoices-\*".*ACLs.*read, append and delete/) as unknown,
+      });
+      scene.changeCluster({ access: allowing('invoices-*') });
+      await scene.reconcile();
+      await open();
+      expect(scene.status('billing')).toMatchObject({ reason: 'Issued' });
+    },
+  );
+
   it.each(['shop', 'team', 'billing-2'])('admits no namespace that it does not name: %s', async (namespace) => {
     const scene = await UsersScene.start({ access: ACCESS });
     scene.ask(namespace, SPEC);
@@ -262,6 +287,46 @@ describe('what others have made', () => {
     await scene.reconcile();
     expect(scene.status('billing')).toMatchObject({ reason: 'SecretTaken' });
     expect([scene.secret('billing'), await scene.client().access.tokens()]).toEqual([{ token: 'mine' }, []]);
+  });
+});
+
+describe('two clusters over one keyspace', () => {
+  async function both(): Promise<readonly [UsersScene, UsersScene]> {
+    const storage = { cql: MINIMAL_CQL };
+    const first = await withUser({ storage });
+    return [first, await UsersScene.start({ access: ACCESS, storage }, first)];
+  }
+
+  it('each remove only their own users', async () => {
+    const [first, second] = await both();
+    const billing = first.application('billing');
+    second.ask('team-a', SPEC);
+    await second.reconcile();
+    const team = second.application('team-a');
+    await first.reconcile(60);
+    expect([await append(billing), await append(team)]).toEqual(['done', 'done']);
+    await first.withdraw('billing');
+    await first.reconcile();
+    expect([await append(billing), await append(team)]).toEqual(['UNAUTHENTICATED', 'done']);
+    await second.withdraw('team-a');
+    await second.reconcile();
+    expect(await names(first)).toEqual(['admin']);
+  });
+
+  it('hand a user over when its resource names the other one', async () => {
+    const [first, second] = await both();
+    const old = first.application('billing');
+    await first.withdraw('billing');
+    second.ask('billing', SPEC);
+    await second.reconcile();
+    await first.reconcile();
+    expect([await append(old), await append(second.application('billing'))]).toEqual(['UNAUTHENTICATED', 'done']);
+  });
+
+  it('leave no user in a copy on volumes', async () => {
+    const [first] = await both();
+    await (await UsersScene.start({}, first)).reconcile();
+    expect(await names(first)).toEqual(['admin']);
   });
 });
 

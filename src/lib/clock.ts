@@ -76,9 +76,10 @@ export function afterMicrotasks(next: () => void): void {
 
 /**
  * Returns a function that schedules `next` with {@link afterMicrotasks}, unless it is scheduled
- * already. `next` can handle everything that one turn of the event loop has produced.
+ * already. `next` can handle everything that one callback of the event loop has produced. If
+ * `expectsMore`, it also waits for the other callbacks that are ready.
  */
-export function oncePerTurn(next: () => void): () => void {
+export function oncePerTurn(next: () => void, expectsMore?: () => boolean): () => void {
   let isScheduled = false;
   const run = (): void => {
     isScheduled = false;
@@ -87,7 +88,8 @@ export function oncePerTurn(next: () => void): () => void {
   return () => {
     if (isScheduled) return;
     isScheduled = true;
-    afterMicrotasks(run);
+    if (expectsMore?.() === true) setImmediate(run);
+    else afterMicrotasks(run);
   };
 }
 

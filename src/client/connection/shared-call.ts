@@ -67,10 +67,17 @@ export class SharedCall<Result> {
   #heardAt: number | null = null;
   #usedAt = 0;
   #alarm: { readonly at: number; readonly cancel: CancelTimer } | null = null;
-  /** Requests that are made in the same turn of the event loop share a message. */
-  readonly #sendSoon = oncePerTurn(() => {
-    for (const message of messagesOf(this.#requests.take())) this.#call.write(message);
-  });
+  /**
+   * Requests that are made in the same turn of the event loop share a message. While others are in
+   * flight, the turn includes their answers. Otherwise each small answer would cause a small
+   * request, and messages would never grow again.
+   */
+  readonly #sendSoon = oncePerTurn(
+    () => {
+      for (const message of messagesOf(this.#requests.take())) this.#call.write(message);
+    },
+    () => this.#requests.inFlight > 0,
+  );
 
   constructor(call: ClientDuplexStream<Buffer, Buffer>, clock: Clock, method: SharedMethod<Result>) {
     this.#method = method;

@@ -1,9 +1,9 @@
-// Appends that share a call which ends early.
+// Appends that share a call: when they share a message, and what happens if the call ends early.
 import { EventEmitter } from 'node:events';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { SharedCall } from '../../../../src/client/connection/shared-call.ts';
-import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
+import { afterMicrotasks, yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { decodeAnswers, encodeAnswers } from '../../../../src/wire/lists/append-answers.ts';
 import type { ListedAnswer } from '../../../../src/wire/lists/loads.ts';
 import type { AppendEventResponse } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
@@ -14,6 +14,8 @@ const nothing = (): void => undefined;
 
 interface Started {
   readonly clock: ManualClock;
+  /** The messages to the server. */
+  readonly written: readonly Buffer[];
   readonly shared: SharedCall<AppendEventResponse>;
   /** The answer to the append that was made as number `id`, from 1. */
   readonly answer: (id: number) => void;
@@ -23,9 +25,12 @@ interface Started {
 
 function start(): Started {
   const clock = new ManualClock();
-  const call = Object.assign(new EventEmitter(), { write: nothing, end: nothing, cancel: nothing });
+  const written: Buffer[] = [];
+  const write = (message: Buffer): number => written.push(message);
+  const call = Object.assign(new EventEmitter(), { write, end: nothing, cancel: nothing });
   return {
     clock,
+    written,
     shared: new SharedCall(call as unknown as ClientDuplexStream<Buffer, Buffer>, clock, {
       path: '',
       read: (message) => decodeAnswers(message).answers as readonly ListedAnswer<AppendEventResponse>[],
@@ -39,6 +44,20 @@ function start(): Started {
     },
   };
 }
+
+it('sends a lone request at once, and gathers those of several callbacks while it is in flight', async () => {
+  const { shared, written, answer } = start();
+  const sent = [];
+  for (let callback = 0; callback < 4; callback++) {
+    sent.push(shared.send(new Uint8Array(8), 60_000, undefined));
+    await new Promise<void>(afterMicrotasks);
+    expect(written).toHaveLength(1);
+  }
+  await yieldToEventLoop();
+  expect(written).toHaveLength(2);
+  for (const id of [1, 2, 3, 4]) answer(id);
+  await Promise.all(sent);
+});
 
 it.each([
   ['before any answer applies to its appends', false, 8],

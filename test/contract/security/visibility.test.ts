@@ -87,6 +87,21 @@ describe('what a caller may not read', () => {
     await ann.transaction(parts, { condition });
   });
 
+  it('is checked for each of the transactions that share a call', async () => {
+    const { ann, admin } = await scene();
+    const parts = (...ids: string[]) => ids.map((streamId) => ({ streamId, events: [EVENT] }));
+    const [, allowed, ...refused] = await Promise.allSettled([
+      ann.append('own-3', [EVENT]),
+      ann.transaction(parts('own-4', 'own-5')),
+      ann.transaction(parts('own-6', 'foreign-3')),
+      ann.transaction(parts('own-7'), { condition: { query: { items: [{ types: [], tags: ['other'] }] } } }),
+      ann.transaction(parts('own-8'), { deletions: [{ streamId: 'foreign-1' }] }),
+    ]);
+    expect(allowed.status).toBe('fulfilled');
+    for (const one of refused) expect((one as PromiseRejectedResult).reason).toBeInstanceOf(PermissionDeniedError);
+    expect(await listed(admin, 10)).toEqual(['foreign-1', 'foreign-2', 'own-1', 'own-2', 'own-3', 'own-4', 'own-5']);
+  });
+
   it('does not fail a condition if an ACL hides it or it is in a system stream', async () => {
     const { ann, admin } = await scene();
     await admin.access.setUser('ann', { roles: ['writer'] });

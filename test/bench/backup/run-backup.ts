@@ -3,7 +3,8 @@
  * `export` and `import`. Then compares the rate of appends with and without archiving, and finds
  * the largest age of an unarchived event under full load. Prints one JSON line for each step.
  *
- * Usage: `npm run bench -- backup [--events N] [--batch N] [--seconds N] [--export-all]`
+ * Usage: `npm run bench -- backup [--events N] [--batch N] [--seconds N] [--rounds N]
+ * [--only copies|appends] [--export-all]`
  *
  * `--batch` is the number of events in an append. Export and import run at a tenth of the size,
  * unless `--export-all` is given.
@@ -24,10 +25,13 @@ const { values } = parseArgs({
     events: { type: 'string', default: '5000000' },
     batch: { type: 'string', default: '1' },
     seconds: { type: 'string', default: '6' },
+    rounds: { type: 'string', default: '5' },
+    only: { type: 'string' },
     'export-all': { type: 'boolean', default: false },
   },
 });
 const [EVENTS, BATCH, SECONDS] = [Number(values.events), Number(values.batch), Number(values.seconds)];
+const ROUNDS = Number(values.rounds);
 const STREAMS = 10_000;
 const IN_FLIGHT = Math.ceil(2048 / BATCH);
 /** Makes a command print its usage of resources when it exits. */
@@ -103,18 +107,26 @@ async function roundTrip(wanted: number, exports: boolean): Promise<void> {
   for (const name of ['archive', 'restored', 'lines']) rmSync(at(name), { recursive: true, force: true });
 }
 
+/** The first half of the load does not count: the archiver then works all through the second. */
+async function steadyRate(flags: readonly string[]): Promise<number> {
+  const rate = await serving('data', flags, async (address) => {
+    const forSeconds = (end = performance.now() + SECONDS * 1000): Promise<number> =>
+      load(address, () => performance.now() < end);
+    await forSeconds();
+    return forSeconds();
+  });
+  rmSync(at('archive'), { recursive: true, force: true });
+  return Math.round(rate);
+}
+
 /** In alternating order, so that a machine that slows down favours neither. */
 async function appendRates(): Promise<void> {
-  const rates = { plain: 0, archiving: 0 };
-  for (const [run, kind] of (['plain', 'archiving', 'archiving', 'plain'] as const).entries()) {
-    const rate = await serving('data', kind === 'plain' ? [] : ['--archive-to', at(`archive-${run}`)], (address) => {
-      const end = performance.now() + SECONDS * 1000;
-      return load(address, () => performance.now() < end);
-    });
-    rates[kind] += rate / 2;
+  for (let round = 0; round < ROUNDS; round++) {
+    const first = round % 2 === 0 ? await steadyRate([]) : null;
+    const archiving = await steadyRate(['--archive-to', at('archive')]);
+    const plain = first ?? (await steadyRate([]));
+    print({ step: 'appends', batch: BATCH, plain, archiving, ratio: Number((archiving / plain).toFixed(2)) });
   }
-  const [plain, archiving] = [Math.round(rates.plain), Math.round(rates.archiving)];
-  print({ step: 'appends', batch: BATCH, plain, archiving, ratio: Number((archiving / plain).toFixed(2)) });
 }
 
 /** Asks the server ten times a second, from the start of the load until all of it is archived. */
@@ -135,10 +147,14 @@ async function archiveAge(address: string): Promise<void> {
 }
 
 try {
-  await roundTrip(EVENTS / 10, !values['export-all']);
-  await roundTrip(EVENTS, values['export-all']);
-  await appendRates();
-  await serving('data', ['--archive-to', at('archive')], archiveAge);
+  if (values.only !== 'appends') {
+    await roundTrip(EVENTS / 10, !values['export-all']);
+    await roundTrip(EVENTS, values['export-all']);
+  }
+  if (values.only !== 'copies') {
+    await appendRates();
+    await serving('data', ['--archive-to', at('archive')], archiveAge);
+  }
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

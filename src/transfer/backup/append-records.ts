@@ -72,11 +72,13 @@ async function fill(archive: Archive, source: ArchiveSource, options: AppendOpti
   const { fileBytes = FILE_BYTES, onProgress } = options;
   const { end: from, links } = archive;
   const to = Math.min(source.end, links[linkAt(links, from)]?.from ?? Infinity);
+  const spent: FileDraft[] = [];
   const write = async (draft: FileDraft): Promise<void> => {
     const consistentFrom = draft.isWhole ? 0 : Math.max(source.end, (await source.consistentFrom?.()) ?? 0);
     // An erasure concerns only earlier events.
     const erasedBelow = source.omitsErased === true ? source.end : draft.from;
     const file = await archive.write(draft, { generation: 0, erasedBelow, consistentFrom });
+    spent.push(draft);
     sum.events += file.to - file.from;
     sum.files += 1;
     sum.bytes += file.bytes;
@@ -85,7 +87,7 @@ async function fill(archive: Archive, source: ArchiveSource, options: AppendOpti
   const missing = recordSource((at) => source.records(at), to);
   const writes: Promise<void>[] = [];
   try {
-    for await (const draft of draftsOf(continuation(archive, missing, from), fileBytes)) {
+    for await (const draft of draftsOf(continuation(archive, missing, from), fileBytes, spent)) {
       const written = write(draft);
       // It is awaited later.
       written.catch(() => undefined);
@@ -98,15 +100,22 @@ async function fill(archive: Archive, source: ArchiveSource, options: AppendOpti
   if (archive.end === from && from < to) throw new BackupError('UNAVAILABLE', `the store sent nothing at ${from}`);
 }
 
-/** The items as files of at least `fileBytes`, except for the last. */
-async function* draftsOf(chunks: AsyncIterable<readonly PageItem[]>, fileBytes: number): AsyncGenerator<FileDraft> {
+/**
+ * The items as files of at least `fileBytes`, except for the last. Reuses the memory of `spent`
+ * drafts, because large new buffers cause full garbage collections.
+ */
+async function* draftsOf(
+  chunks: AsyncIterable<readonly PageItem[]>,
+  fileBytes: number,
+  spent: FileDraft[],
+): AsyncGenerator<FileDraft> {
   let draft = new FileDraft(SPARE_BYTES);
   for await (const items of chunks) {
     for (const item of items) {
       draft.add(item);
       if (draft.length < fileBytes || !endsTransaction(item)) continue;
       yield draft;
-      draft = new FileDraft(fileBytes + SPARE_BYTES);
+      draft = new FileDraft(spent.pop() ?? fileBytes + SPARE_BYTES);
     }
   }
   if (draft.length > 0) yield draft;

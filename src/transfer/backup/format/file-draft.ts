@@ -22,8 +22,9 @@ const startOf = ({ firstPosition, createdAt }: PageItem): Start => ({ firstPosit
 export class FileDraft {
   #raw: Buffer;
   #length = 0;
-  /** Signed, so that they are small integers. */
-  readonly #hashes = new Set<number>();
+  /** One for each record: sorting them costs less than a set. Signed, so that they are small. */
+  readonly #hashes: number[] = [];
+  #distinct: Uint32Array | null = null;
   #first: Start | null = null;
   #to = 0;
   #lastTime = 0;
@@ -32,9 +33,9 @@ export class FileDraft {
   #opening: Start | null = null;
   #gap: Start | null = null;
 
-  /** It grows beyond `capacity` bytes if need be. */
-  constructor(capacity: number) {
-    this.#raw = Buffer.allocUnsafeSlow(capacity);
+  /** `memory`: a number of bytes, or a draft that is no longer used. It grows if need be. */
+  constructor(memory: number | FileDraft) {
+    this.#raw = typeof memory === 'number' ? Buffer.allocUnsafeSlow(memory) : memory.#raw;
   }
 
   static of(items: readonly PageItem[]): FileDraft {
@@ -65,7 +66,8 @@ export class FileDraft {
 
   /** The distinct hashes of its streams, ascending. */
   get hashes(): Uint32Array {
-    return Uint32Array.from(this.#hashes).sort();
+    this.#distinct ??= new Uint32Array(this.#hashes).sort().filter((hash, i, all) => i === 0 || hash !== all[i - 1]);
+    return this.#distinct;
   }
 
   /** Copies the item, which must follow the one before. */
@@ -85,7 +87,8 @@ export class FileDraft {
       this.#erasuresEnd = Math.max(this.#erasuresEnd, (erasuresIn([item]).at(-1)?.position ?? -1) + 1);
     this.#opening = endsTransaction(item) ? null : (this.#opening ?? startOf(item));
     if (item instanceof RemovedRange) return;
-    this.#hashes.add(streamHash(bytes, RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + readU16(bytes, 2)) | 0);
+    this.#distinct = null;
+    this.#hashes.push(streamHash(bytes, RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + readU16(bytes, 2)) | 0);
   }
 
   facts({ generation, erasedBelow, consistentFrom }: Provenance): FileFacts {
@@ -101,7 +104,7 @@ export class FileDraft {
       gapTime: gap?.createdAt ?? 0,
       erasuresEnd: this.#erasuresEnd,
       erasedBelow,
-      streams: this.#hashes.size,
+      streams: this.hashes.length,
       rawBytes: this.#length,
     };
   }

@@ -34,6 +34,8 @@ import type { ReadLimits } from './read/read-limits.ts';
 export interface ErasureProgress {
   /** The erased content is in no file of any member's data directory, or of the archive. */
   readonly done: boolean;
+  /** What keeps the content although the erasure is done. Only with the CQL engine. */
+  readonly caveat?: string;
   /** All members, sorted by name. */
   readonly members: readonly {
     readonly id: number;
@@ -253,7 +255,8 @@ export class ClusterClient {
 }
 
 function erasureOf(answer: Uint8Array): ErasureProgress {
-  const { archive, ...rest } = GetErasureResponse.decode(answer);
+  const { archive, caveat, ...always } = GetErasureResponse.decode(answer);
+  const rest = caveat === '' ? always : { ...always, caveat };
   if (archive === undefined) return rest;
   return { ...rest, archive: { ...archive, error: textOrNull(archive.error), caveat: textOrNull(archive.caveat) } };
 }

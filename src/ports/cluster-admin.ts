@@ -79,6 +79,8 @@ export interface ErasureStatus {
   readonly position: number;
   /** All members are done. */
   readonly done: boolean;
+  /** What may keep the content although the erasure is done. Absent: nothing does. */
+  readonly caveat?: string;
   /** All members of the configuration, sorted by name. */
   readonly members: readonly {
     readonly id: number;

@@ -143,10 +143,10 @@ export interface Store {
   refuseAppend(bytes: number, kind: 'events' | 'upkeep'): StoreError<'DISK_FULL'> | null;
 
   /**
-   * Why another erasure must not be committed now: too many are not carried out yet, or the store
-   * cannot carry out any. Null: it may be committed.
+   * Why another erasure must not be committed now: too many are not carried out yet. Null: it may
+   * be committed.
    */
-  refuseErasure(): StoreError | null;
+  refuseErasure(): StoreError<'OVERLOADED'> | null;
 
   /**
    * Atomically commits a group that was decided in `epoch`. May be called again before earlier

@@ -10,6 +10,7 @@ import { checkDatabase } from '../storage/cql/driver/check-database.ts';
 import { databaseTables } from '../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../storage/cql/until-answered.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
+import { archiveSettingsOf } from './open-backups.ts';
 import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -55,6 +56,7 @@ export async function openCqlMember(settings: Settings, context: NodeContext): P
       idFilterBytes: memory.idFilters,
       leaseMillis: LEASE_TIMEOUTS * settings.electionTimeout,
       answerMillis: 2 * settings.cqlTimeout,
+      removal: { bytesPerSecond: settings.reclaimRate, archiveTarget: archiveSettingsOf(settings)?.target ?? null },
       disconnect: () => session.close(),
     });
   } catch (error) {

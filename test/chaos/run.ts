@@ -24,6 +24,9 @@ import { SdkSubscriber } from '../support/client/sdk-subscriber.ts';
 import { within } from '../support/within.ts';
 import { Workload } from '../support/client/workload.ts';
 
+/** A further client, which ends after the signal is aborted. It rejects with a violation. */
+export type SideWork = (addresses: readonly string[], signal: AbortSignal) => Promise<void>;
+
 export interface RunOptions {
   readonly directory: string;
   readonly network: Network;
@@ -44,6 +47,8 @@ export interface RunOptions {
   readonly faults?: readonly Fault[];
   /** The longest pause of a client between two operations. Default: 60. */
   readonly restMillisMax?: number;
+  /** May use only streams that the checker leaves out: see `isPlain`. */
+  readonly sideWork?: SideWork;
 }
 
 /** The result of a run. */
@@ -161,7 +166,7 @@ async function underLoad(
     new SdkSubscriber('events of busy-0', [...addresses].reverse(), 'busy-0', recorder),
   ];
   const restMillis = (): number => rest.fraction() * (options.restMillisMax ?? 60);
-  const clients = runSdkClients({
+  const plain = runSdkClients({
     count: options.clients,
     recorder,
     workload,
@@ -169,6 +174,7 @@ async function underLoad(
     restMillis,
     signal: ended.signal,
   });
+  const clients = Promise.all([plain, options.sideWork?.(addresses, ended.signal)]);
   const consuming = consume(crowd, ended.signal);
   // It is awaited at the end. Until then, a rejection must not count as unhandled.
   consuming.catch(() => undefined);

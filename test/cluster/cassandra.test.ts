@@ -189,12 +189,16 @@ it('a server has everything that a killed leader had acknowledged', { timeout: L
   expect(read.map((event) => event.id)).toEqual(kept);
   await expect.poll(() => outcomeOf(restricted.append('orders', [{ type: 't' }])), POLL).toMatch(/PermissionDenied/);
   expect((await patiently(() => client.listStreamsPage())).streams).toMatchObject([{ streamId: 'orders' }]);
-  await expect.poll(() => outcomeOf(client.eraseEvents('orders', 'all', { reason: 'r' })), POLL).toMatch(/CQL/);
 
   const consumed = new Set<string>();
   const worker = client.consume('billing', (event) => void consumed.add(event.id));
   await expect.poll(() => [...consumed], POLL).toEqual(kept);
   await worker.stop();
+
+  await patiently(async () => client.untilErased(await client.eraseEvents('orders', 'all', { reason: 'r' })));
+  expect((await patiently(() => client.readStream('orders').toArray())).map(({ erased }) => erased)).not.toContain(
+    false,
+  );
 
   expect(await patiently(() => fetch(second.metricsUrl))).toMatchObject({ status: 200 });
   expect(existsSync(join(directory.path, 'unused'))).toBe(false);

@@ -45,8 +45,8 @@ function workerOfTest(worker: Worker): void {
   atEnd.push(() => worker.stop());
 }
 
-/** Defines the suite. `canErase`: whether the store supports erasures. */
-export function consumerGroupsContract(title: string, open: () => Promise<GroupsSubject>, canErase = true): void {
+/** Defines the suite. */
+export function consumerGroupsContract(title: string, open: () => Promise<GroupsSubject>): void {
   describe(`a consumer group on ${title}`, () => {
     let subject: GroupsSubject;
     let client: GraveyarClient;
@@ -300,11 +300,14 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       await appendNumbers(client, ['doomed', 'personal'], 2);
       await client.groups.create('careful', { filter: { kind: 'stream-regex', pattern: '^(doomed|personal)$' } });
       await client.deleteStream('doomed');
-      if (canErase) await client.eraseEvents('personal', [0], { reason: 'r' });
+      await client.eraseEvents('personal', [0], { reason: 'r' });
       const seen: unknown[] = [];
       workerOfTest(client.consume('careful', (one) => void seen.push([one.streamId, one.erased, one.json()])));
       await eventually('both events', () => seen.length === 2);
-      expect(seen).toEqual([canErase ? ['personal', true, undefined] : ['personal', false, 0], ['personal', false, 1]]);
+      expect(seen).toEqual([
+        ['personal', true, undefined],
+        ['personal', false, 1],
+      ]);
     });
   });
 }

@@ -24,11 +24,8 @@ consumerGroupsContract('RocksDB', async () => {
 
 consumerGroupsContract('a cluster of three members', clusterOfThree);
 
-consumerGroupsContract(
-  'a CQL database in memory',
-  async () => {
-    const node = { id: 1, name: 'node-1', endpoint: '' };
-    return singleServer((await openCqlStore(memoryTables(), { node, followMillis: 1 })).store);
-  },
-  false,
-);
+consumerGroupsContract('a CQL database in memory', async () => {
+  const removal = { checkMillis: 20 };
+  const node = { id: 1, name: 'node-1', endpoint: '' };
+  return singleServer((await openCqlStore(memoryTables(), { node, followMillis: 1, removal })).store);
+});

@@ -78,17 +78,11 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 /** Defines the suite. It runs `runs` programs, each on its own store. */
-export function streamLifeContract(
-  title: string,
-  open: () => Promise<LifeSubject>,
-  runs: number,
-  canErase = true,
-): void {
-  const possible = step.filter(({ kind }) => canErase || !kind.startsWith('erase'));
+export function streamLifeContract(title: string, open: () => Promise<LifeSubject>, runs: number): void {
   describe(`stream metadata, retention, deletion and erasure on ${title}`, () => {
     it('match the model after every step of a random program', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(possible, { minLength: 5, maxLength: 40 }), async (steps) => {
+        fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
           const subject = await open();
           try {
             await play(subject, steps);

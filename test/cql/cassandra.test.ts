@@ -17,7 +17,7 @@ import { subscriptionContract } from '../contract/subscription.contract.ts';
 import { startCassandra } from '../support/cql/cassandra-server.ts';
 import type { CassandraServer } from '../support/cql/cassandra-server.ts';
 import { CqlProxy } from '../support/cql/cql-proxy.ts';
-import { leaderAndFollower, openPatientStore } from '../support/cql/cql-subjects.ts';
+import { EAGER, leaderAndFollower, livingStore, openPatientStore } from '../support/cql/cql-subjects.ts';
 import { singleServer } from '../support/consumer-groups/groups-subjects.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
 import type { CommandResult } from '../support/processes/server-process.ts';
@@ -104,11 +104,10 @@ const open = () => leaderAndFollower(databaseTables(session, randomUUID()));
 appendContract('Cassandra', open);
 readContract('Cassandra', open);
 subscriptionContract('Cassandra', open);
-streamLifeContract('Cassandra', open, 3, false);
-forgottenIdsContract('Cassandra', open);
+const reclaiming = () => livingStore(databaseTables(session, randomUUID()), 'reclaims');
+streamLifeContract('Cassandra', reclaiming, 5);
+forgottenIdsContract('Cassandra', reclaiming);
 removalWhileReadingContract('Cassandra', open);
-consumerGroupsContract(
-  'Cassandra',
-  async () => singleServer(await openPatientStore(databaseTables(session, randomUUID()))),
-  false,
+consumerGroupsContract('Cassandra', async () =>
+  singleServer(await openPatientStore(databaseTables(session, randomUUID()), 1, EAGER)),
 );

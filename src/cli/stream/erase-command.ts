@@ -91,12 +91,14 @@ async function show(
 /** Shows the progress until all members are done. */
 async function wait(client: GraveyarClient, position: number, terminal: Terminal): Promise<void> {
   let line = 'asking the members';
-  let last = 'the content is gone from the disks of all members';
+  let last = '';
   const status = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => line);
   try {
     const onProgress = (progress: ErasureProgress): void => {
-      const { members, archive } = progress;
-      if (progress.done && archive !== undefined) last += describeEnd(archive);
+      const { members, archive, caveat } = progress;
+      const place = caveat === undefined ? 'the disks of all members' : 'the rows of the database';
+      last = `the content is gone from ${place}${archive === undefined ? '' : describeEnd(archive)}`;
+      if (caveat !== undefined) last += `\n${printable(caveat)}`;
       const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
       line = `${progressBar(fraction)} ${describeProgress(progress)}`;
     };
@@ -113,11 +115,12 @@ function describeEnd({ target, caveat }: NonNullable<ErasureProgress['archive']>
 }
 
 /** For example `erased on 2 of 3 members; node-3 does not answer`. */
-function describeProgress({ members, archive }: ErasureProgress): string {
+function describeProgress({ members, archive, caveat }: ErasureProgress): string {
   const done = members.filter((member) => member.done).length;
   const absent = members.filter((member) => !member.done && !member.active).map(({ name }) => name);
   const waiting = absent.length === 0 ? '' : `; ${absent.join(', ')} ${absent.length === 1 ? 'does' : 'do'} not answer`;
-  return `erased on ${done} of ${counted(members.length, 'member')}${waiting}${describeArchive(archive)}`;
+  const kept = caveat === undefined || done < members.length ? '' : `; ${printable(caveat)}`;
+  return `erased on ${done} of ${counted(members.length, 'member')}${waiting}${describeArchive(archive)}${kept}`;
 }
 
 function describeArchive(archive: ErasureProgress['archive']): string {

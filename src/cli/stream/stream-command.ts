@@ -53,7 +53,8 @@ only administrators, and $all means every user. What no flag names stays as it i
 
 A deleted stream does not exist until its next append, which continues its revisions. With --tombstone, it can never
 be read or appended to again. Removed events cannot be restored. Erased events keep their id, type, place and time;
-their content is gone from every reader at once, and from every disk when --wait ends.`;
+their content is gone from every reader at once, and from every disk when --wait ends. The files of a CQL database keep
+it until they are compacted.`;
 
 /** Adds the command. */
 export function addStreamCommand(program: Command, terminal: Terminal): void {

@@ -105,7 +105,7 @@ export class Snapshots<State> {
     try {
       return await client.eraseEvents(own, [[0, lastRevision]], { ...nextCall(), reason: 'snapshots forgotten' });
     } catch (error) {
-      // The CQL engine cannot erase. The new event has displaced the snapshot.
+      // Before 0.2.0, the CQL engine refuses erasures. The new event has displaced the snapshot.
       if (error instanceof InvalidArgumentError && error.field === 'ranges') return null;
       throw error;
     }

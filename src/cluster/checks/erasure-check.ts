@@ -25,10 +25,14 @@ export function refuseErasure({ driver, reports }: ErasureCheckParts): StoreErro
     const { bytes, limit } = report?.erasures ?? { bytes: 0, limit: 1 };
     if (bytes < limit || report?.quarantine != null) continue;
     if (id !== driver.id && !driver.isActive(id, driver.status().progress)) continue;
-    const name = members.find((member) => member.id === id)?.name ?? String(id);
-    const reason = `the erasures that member ${name} has not carried out yet take ${bytes} bytes of memory, and the limit is ${limit}`;
-    const details = { queue: `erasures that member ${name} has not carried out, in bytes`, limit };
-    return new StoreError('OVERLOADED', `${reason}; nothing was erased: try again later`, details);
+    return tooManyErasures(members.find((member) => member.id === id)?.name ?? String(id), bytes, limit);
   }
   return null;
+}
+
+/** The error for a member whose erasures take `bytes` of memory. */
+export function tooManyErasures(name: string, bytes: number, limit: number): StoreError<'OVERLOADED'> {
+  const reason = `the erasures that member ${name} has not carried out yet take ${bytes} bytes of memory, and the limit is ${limit}`;
+  const details = { queue: `erasures that member ${name} has not carried out, in bytes`, limit };
+  return new StoreError('OVERLOADED', `${reason}; nothing was erased: try again later`, details);
 }

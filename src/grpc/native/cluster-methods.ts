@@ -124,10 +124,10 @@ function getErasure(admin: ClusterAdmin, backups: Backups | undefined): UnaryMet
   return {
     read: (message) => decodeRequest(GetErasureRequest, message).position,
     run: async (position, signal) => {
-      const { done, members } = await admin.erasure(position, signal);
+      const { done, members, caveat = '' } = await admin.erasure(position, signal);
       const found = (await backups?.erasure(position)) ?? null;
       const archive = found === null ? undefined : { ...found, error: found.error ?? '', caveat: found.caveat ?? '' };
-      return { done: done && (found?.done ?? true), members: [...members], archive };
+      return { done: done && (found?.done ?? true), members: [...members], archive, caveat };
     },
     encode: (response) => GetErasureResponse.encode(response).finish(),
   };

@@ -29,6 +29,8 @@ export interface NodeRecord {
   readonly endpoint: string;
   /** Increases while the node lives. */
   readonly beat: number;
+  /** The number of events that it shows. Null: it is older than 0.2.0, and does not say. */
+  readonly shown: number | null;
 }
 
 /** All calls reject with a `CqlFailure` when the database gave no answer. */
@@ -47,6 +49,9 @@ export interface ControlTable {
 
   /** The nodes that were alive lately. */
   nodes(): Promise<readonly NodeRecord[]>;
+
+  /** Makes servers that cannot follow a rewritten log refuse to start on a keyspace of schema 2. */
+  excludeOlder(): Promise<void>;
 }
 
 /** All tables of a store. */

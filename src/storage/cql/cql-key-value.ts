@@ -29,6 +29,8 @@ import type { Ask } from './until-answered.ts';
 /** A mark to save, and what may be done once it is saved. */
 export interface PendingMark {
   readonly bytes: Uint8Array;
+  /** The number of events that it covers. */
+  readonly end: number;
   /** Deletes what this mark no longer needs. Never rejects. */
   readonly saved: () => Promise<void>;
 }
@@ -60,7 +62,13 @@ export class CqlKeyValue implements KeyValue {
   mark(): PendingMark {
     const deletes = this.#deletes;
     this.#deletes = [];
-    return { bytes: encodeMark(this.#meta), saved: () => this.#delete(deletes) };
+    return { bytes: encodeMark(this.#meta), end: this.#end, saved: () => this.#delete(deletes) };
+  }
+
+  /** The number of events whose rows are written. */
+  get #end(): number {
+    const applied = this.#meta.get(metaKeys.applied[1] ?? 0);
+    return applied === undefined ? 0 : decodeApplied(applied).nextPosition;
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
@@ -88,11 +96,11 @@ export class CqlKeyValue implements KeyValue {
     });
     const all = [...changes.values()];
     const meta = all.filter(([key]) => isMeta(key));
-    const applied = meta.find(([key]) => key[1] === metaKeys.applied[1])?.[1];
-    assert(applied !== undefined && applied !== null, 'every write of the event state has its applied state');
-    const stamp = decodeApplied(applied).nextPosition;
-    const before = this.#meta.get(metaKeys.applied[1] ?? 0);
-    const from = before === undefined ? 0 : decodeApplied(before).nextPosition;
+    const applied = meta.find(([key]) => key[1] === metaKeys.applied[1])?.[1] ?? null;
+    const from = this.#end;
+    // Only buckets that lose forgotten ids are written without events. Their stamp must be above
+    // that of the bucket, and not above that of a later merge, which deletes it.
+    const stamp = applied === null ? from + 1 : decodeApplied(applied).nextPosition;
     const puts = all.flatMap(([key, value]) => (value === null || isMeta(key) ? [] : [{ key, value }]));
     await this.#writer.put(puts, stamp, this.#parts.hasGaps === true ? null : from);
     for (const [key, value] of all) {

@@ -65,7 +65,8 @@ export class CqlReader implements KeyValueReader {
         if (row === undefined) return null;
         if (key[0] === keyKinds.page) return this.#pageValue(row);
         if (row.size <= INLINE_PAGE_BYTES) return null;
-        return (await this.#parts.pages.bytes(row)).subarray(RECORD_LENGTH_SIZE);
+        const bytes = await this.#parts.pages.bytes(row);
+        return bytes.length === 0 ? null : bytes.subarray(RECORD_LENGTH_SIZE);
       }),
     );
   }

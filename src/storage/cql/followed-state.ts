@@ -4,7 +4,8 @@
  * taken in order, and keep the little that it has in memory.
  *
  * The indexes in the database may be ahead of what this node shows. A read that finds a later event
- * waits until the node has reached it.
+ * waits until the node has reached it, and so does one that finds a page that was rewritten because
+ * of a later event.
  */
 import type { DecisionFacts } from '../../domain/append.ts';
 import { notServing } from '../../domain/errors.ts';
@@ -14,6 +15,7 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
 import { Erasures, erasuresIn } from '../state/erasures.ts';
 import { EventReads } from '../state/read/event-reads.ts';
+import { readRecords } from '../state/read/read-records.ts';
 import { RecentHeads } from '../state/recent-heads.ts';
 import { Retentions, retentionsIn } from '../state/retentions.ts';
 import { readHeads } from '../state/state-view.ts';
@@ -22,34 +24,47 @@ import { headAfter } from '../state/write-group.ts';
 import { BatchingReader } from '../key-value/batching-reader.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import type { StoreTail } from '../../ports/store.ts';
+import { recordsIn, RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 import type { StoredAppend } from '../record/stored-append.ts';
+import { CqlReader } from './cql-reader.ts';
+import type { CqlReaderParts } from './cql-reader.ts';
 
 /** How long a read waits for an event that it has found in an index. */
 const VISIBLE_MILLIS = 30_000;
 /** Multi-gets of loads at once. Each waits for the slowest of its statements. */
 const BATCHES_MAX = 4;
 
+export interface FollowedParts extends CqlReaderParts {
+  readonly clock: Clock;
+  /** Reads the end of the log. `known` is a position that it has. */
+  readonly logEnd: (known: number) => Promise<number>;
+}
+
 export class FollowedState {
-  /** See `StateReads`: this state is always consistent. */
-  readonly isConsistent = true;
-  readonly consistentFrom = 0;
+  /**
+   * See `StateReads`. A node that lagged may find records reclaimed that it has not shown yet. It
+   * is not read until it has the events that explain this.
+   */
+  consistentFrom = 0;
   readonly reads: EventReads;
+  readonly #parts: FollowedParts;
   readonly #reader: KeyValueReader;
   readonly #heads = new RecentHeads();
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
   readonly #end: ThresholdWaiters;
-  readonly #clock: Clock;
   #lastCreatedAt: number;
 
   private constructor(
-    reader: KeyValueReader,
+    parts: FollowedParts,
     { nextPosition, lastCreatedAt }: StoreTail,
     { retentions, erasures }: { readonly retentions: Retentions; readonly erasures: Erasures },
-    clock: Clock,
   ) {
+    const { clock, pages } = parts;
+    const reader = new CqlReader({ ...parts, pages: pages.watched((end) => this.#untilVisible(end - 1)) });
+    this.#parts = parts;
     this.#reader = reader;
-    this.#clock = clock;
     this.#retentions = retentions;
     this.#erasures = erasures;
     this.#end = new ThresholdWaiters(nextPosition);
@@ -64,9 +79,24 @@ export class FollowedState {
   }
 
   /** Begins at a position to which all indexes are written. */
-  static async open(reader: KeyValueReader, tail: StoreTail, clock: Clock): Promise<FollowedState> {
+  static async open(parts: FollowedParts, tail: StoreTail): Promise<FollowedState> {
+    const reader = new CqlReader(parts);
     const opened = { retentions: await Retentions.open(reader), erasures: await Erasures.open(reader) };
-    return new FollowedState(reader, tail, opened, clock);
+    return new FollowedState(parts, tail, opened);
+  }
+
+  get isConsistent(): boolean {
+    return this.end >= this.consistentFrom;
+  }
+
+  /** Whether reads must still leave out the content of some erasure. */
+  get hasErasures(): boolean {
+    return this.#erasures.any;
+  }
+
+  /** The leader has carried out all erasures below this position. */
+  erasedBelow(end: number): void {
+    this.#erasures.forgetBelow(Math.min(end, this.end));
   }
 
   /** Number of events visible to reads. */
@@ -79,19 +109,42 @@ export class FollowedState {
     return this.end === 0 ? null : this.#lastCreatedAt;
   }
 
-  /** Shows the next appends. Their indexes must be written. */
-  take(appends: readonly StoredAppend[]): void {
-    const [first, last] = [appends[0], appends.at(-1)];
-    if (first === undefined || last === undefined) return;
-    assert(first.firstPosition === this.end, () => `position ${first.firstPosition} cannot follow ${this.end}`);
+  /** Shows the next items, and returns their appends. Their indexes must be written. */
+  take(items: readonly PageItem[]): readonly StoredAppend[] {
+    const [first, last] = [items[0], items.at(-1)];
+    if (first === undefined || last === undefined) return [];
+    const follows = first instanceof RemovedRange ? first.firstPosition <= this.end : first.firstPosition === this.end;
+    assert(follows, () => `position ${first.firstPosition} cannot follow ${this.end}`);
+    const appends = recordsIn(items);
     const system = appends.filter(({ isSystem }) => isSystem);
     this.#retentions.take(retentionsIn(system));
     const erasures = erasuresIn(system);
     this.#erasures.take(erasures);
-    this.#heads.take(new Map(appends.map((append) => [append.streamId, headAfter(append)])));
+    for (const { position } of erasures) this.#parts.pages.recent.dropBelow(position);
+    const ofStreams = items.flatMap((item) => (item instanceof RemovedRange ? [] : item));
+    this.#heads.take(new Map(ofStreams.map((item) => [item.streamId, headAfter(item)])));
     this.reads.loads.take(appends, erasures);
-    this.#lastCreatedAt = last.createdAt;
+    this.#lastCreatedAt = Math.max(this.#lastCreatedAt, last.createdAt);
     this.#end.advance(last.firstPosition + last.count);
+    return appends;
+  }
+
+  /**
+   * What the log has left from this state's end up to `end`, to be taken chunk by chunk. The state
+   * is not consistent until it has the events that explain what is missing.
+   */
+  async *remains(end: number): AsyncGenerator<readonly PageItem[]> {
+    // Chunks may end within a transaction.
+    let explained = end;
+    const pages = this.#parts.pages.watched((at) => {
+      explained = Math.max(explained, at);
+    });
+    const keyValue = new CqlReader({ ...this.#parts, pages });
+    const view = { ...this.#view(), keyValue, end, refresh: (position: number) => pages.settle(position) };
+    for await (const items of readRecords(view, this.end, this.#erasures.forRead())) {
+      this.consistentFrom = Math.max(this.consistentFrom, explained);
+      yield items;
+    }
   }
 
   /** The heads and retentions of streams. Only the leader knows event ids. */
@@ -119,7 +172,7 @@ export class FollowedState {
     if (position < this.end) return;
     const expired = (): Error => notServing(`no leader has completed the indexes of position ${position}`);
     const { signal } = new AbortController();
-    await withDeadline(this.#clock, VISIBLE_MILLIS, signal, expired, (own) => this.#end.wait(position + 1, own));
+    await withDeadline(this.#parts.clock, VISIBLE_MILLIS, signal, expired, (own) => this.#end.wait(position + 1, own));
   }
 
   #view(): StateView {
@@ -130,6 +183,10 @@ export class FollowedState {
       tagKeys: { haveText: false },
       visible: (appends, head) => this.reads.visible(appends, erasures, head),
       forgottenBelow: (streamIds) => this.#retentions.forgottenBelow(streamIds),
+      refresh: async (position) => {
+        await this.#parts.pages.settle(position);
+        await this.#untilVisible((await this.#parts.logEnd(Math.max(0, this.end - 1))) - 1);
+      },
     };
   }
 }

@@ -59,7 +59,7 @@ export class PagePass {
   async step(below = Infinity): Promise<number> {
     const { keyValue } = this.#state;
     const { end } = this.#progress;
-    const limit = Math.min(this.#size.limit, PAGES_MAX);
+    const limit = Math.min(this.#size.limit, this.#state.partitioning?.pagesMax ?? PAGES_MAX);
     const found =
       this.#progress.next >= below
         ? []
@@ -96,7 +96,7 @@ export class PagePass {
     const ranges = new Map<number, RemovedRange>();
     for (const plan of plans) {
       const range = onlyRange(plan.after);
-      const isMerged = range !== null && this.#range !== null && endOf(this.#range) === range.firstPosition;
+      const isMerged = range !== null && (await this.#continues(range));
       if (isMerged && this.#range !== null) {
         const { firstPosition, count, createdAt } = this.#range;
         this.#range = RemovedRange.of(firstPosition, count + range.count, createdAt);
@@ -115,6 +115,12 @@ export class PagePass {
       batch.put(metaKeys.reclaim, encodeProgress(this.#progress));
     });
     return written;
+  }
+
+  /** Whether a page with only this range becomes part of the range before it. */
+  async #continues({ firstPosition }: RemovedRange): Promise<boolean> {
+    if (this.#range === null || endOf(this.#range) !== firstPosition) return false;
+    return (await this.#state.partitioning?.mayJoin(this.#range.firstPosition, firstPosition)) ?? true;
   }
 }
 

@@ -63,13 +63,15 @@ export async function planRemoval(
   );
   const plans: PageRewrite[] = [];
   const dropped = new Set<string>();
+  const mayEnd = async (item: StreamItem): Promise<boolean> =>
+    state.partitioning === undefined && isOnlyRecord(view, item, dropped);
   for (const { position, before } of found) {
     const endedStreams: string[] = [];
     let changed = false;
     const after: PageItem[] = [];
     for (const item of before) {
       const stays = item.firstPosition + item.count > below || isErased(state, item);
-      const left = stays ? item : await itemLeft(view, item, streams, now, dropped);
+      const left = stays ? item : await itemLeft(item, streams, now, mayEnd);
       changed ||= left !== item;
       if (left instanceof RemovedRange && !(item instanceof RemovedRange)) {
         dropped.add(indexNameOf(item));
@@ -159,12 +161,12 @@ function isErased({ erasures }: ReclaimableState, item: PageItem): boolean {
   return Array.from({ length: item.count }, (_, i) => item.firstRevision + i).some(isErasedRevision);
 }
 
+/** `mayEnd`: whether a tombstoned stream may lose its head with this record, its last one. */
 async function itemLeft(
-  view: StateView,
   item: PageItem,
   streams: ReadonlyMap<string, StreamState>,
   now: number,
-  dropped: ReadonlySet<string>,
+  mayEnd: (item: StreamItem) => Promise<boolean>,
 ): Promise<PageItem> {
   if (item instanceof RemovedRange) return item;
   const stream = streams.get(item.streamId);
@@ -172,7 +174,7 @@ async function itemLeft(
   if (remains === 'everything') return item;
   if (remains === 'ids') return stubOf(item, true);
   if (remains === 'place') {
-    const isEnded = stream?.retention.state === 'tombstoned' && (await isOnlyRecord(view, item, dropped));
+    const isEnded = stream?.retention.state === 'tombstoned' && (await mayEnd(item));
     if (!isEnded) return stubOf(item, false);
   }
   return RemovedRange.of(item.firstPosition, item.count, item.createdAt);

@@ -55,6 +55,9 @@ export class Erasures {
   #interval: Interval = { end: null };
   #through: number;
   #changes = 0;
+  /** The position of the newest erasure, and of the newest one in the round. */
+  #newest = -1;
+  #newestInRound = -1;
 
   private constructor(through: number) {
     this.#through = through;
@@ -104,7 +107,10 @@ export class Erasures {
   take(applied: readonly AppliedErasure[]): void {
     if (applied.length === 0) return;
     this.#changes += 1;
-    for (const { streamId, ranges } of applied) this.#waiting.add(streamId, ranges);
+    for (const { position, streamId, ranges } of applied) {
+      this.#waiting.add(streamId, ranges);
+      this.#newest = Math.max(this.#newest, position);
+    }
   }
 
   /** Whether the revision of the stream is erased; null if none of the stream is. */
@@ -135,6 +141,7 @@ export class Erasures {
   beginRound(): ErasedRevisions {
     this.#round.addAll(this.#waiting);
     this.#waiting = new ErasedRevisions();
+    this.#newestInRound = this.#newest;
     return this.#round;
   }
 
@@ -149,6 +156,19 @@ export class Erasures {
       batch.put(metaKeys.erased, encodePosition(end));
     });
     await keyValue.flush();
+    this.#endRound(end);
+  }
+
+  /**
+   * For a server whose erasures another one carries out: that was done for all below `end`, which
+   * must be applied here. Repeated calls forget them, round by round.
+   */
+  forgetBelow(end: number): void {
+    if (this.#round.additions === 0) this.beginRound();
+    if (this.any && end > this.#newestInRound) this.#endRound(end);
+  }
+
+  #endRound(end: number): void {
     const next: Interval = { end: null };
     this.#interval.end = { erased: this.#round, next };
     this.#interval = next;

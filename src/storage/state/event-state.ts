@@ -75,6 +75,8 @@ export interface EventStateOptions {
   readonly clock?: Clock;
   /** Memory for the filters of the event id index, in bytes. Default: 128 MiB. */
   readonly idFilterBytes?: number | undefined;
+  /** See `StateView`. */
+  readonly refresh?: StateView['refresh'];
 }
 
 /** What {@link EventState.open} has read. */
@@ -95,6 +97,7 @@ export class EventState {
   readonly #erasures: Erasures;
   readonly #tagKeys: TagKeys;
   readonly #eventIds: EventIdIndex;
+  readonly #refresh: StateView['refresh'];
   /** For the preparation of large writes. */
   readonly #slices: WorkSlices;
   readonly #recentHeads = new RecentHeads();
@@ -110,8 +113,9 @@ export class EventState {
   private constructor(
     keyValue: KeyValue,
     { meta, retentions, erasures, tagKeys }: OpenedState,
-    { clock = systemClock, idFilterBytes }: EventStateOptions,
+    { clock = systemClock, idFilterBytes, refresh }: EventStateOptions,
   ) {
+    this.#refresh = refresh;
     this.#keyValue = keyValue;
     this.#slices = new WorkSlices(clock);
     this.#reader = new LimitedReader(keyValue);
@@ -441,6 +445,7 @@ export class EventState {
       tagKeys: this.#tagKeys,
       visible: (appends, head) => this.reads.visible(appends, erasures, head),
       forgottenBelow: (streamIds) => this.#retentions.forgottenBelow(streamIds),
+      refresh: this.#refresh,
     };
   }
 

@@ -9,7 +9,17 @@ import type { Erasures } from './erasures.ts';
 import type { Retentions } from './retentions.ts';
 import type { StateView, TagKeys } from './state-view.ts';
 
+/** What an engine that spreads the state over partitions asks of a pass. */
+export interface Partitioning {
+  /** Pages in one step. */
+  readonly pagesMax: number;
+  /** Whether the later page may become part of the removed range at the earlier position. */
+  readonly mayJoin: (earlier: number, later: number) => Promise<boolean>;
+}
+
 export interface ReclaimableState {
+  /** With it, a tombstoned stream keeps its head and the stub of its last record. */
+  readonly partitioning?: Partitioning;
   readonly keyValue: KeyValue;
   readonly retentions: Retentions;
   readonly erasures: Erasures;

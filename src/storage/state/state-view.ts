@@ -8,7 +8,7 @@
  * finds a removed range there.
  */
 import type { StreamHead } from '../../domain/append.ts';
-import { corruption } from '../corruption.ts';
+import { corruption, isDamage } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import { largeRecordKey, pageKey, positionOfKey, streamHeadKey } from './keys.ts';
 import { itemsOfPage } from '../record/page.ts';
@@ -39,6 +39,22 @@ export interface StateView {
   ) => Promise<readonly StoredAppend[]>;
   /** See `Retentions.forgottenBelow`. */
   readonly forgottenBelow: (streamIds: readonly string[]) => Promise<readonly number[]>;
+  /**
+   * Only for a state that is not reclaimed in atomic writes of this process. Brings the view up to
+   * date with all that was reclaimed up to this position, and with the events that explain it.
+   */
+  readonly refresh?: ((position: number) => Promise<void>) | undefined;
+}
+
+/** Runs a check for damage. If it finds some, it is repeated once after `StateView.refresh`. */
+export async function rechecked<T>(view: StateView, position: number, check: () => Promise<T>): Promise<T> {
+  try {
+    return await check();
+  } catch (error) {
+    if (view.refresh === undefined || !isDamage(error)) throw error;
+    await view.refresh(position);
+    return check();
+  }
 }
 
 /** The heads of streams, in the given order; null for a stream without events. */
@@ -92,7 +108,11 @@ export async function currentItems(view: StateView, position: number, value: Uin
 const MERGES_MAX = 8;
 
 /** The item that contains a position below the view's end. Throws STORAGE_CORRUPT. */
-export async function itemWith(view: StateView, position: number): Promise<PageItem> {
+export function itemWith(view: StateView, position: number): Promise<PageItem> {
+  return rechecked(view, position, () => findItem(view, position));
+}
+
+async function findItem(view: StateView, position: number): Promise<PageItem> {
   let page = 0;
   for (let merges = 0; merges < MERGES_MAX; merges += 1) {
     page = await pageWith(view, position);
@@ -111,9 +131,12 @@ export async function itemWith(view: StateView, position: number): Promise<PageI
 /** Throws STORAGE_CORRUPT unless all events at from <= position < to are removed and forgotten. */
 export async function assertRemoved(view: StateView, from: number, to: number): Promise<void> {
   for (let at = from; at < to;) {
-    const item = await itemWith(view, at);
-    if (!(item instanceof RemovedRange)) throw corruption(`record at position ${at}`, 'it is missing');
-    at = item.firstPosition + item.count;
+    const position = at;
+    at = await rechecked(view, position, async () => {
+      const item = await findItem(view, position);
+      if (!(item instanceof RemovedRange)) throw corruption(`record at position ${position}`, 'it is missing');
+      return item.firstPosition + item.count;
+    });
   }
 }
 

@@ -18,12 +18,17 @@ export async function openCqlSource({ control, log, state }: CqlTables, ask: Ask
   if (copyNoteIn(record) !== null) throw new CopyRefused('the source is an incomplete copy: complete it first');
   const { clusterId, lineage } = record;
   const { nextPosition: end } = await ask(() => readProgress(state));
+  let rewrittenAt = 0;
+  const pages = new LogPages(log, ask).watched((at) => {
+    rewrittenAt = Math.max(rewrittenAt, at);
+  });
   return {
     identity: { clusterId, lineage },
     replica: `the database of lineage ${lineage}`,
-    reader: new CqlReader({ pages: new LogPages(log, ask), table: state, ask }),
+    reader: new CqlReader({ pages, table: state, ask }),
     end,
     mayLag: false,
+    rewrittenAt: () => rewrittenAt,
     assertStopped: async () => {
       const now = await ask(() => control.read());
       const leader = (await ask(() => control.nodes())).find(({ id }) => id === now?.leader);

@@ -24,6 +24,11 @@ export interface CopySource {
   readonly end: number;
   /** Whether other members may have later events. */
   readonly mayLag: boolean;
+  /**
+   * For a source whose servers may be reclaiming: the number of events that explain all that was
+   * missing in the pages read so far. It may be above `end`. 0: no page was rewritten.
+   */
+  readonly rewrittenAt?: () => number;
   /** Rejects with CopyRefused if this replica has events beyond `end`, or may get them. */
   assertStopped(): Promise<void>;
   close(): Promise<void>;

@@ -5,9 +5,8 @@ import { forksIn, LINEAGE_STREAM } from '../../domain/store-identity.ts';
 import type { ForkPoint } from '../../domain/store-identity.ts';
 import { readStreamForwards } from '../../storage/state/read/read-stream.ts';
 import { readHeads } from '../../storage/state/state-view.ts';
-import { withoutErased } from '../../storage/record/erase-events.ts';
 import { Erasures } from '../../storage/state/erasures.ts';
-import { readAllForwards } from '../../storage/state/read/read-all.ts';
+import { readRecords } from '../../storage/state/read/read-records.ts';
 import type { StateView } from '../../storage/state/state-view.ts';
 import type { KeyValueReader } from '../../storage/key-value/key-value.ts';
 import { recordSource } from '../../ports/record-source.ts';
@@ -33,12 +32,14 @@ export async function forksOf({ reader, end }: CopySource): Promise<readonly For
     : forksIn(readStreamForwards(storedView(reader, end), { streamId: LINEAGE_STREAM, head }, 0));
 }
 
-/** The records of the source. Erased content is left out, even if it is still on disk. */
-export function recordsOf({ reader, end }: CopySource): RecordSource {
-  return recordSource(async function* (from) {
-    const erasures = await Erasures.open(reader);
-    for await (const items of readAllForwards(storedView(reader, end), from)) {
-      yield erasures.any ? items.map((item) => withoutErased(item, erasures)) : items;
-    }
+/**
+ * The records of the source. Erased content is left out, even if it is still on disk. See
+ * `ArchiveSource` for `consistentFrom`.
+ */
+export function recordsOf({ reader, end, rewrittenAt }: CopySource): RecordSource & { consistentFrom(): number } {
+  // Reclaiming in a source whose servers run may leave gaps in a plain read of all pages.
+  const source = recordSource(async function* (from) {
+    yield* readRecords(storedView(reader, end), from, (await Erasures.open(reader)).forRead());
   }, end);
+  return { ...source, consistentFrom: () => rewrittenAt?.() ?? 0 };
 }

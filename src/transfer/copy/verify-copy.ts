@@ -56,7 +56,8 @@ export async function verifyCopy(
           throw differs(`it has content at position ${next} that was erased after it was copied`);
         }
         while (next < endOf(item)) {
-          if (original === undefined || !matches(item, original, next < resumedAt)) {
+          const mayBeReclaimed = next < resumedAt || (source.rewrittenAt?.() ?? 0) > 0;
+          if (original === undefined || !matches(item, original, mayBeReclaimed)) {
             throw differs(`it has a different record at position ${next}`);
           }
           next = Math.min(endOf(item), endOf(original));

@@ -1,6 +1,6 @@
 /**
  * `npm run chaos -- cql --minutes 20 --seed 1`: chaos on three servers over three Cassandra nodes,
- * with the clients and the checker of `npm run chaos`. Exits with 1 on any violation. The history
+ * with the clients and the checker of `npm run chaos`, and with erasures. Exits with 1 on any violation. The history
  * and the logs stay in the directory that is printed.
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,6 +15,7 @@ import { processFaults } from '../faults/process-faults.ts';
 import { runChaos } from '../run.ts';
 import type { RunReport } from '../run.ts';
 import { databaseFaults } from './database-faults.ts';
+import { removals } from './removals.ts';
 import { ServersUnderTest } from './servers-under-test.ts';
 
 const USAGE = `usage: npm run chaos -- cql [--minutes <number>] [--seed <number>] [--clients <count>]
@@ -44,20 +45,26 @@ const periods: { readonly name: string; readonly from: number; readonly to: numb
 const ring = await startRing(directory, 'proxied');
 try {
   const store = new ServersUnderTest(directory, ring, await ring.init('chaos'));
+  const session = await ring.connect('chaos');
   const report = await runChaos({
     ...{ directory, seed, clients, store, network: store.network, nodes: store.members.length },
     millis: minutes * 60_000,
     restMillisMax: 300,
     faults: [...processFaults, ...databaseFaults(ring)].filter(({ name }) => name !== values.except).map(timed),
     only: values.only,
-    onEvent: (text) => console.log(`${(performance.now() / 1000).toFixed(1).padStart(7)} s  ${text}`),
-  });
+    onEvent,
+    sideWork: removals(session, seed, onEvent),
+  }).finally(() => session.close());
   printTable(report);
   writeFileSync(join(directory, 'report.json'), JSON.stringify({ seed, ...report, periods }, null, 2));
   console.log(JSON.stringify({ seed, ...report, faults: periods.length, directory }));
   process.exitCode = report.violations.length === 0 ? 0 : 1;
 } finally {
   await ring.stop();
+}
+
+function onEvent(text: string): void {
+  console.log(`${(performance.now() / 1000).toFixed(1).padStart(7)} s  ${text}`);
 }
 
 function timed(fault: Fault): Fault {

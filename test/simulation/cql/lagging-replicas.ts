@@ -10,14 +10,17 @@ import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Scheduler } from '../virtual/scheduler.ts';
 
 type Swap = Parameters<LogTable['swap']>;
+type Rewrite = Parameters<LogTable['rewrite']>;
 
 /** The next round of consensus in a bucket completes what an earlier one has left. */
 export class LaggingLogTable extends MemoryLogTable {
   readonly #random: SeededRandom;
   /** Writes that replicas have accepted, but no read sees. By bucket. */
-  readonly #accepted = new Map<number, Swap>();
+  readonly #accepted = new Map<number, () => Promise<unknown>>();
   /** Rows that one replica has, while a read has repaired the shared fields. By bucket. */
   readonly #unrepaired = new Map<number, readonly LogRow[]>();
+  /** The earlier versions of rewritten rows, while a read has repaired only the tombstones. */
+  readonly #outdated = new Map<number, readonly LogRow[]>();
 
   constructor(random: SeededRandom) {
     super();
@@ -28,8 +31,15 @@ export class LaggingLogTable extends MemoryLogTable {
     swap: async (...swap: Swap): Promise<void> => {
       const [bucket, , , rows] = swap;
       this.#settle(bucket);
-      if (this.#random.chance(0.5)) this.#accepted.set(bucket, swap);
+      if (this.#random.chance(0.5)) this.#accepted.set(bucket, () => super.swap(...swap));
       else if ((await this.swap(...swap)).applied) this.#unrepaired.set(bucket, rows);
+    },
+    rewrite: async (...rewrite: Rewrite): Promise<void> => {
+      const [bucket, , { rows }] = rewrite;
+      this.#settle(bucket);
+      const before = this.log.filter((old) => rows.some(({ position }) => position === old.position));
+      if (this.#random.chance(0.5)) this.#accepted.set(bucket, () => super.rewrite(...rewrite));
+      else if (await this.rewrite(...rewrite)) this.#outdated.set(bucket, before);
     },
   };
 
@@ -41,6 +51,11 @@ export class LaggingLogTable extends MemoryLogTable {
   override swap(...swap: Swap): ReturnType<LogTable['swap']> {
     this.#settle(swap[0]);
     return super.swap(...swap);
+  }
+
+  override rewrite(...rewrite: Rewrite): Promise<boolean> {
+    this.#settle(rewrite[0]);
+    return super.rewrite(...rewrite);
   }
 
   override settledTail(bucket: number): Promise<LogTail | null> {
@@ -57,15 +72,19 @@ export class LaggingLogTable extends MemoryLogTable {
   }
 
   #readable(bucket: number, rows: readonly LogRow[]): readonly LogRow[] {
-    return rows.filter((row) => this.#unrepaired.get(bucket)?.includes(row) !== true);
+    const outdated = this.#outdated.get(bucket) ?? [];
+    return rows
+      .filter((row) => this.#unrepaired.get(bucket)?.includes(row) !== true)
+      .map((row) => outdated.find(({ position }) => position === row.position) ?? row);
   }
 
   #settle(bucket: number): void {
     const accepted = this.#accepted.get(bucket);
     this.#accepted.delete(bucket);
     this.#unrepaired.delete(bucket);
+    this.#outdated.delete(bucket);
     // If only a minority has accepted it, the round may miss it. It is then lost for good.
-    if (accepted !== undefined && this.#random.chance(0.7)) void super.swap(...accepted);
+    if (accepted !== undefined && this.#random.chance(0.7)) void accepted();
   }
 }
 

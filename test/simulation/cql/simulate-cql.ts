@@ -27,14 +27,14 @@ if (simulate === undefined || !(Number.isSafeInteger(first) && first <= last && 
 // An interrupted run still prints its totals.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => (limit = 0));
 const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
-const totals = { seeds: 0, violations: 0, committed: 0, unknown: 0, epochs: 0 };
+const totals = { seeds: 0, violations: 0, committed: 0, unknown: 0, epochs: 0, erased: 0, removed: 0 };
 // Most errors are injected, and their stacks are expensive. A single seed shows them.
 if (first < last) Error.stackTraceLimit = 0;
 for (let seed = first; seed <= last && cpuSeconds() < limit && totals.violations < VIOLATIONS_MAX; seed += 1) {
   totals.seeds += 1;
   try {
-    const run = await simulate(seed);
-    for (const count of ['committed', 'unknown', 'epochs'] as const) totals[count] += run[count];
+    const run = { erased: 0, removed: 0, ...(await simulate(seed)) };
+    for (const count of ['committed', 'unknown', 'epochs', 'erased', 'removed'] as const) totals[count] += run[count];
   } catch (error) {
     totals.violations += 1;
     console.log(`npm run simulate -- cql --what ${values.what} --seeds ${seed}\n`, error);

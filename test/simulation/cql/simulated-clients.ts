@@ -9,6 +9,7 @@ import type { HistoryRecorder } from '../../support/client/recording-client.ts';
 import type { AppendIntent, Workload } from '../../support/client/workload.ts';
 import type { Answer, HistoryLine } from '../../support/history/history.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
+import { NoAnswer } from '../whole/clients/client-call.ts';
 import { appendAt, appendOf, eventsOf, readAt } from '../whole/clients/pipeline-calls.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { SimulatedNodes } from './simulated-nodes.ts';
@@ -53,7 +54,7 @@ export class SimulatedClients implements HistoryRecorder {
         append: (intent) => this.#append(intent, leader),
         read: async (intent) => {
           const node = this.#nodes.pick(this.#random, 0);
-          const answer = await this.#ask(node, (pipeline, signal) => readAt(pipeline, intent, DATA_BYTES_MAX, signal));
+          const answer = await this.ask(node, (pipeline, signal) => readAt(pipeline, intent, DATA_BYTES_MAX, signal));
           return typeof answer === 'string' ? null : answer;
         },
       },
@@ -65,14 +66,15 @@ export class SimulatedClients implements HistoryRecorder {
   /** Follows all events, at one node after the other. Never resolves. */
   async subscribe(): Promise<never> {
     for (;;) {
-      await this.#ask(this.#nodes.pick(this.#random, 0), async (pipeline, signal, isAwaited) => {
+      await this.ask(this.#nodes.pick(this.#random, 0), async (pipeline, signal, isAwaited) => {
         const value = this.delivered - 1;
         const start = value < 0 ? ({ kind: 'beginning' } as const) : ({ kind: 'after', value } as const);
         for await (const message of pipeline.subscribe({ kind: 'all', filter: null, start }, signal)) {
           if (message.kind !== 'events' || !isAwaited()) continue;
           const events = eventsOf(message.batch, DATA_BYTES_MAX);
           const [now, from, ids] = [this.now(), events[0]?.position ?? 0, events.map(({ id }) => id)];
-          this.add({ client: 'subscriber', call: now, ret: now, op: 'deliver', stream: null, from, ids });
+          if (ids.length > 0)
+            this.add({ client: 'subscriber', call: now, ret: now, op: 'deliver', stream: null, from, ids });
           this.delivered = message.batch.lastPosition + 1;
         }
       });
@@ -84,7 +86,7 @@ export class SimulatedClients implements HistoryRecorder {
     const append = appendOf(intent, DATA_BYTES_MAX);
     for (let left = this.#random.between(1, ATTEMPTS); left > 0; left -= 1) {
       const node = this.#nodes.pick(this.#random, leader);
-      const answer = await this.#ask(node, (pipeline, signal) => appendAt(pipeline, append, intent, signal));
+      const answer = await this.ask(node, (pipeline, signal) => appendAt(pipeline, append, intent, signal));
       if (answer !== 'refused') for (const id of intent.parts.flatMap(({ ids }) => ids)) this.possible.add(id);
       if (typeof answer !== 'string') return answer;
       await this.#nodes.wait(this.#random.between(1000, 150_000));
@@ -92,7 +94,8 @@ export class SimulatedClients implements HistoryRecorder {
     return null;
   }
 
-  #ask<T>(
+  /** Calls a node. Damage and defects are violations. */
+  ask<T>(
     node: SimulatedNode | undefined,
     work: (pipeline: ComposedPipeline, signal: AbortSignal, isAwaited: () => boolean) => Promise<T>,
   ): Promise<T | 'refused' | 'unknown'> {
@@ -113,7 +116,8 @@ export class SimulatedClients implements HistoryRecorder {
       });
       node.later(500, () => {
         work(pipeline, controller.signal, () => isAwaited).then(answer, (error: unknown) => {
-          if (!isStoreError(error) || error.code.startsWith('STORAGE_')) violated(error);
+          if (error instanceof NoAnswer) answer('unknown');
+          else if (!isStoreError(error) || error.code.startsWith('STORAGE_')) violated(error);
           else answer(REFUSALS.includes(error.code) ? 'refused' : 'unknown');
         });
       });

@@ -5,6 +5,7 @@
  * Invariant: a killed process does nothing more, except for calls that are on the way to the
  * database.
  */
+import { CqlAdmin } from '../../../src/storage/cql/node/cql-admin.ts';
 import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
 import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
@@ -35,6 +36,7 @@ export interface NodeWorld {
 export class SimulatedNode {
   readonly id: number;
   store: CqlStore | null = null;
+  admin: CqlAdmin | null = null;
   pipeline: ComposedPipeline | null = null;
   readonly #world: NodeWorld;
   #isAlive = true;
@@ -59,7 +61,7 @@ export class SimulatedNode {
     const clock = skewed(virtualClock(scheduler, route.back), random);
     const over = <T extends object>(table: T): T => overRoute(table, route);
     const reached = { log: over(tables.log), state: over(tables.state), control: over(tables.control) };
-    const { store } = await openCqlStore(reached, {
+    const { store, election } = await openCqlStore(reached, {
       node: { id: this.id, name: `node-${this.id}`, endpoint: String(this.id) },
       clock,
       idShape,
@@ -68,8 +70,10 @@ export class SimulatedNode {
       leaseMillis: LEASE_MICROS / 1000,
       answerMillis: 600,
       followMillis: 80,
+      removal: { checkMillis: 60 },
     });
     this.store = store;
+    this.admin = new CqlAdmin({ store, election, clock, id: this.id });
     store.failed.catch(this.#world.violated);
     store.cacheStreams(new ByteBudget('hot-streams', 256 * 1024));
     this.pipeline = createPipeline(store, {

@@ -1,42 +1,55 @@
 /**
  * Several nodes serve one store over an unreliable route to a CQL database, while they are killed,
- * replaced, paused and cut off. Clients append, read and subscribe at any of them.
+ * replaced, paused and cut off. Clients append, read, subscribe, delete and erase at any of them.
  *
  * Checked: the history is linearizable and has every event once (`support/history`); refused
  * appends are not stored; no node reports damage. After the faults: every node shows the whole log
  * without a further append, the indexes agree with it, and a dead leader is replaced in two leases.
+ * Content is in no row and no answer once its erasure is done, and the rows of removed events and of
+ * failed commits are freed.
  */
 import { defined } from '../../../src/lib/assert.ts';
 import type { Store } from '../../../src/ports/store.ts';
 import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
+import { judgeHistory } from '../../chaos/judge.ts';
+import { MortalStreams } from '../../support/client/mortal-streams.ts';
 import { Workload } from '../../support/client/workload.ts';
 import { MemoryControlTable } from '../../support/cql/memory-tables.ts';
+import type { MemoryTables } from '../../support/cql/memory-tables.ts';
 import { eventId } from '../../support/events.ts';
-import { checkHistory } from '../../support/history/check-history.ts';
 import type { LogEvent } from '../../support/history/history.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { isolated } from '../virtual/isolation.ts';
 import { Scheduler } from '../virtual/scheduler.ts';
 import { ensure } from '../virtual/violation.ts';
+import { isPlain } from '../whole/life/record.ts';
 import { LaggingLogTable, LaggingStateTable } from './lagging-replicas.ts';
 import type { LogRun } from './log-simulation.ts';
 import { SimulatedClients } from './simulated-clients.ts';
 import { FAULT_MICROS_MAX, LEASE_MICROS } from './simulated-node.ts';
 import { SimulatedNodes } from './simulated-nodes.ts';
+import { mortalAccess, surplusIn } from './simulated-removals.ts';
 import { FAIR, FOUL } from './unreliable-database.ts';
 
 const CLIENTS = 4;
+const MORTAL_CLIENTS = 3;
 const FAULTS = 5;
 const SETTLE_MICROS = 20 * LEASE_MICROS;
 const END_MICROS = 60_000_000;
 /** Some runs begin with this many events, shortly before the end of the log's first bucket. */
 const FILLER_EVENTS = 4060;
 
+/** With the numbers of events that were erased, and removed. */
+export interface StoreRun extends LogRun {
+  readonly erased: number;
+  readonly removed: number;
+}
+
 /** Runs a seed. Throws a violation. */
-export async function simulateStore(seed: number): Promise<LogRun> {
+export async function simulateStore(seed: number): Promise<StoreRun> {
   const scheduler = new Scheduler();
   const failures: unknown[] = [];
-  const results: LogRun[] = [];
+  const results: StoreRun[] = [];
   const violated = (error: unknown): void => void failures.push(error);
   await isolated(scheduler, violated, () => {
     new StoreSimulation(seed, scheduler, violated).play().then((result) => results.push(result), violated);
@@ -51,6 +64,8 @@ export async function simulateStore(seed: number): Promise<LogRun> {
 class StoreSimulation {
   readonly #random: SeededRandom;
   readonly #log: LaggingLogTable;
+  readonly #tables: MemoryTables;
+  readonly #mortals: MortalStreams;
   readonly #nodes: SimulatedNodes;
   readonly #clients: SimulatedClients;
   readonly #workload: Workload;
@@ -69,9 +84,12 @@ class StoreSimulation {
     this.#nodes = new SimulatedNodes(world, random.fork('nodes'));
     this.#clients = new SimulatedClients(this.#nodes, random.fork('clients'));
     this.#workload = new Workload(random.fork('workload'), 5);
+    this.#tables = tables;
+    const access = mortalAccess(this.#clients, this.#nodes, tables, random.fork('access'));
+    this.#mortals = new MortalStreams(access, random.fork('mortals'));
   }
 
-  async play(): Promise<LogRun> {
+  async play(): Promise<StoreRun> {
     const nodes = this.#nodes;
     for (let left = this.#random.between(2, 3); left > 0; left -= 1) nodes.add();
     await this.#until('a node leads', SETTLE_MICROS, () => nodes.leaders.length > 0);
@@ -88,6 +106,10 @@ class StoreSimulation {
     const { result } = await client.perform(this.#workload.plain());
     ensure(result === 'ok', 'appends go on after the faults', () => result ?? 'no answer');
     await this.#settle();
+    await this.#until('the subscriber gets everything', SETTLE_MICROS, () => this.#clients.delivered === this.#log.end);
+    const { erased, removed } = this.#mortals;
+    const surplus = (): string | null => surplusIn(this.#tables, [...erased, ...removed]);
+    await this.#until('space is freed', SETTLE_MICROS, () => surplus() === null, surplus);
     return this.#judge();
   }
 
@@ -99,6 +121,12 @@ class StoreSimulation {
     const clients = Array.from({ length: CLIENTS }, () => {
       return this.#clients.client(this.#workload, 0.9).run(rest, () => this.#fates === FAIR);
     });
+    const repeat = async (work: () => Promise<void>): Promise<void> => {
+      for (; this.#fates !== FAIR; await rest()) await work();
+    };
+    clients.push(...Array.from({ length: MORTAL_CLIENTS }, () => repeat(() => this.#mortals.live())));
+    clients.push(repeat(() => this.#mortals.check()));
+    for (const client of clients) client.catch(nodes.world.violated);
     for (let left = FAULTS; left > 0; left -= 1) {
       // Most faults wait for a leader, so that they interrupt some work.
       while (nodes.leaders.length === 0 && random.chance(0.9)) await nodes.wait(100_000);
@@ -112,34 +140,45 @@ class StoreSimulation {
   #settle(): Promise<void> {
     return this.#until('one node leads, and all show the whole log', SETTLE_MICROS, () => {
       const { all, leaders } = this.#nodes;
-      const ends = [this.#clients.delivered, ...all.map(({ store }) => store?.appliedEnd)];
-      return leaders.length === 1 && ends.every((end) => end === this.#log.end);
+      return leaders.length === 1 && all.every(({ store }) => store?.appliedEnd === this.#log.end);
     });
   }
 
-  async #until(invariant: string, micros: number, holds: () => boolean): Promise<void> {
+  async #until(invariant: string, micros: number, holds: () => boolean, detail = (): unknown => ''): Promise<void> {
     const end = this.#clients.now() + micros;
     while (!holds()) {
-      ensure(this.#clients.now() < end, invariant, () => `not after ${micros / 1000} ms`);
+      ensure(this.#clients.now() < end, invariant, () => `not after ${micros / 1000} ms ${String(detail())}`);
       await this.#nodes.wait(20_000);
     }
   }
 
-  async #judge(): Promise<LogRun> {
+  async #judge(): Promise<StoreRun> {
     const { lines, possible } = this.#clients;
     const logs = new Map<string, LogEvent[]>();
     for (const { id, store } of this.#nodes.all) {
-      logs.set(String(id), await eventsIn(defined(store, 'a store').readAll(0, 'forwards')));
+      const events = await eventsIn(defined(store, 'a store').readAll(0, 'forwards'));
+      logs.set(
+        String(id),
+        events.filter(({ stream }) => isPlain(stream)),
+      );
     }
-    const [violation] = checkHistory(lines, logs);
+    const [violation] = judgeHistory(lines, logs);
     ensure(violation === undefined, 'the history is valid', () => JSON.stringify(violation));
     const [log = []] = logs.values();
     for (const { id } of log) ensure(possible.has(id), 'a refused append is not stored', () => id);
     await checkIndexes(defined(this.#nodes.leaders[0]?.store, 'a leader'), log);
     const appends = lines.filter(({ op }) => op === 'append' || op === 'transaction');
     const count = (result: string | undefined): number => appends.filter((line) => line.result === result).length;
+    const { erased, removed } = this.#mortals;
     const epochs = (await this.#nodes.world.tables.control.read())?.epoch ?? 0;
-    return { committed: count('ok'), lost: count('wrong-version'), unknown: count(undefined), epochs };
+    return {
+      committed: count('ok'),
+      lost: count('wrong-version'),
+      unknown: count(undefined),
+      epochs,
+      erased: erased.length,
+      removed: removed.length,
+    };
   }
 }
 

@@ -6,6 +6,7 @@ import { createWriteStream } from 'node:fs';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { GraveyarClient } from '../../../src/client/index.ts';
+import { isPlain } from '../../simulation/whole/life/record.ts';
 import type { LogEvent } from '../history/history.ts';
 import { DATA_BYTES_MAX } from './sdk-clients.ts';
 import { checkEvent } from './workload.ts';
@@ -63,7 +64,7 @@ async function readLog(member: ReadableMember, last: number): Promise<LogEvent[]
   try {
     const options = { consistency: { atLeastPosition: last }, deadlineMillis: READ_MILLIS };
     for await (const batch of client.readAll(options).batches()) {
-      for (const event of batch) {
+      for (const event of batch.filter(({ streamId }) => isPlain(streamId))) {
         checkEvent(event, DATA_BYTES_MAX);
         const { position, streamId, revision, id, createdAt, tags } = event;
         log.push({ position, stream: streamId, revision, id, createdAt, tags });

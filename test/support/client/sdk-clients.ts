@@ -15,6 +15,7 @@ import {
   WrongExpectedVersionError,
 } from '../../../src/client/index.ts';
 import type { AppendResult, AppendSession, NewEvent, RecordedEvent } from '../../../src/client/index.ts';
+import { isPlain } from '../../simulation/whole/life/record.ts';
 import type { Answer, Part } from '../history/history.ts';
 import { pause } from '../within.ts';
 import { appendAnswer, readAnswer, RecordingClient } from './recording-client.ts';
@@ -89,7 +90,13 @@ class SdkAccess implements StoreAccess {
   }
 
   read(intent: ReadIntent): Promise<Answer | null> {
-    return outcomeOf(async () => readAnswer(intent, await this.#read(intent)));
+    return outcomeOf(async () => {
+      const all = await this.#read(intent);
+      const events = all.filter(({ streamId }) => isPlain(streamId));
+      for (const event of events) checkEvent(event, DATA_BYTES_MAX);
+      // Events of streams that live and die say nothing about the others.
+      return events.length === 0 && all.length > 0 ? null : readAnswer(intent, events);
+    });
   }
 
   close(): void {
@@ -128,7 +135,6 @@ class SdkAccess implements StoreAccess {
     } catch (error) {
       if (!(error instanceof StreamNotFoundError)) throw error;
     }
-    for (const event of events) checkEvent(event, DATA_BYTES_MAX);
     return events;
   }
 }
@@ -137,7 +143,7 @@ function eventsOf({ ids }: Part): NewEvent[] {
   return ids.map((id) => ({ id, type: 'tested', data: dataOf(id, DATA_BYTES_MAX), tags: tagsOf(id) }));
 }
 
-async function outcomeOf(work: () => Promise<Answer>): Promise<Answer | null> {
+async function outcomeOf(work: () => Promise<Answer | null>): Promise<Answer | null> {
   try {
     return await work();
   } catch (error) {

@@ -4,6 +4,7 @@
  */
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { SubscriptionTarget } from '../../../src/client/index.ts';
+import { isPlain } from '../../simulation/whole/life/record.ts';
 import { pause } from '../within.ts';
 import type { HistoryRecorder } from './recording-client.ts';
 
@@ -54,8 +55,8 @@ export class SdkSubscriber {
       for await (const message of this.#client.subscribe(target, { signal }).messages()) {
         if (message.kind !== 'events') continue;
         const places = message.events.map(({ position, revision }) => (this.#stream === null ? position : revision));
-        const [from = 0] = places;
-        const ids = message.events.map(({ id }) => id);
+        const from = places[message.events.findIndex(({ streamId }) => isPlain(streamId))];
+        const ids = message.events.flatMap(({ id, streamId }) => (isPlain(streamId) ? id : []));
         const what = {
           client: this.name,
           call,
@@ -63,7 +64,7 @@ export class SdkSubscriber {
           op: 'deliver',
           stream: this.#stream,
         } as const;
-        this.#recorder.add({ ...what, from, ids });
+        if (from !== undefined) this.#recorder.add({ ...what, from, ids });
         // Events of system streams leave gaps within a batch.
         this.#next = (places.at(-1) ?? -1) + 1;
       }

@@ -4,6 +4,7 @@
  * handled, and a stream must never skip an event.
  */
 import type { GraveyarClient, RecordedEvent, Worker } from '../../../src/client/index.ts';
+import { isPlain } from '../../simulation/whole/life/record.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import { pause, within } from '../within.ts';
 
@@ -123,6 +124,8 @@ export class ConsumerCrowd {
   }
 
   async #handle({ streamId, revision }: RecordedEvent): Promise<void> {
+    // Streams that live and die may skip events.
+    if (!isPlain(streamId)) return;
     this.#counts.deliveries += 1;
     const next = this.#next.get(streamId) ?? 0;
     if (revision > next) this.violations.push(`${streamId} ${revision} was delivered before ${next}`);

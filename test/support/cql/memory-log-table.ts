@@ -1,15 +1,19 @@
 /**
  * The log's table of a CQL database, in memory. Every call takes effect at once and atomically.
+ * All writes are conditional, so a later one always wins, also against a tombstone.
  * What may go wrong on the way to a database, a simulation adds around it.
  */
 import { bucketOf } from '../../../src/storage/cql/log/buckets.ts';
 import type {
+  ChunkList,
+  ChunkPlace,
   LogChunk,
   LogCondition,
   LogRow,
   LogTable,
   LogTail,
   RowRange,
+  RowRewrite,
   Swapped,
   TailChange,
 } from '../../../src/storage/cql/log/log-table.ts';
@@ -17,12 +21,15 @@ import type {
 interface Bucket {
   tail: LogTail;
   /** By position, which ascends. */
-  readonly rows: Map<number, LogRow>;
+  rows: Map<number, LogRow>;
 }
+
+const LISTED_AT_ONCE = 2;
+const keyOf = ({ position, group, number }: ChunkPlace): string => `${group} ${position} ${number}`;
 
 export class MemoryLogTable implements LogTable {
   readonly #buckets = new Map<number, Bucket>();
-  readonly #chunks = new Map<string, Uint8Array>();
+  readonly #chunks = new Map<string, LogChunk>();
 
   tail(bucket: number): Promise<LogTail | null> {
     return Promise.resolve(this.#buckets.get(bucket)?.tail ?? null);
@@ -51,6 +58,18 @@ export class MemoryLogTable implements LogTable {
     return Promise.resolve({ applied: true });
   }
 
+  rewrite(bucket: number, epoch: number, { expected, rows, dropped }: RowRewrite): Promise<boolean> {
+    const found = this.#buckets.get(bucket);
+    if (found === undefined || found.tail.epoch > epoch) return Promise.resolve(false);
+    if (expected !== null && found.rows.get(expected.position)?.group !== expected.group) return Promise.resolve(false);
+    found.tail = { ...found.tail, epoch };
+    // An update creates a missing row. Within a batch, a tombstone wins.
+    const all = new Map([...found.rows, ...rows.map((row) => [row.position, row] as const)]);
+    const left = [...all].filter(([position]) => !dropped.some(({ from, to }) => position >= from && position < to));
+    found.rows = new Map(left.sort(([a], [b]) => a - b));
+    return Promise.resolve(true);
+  }
+
   rows(bucket: number, { from, to, limit, reverse }: RowRange): Promise<readonly LogRow[]> {
     const all = [...(this.#buckets.get(bucket)?.rows.values() ?? [])];
     const found = all.filter(({ position }) => position >= from && position < to);
@@ -65,14 +84,28 @@ export class MemoryLogTable implements LogTable {
     return Promise.resolve(positions.flatMap((position) => this.#buckets.get(bucket)?.rows.get(position) ?? []));
   }
 
-  addChunk({ position, group, number, data }: LogChunk): Promise<void> {
-    this.#chunks.set(`${position} ${group} ${number}`, data);
+  addChunk(chunk: LogChunk): Promise<boolean> {
+    const stored = this.#chunks.get(keyOf(chunk)) ?? chunk;
+    this.#chunks.set(keyOf(chunk), stored);
+    return Promise.resolve(stored.data.length > 0);
+  }
+
+  emptyChunk(place: ChunkPlace): Promise<void> {
+    this.#chunks.set(keyOf(place), { ...place, data: new Uint8Array(0) });
     return Promise.resolve();
+  }
+
+  listChunks(from: string | null): Promise<ChunkList> {
+    const after = [...this.#chunks].filter(([key]) => key > (from ?? '')).sort(([a], [b]) => (a < b ? -1 : 1));
+    const chunks = after
+      .slice(0, LISTED_AT_ONCE)
+      .map(([, { position, group, number }]) => ({ position, group, number }));
+    return Promise.resolve({ chunks, next: after[LISTED_AT_ONCE - 1]?.[0] ?? null });
   }
 
   chunks(position: number, group: string, count: number): Promise<readonly (Uint8Array | null)[]> {
     return Promise.resolve(
-      Array.from({ length: count }, (_, number) => this.#chunks.get(`${position} ${group} ${number}`) ?? null),
+      Array.from({ length: count }, (_, number) => this.#chunks.get(keyOf({ position, group, number }))?.data ?? null),
     );
   }
 
@@ -80,6 +113,16 @@ export class MemoryLogTable implements LogTable {
   get log(): readonly LogRow[] {
     const buckets = [...this.#buckets].sort(([a], [b]) => a - b);
     return buckets.flatMap(([, { rows }]) => [...rows.values()]);
+  }
+
+  /** The chunks that are not emptied. */
+  get filledChunks(): readonly LogChunk[] {
+    return [...this.#chunks.values()].filter(({ data }) => data.length > 0);
+  }
+
+  /** All bytes that a read of the rows and chunks could return. */
+  get content(): Buffer {
+    return Buffer.concat([...this.log, ...this.filledChunks].flatMap(({ data }) => data ?? []));
   }
 
   /** Position of the next event. */

@@ -29,12 +29,22 @@ interface Cell {
   readonly stamp: number;
 }
 
+/** A range tombstone. */
+interface Dropped {
+  readonly from: string;
+  readonly to: string;
+  readonly stamp: number;
+}
+
+/** Sorts after every row. */
+const END = '\u0100';
+
 /** Rows with stamps: the highest one wins; of equal ones a delete, then the greater value. */
 export class MemoryStateTable implements StateTable {
   layout: Layout;
   readonly #parts = new Map<string, Map<string, Cell>>();
   /** The dropped ranges of each partition. */
-  readonly #dropped = new Map<string, { readonly has: (row: string) => boolean; readonly stamp: number }[]>();
+  readonly #dropped = new Map<string, Dropped[]>();
 
   /** Partitions of schema 3 are full after a few rows, so that small tests fill them. */
   constructor(schema: Layout['schema'] = 3) {
@@ -44,6 +54,15 @@ export class MemoryStateTable implements StateTable {
   /** The number of rows in each partition, with those that were deleted one by one. */
   get sizes(): readonly number[] {
     return [...this.#parts.values()].map(({ size }) => size);
+  }
+
+  /** The live rows and the tombstones that no other covers, in the partitions of a kind of key. */
+  count(kind: number): { readonly rows: number; readonly tombstones: number } {
+    const ofKind = <T>(parts: Map<string, T>): T[] =>
+      [...parts].flatMap(([part, value]) => (part.charCodeAt(0) === kind ? [value] : []));
+    const cells = ofKind(this.#parts).flatMap((rows) => [...rows.values()]);
+    const rows = cells.filter(({ value }) => value !== null).length;
+    return { rows, tombstones: cells.length - rows + ofKind(this.#dropped).flat().length };
   }
 
   get(places: readonly RowPlace[]): Promise<readonly (Uint8Array | null)[]> {
@@ -65,7 +84,7 @@ export class MemoryStateTable implements StateTable {
 
   write(changes: readonly RowChange[], stamp: number): Promise<void> {
     for (const { part, row, value } of changes) {
-      if (this.#dropped.get(text(part))?.some((range) => range.stamp >= stamp && range.has(text(row)))) continue;
+      if (this.#dropped.get(text(part))?.some((range) => covers(range, text(row), stamp))) continue;
       const rows = this.#parts.get(text(part)) ?? new Map<string, Cell>();
       this.#parts.set(text(part), rows);
       const cell = { value: value === null ? null : new Uint8Array(value), stamp };
@@ -76,13 +95,19 @@ export class MemoryStateTable implements StateTable {
   }
 
   drop({ part, gte, lt }: PartRange, stamp: number): Promise<void> {
-    const [from, to] = [text(gte), lt === null ? null : text(lt)];
-    const has = (row: string): boolean => row >= from && (to === null || row < to);
-    this.#dropped.set(text(part), [...(this.#dropped.get(text(part)) ?? []), { has, stamp }]);
+    const range = { from: text(gte), to: lt === null ? END : text(lt), stamp };
+    const others = (this.#dropped.get(text(part)) ?? []).filter((one) => {
+      return one.from < range.from || one.to > range.to || one.stamp > stamp;
+    });
+    this.#dropped.set(text(part), [...others, range]);
     const rows = this.#parts.get(text(part));
-    for (const [row, cell] of rows ?? []) if (has(row) && cell.stamp <= stamp) rows?.delete(row);
+    for (const [row, cell] of rows ?? []) if (covers(range, row, cell.stamp)) rows?.delete(row);
     return Promise.resolve();
   }
+}
+
+function covers({ from, to, stamp }: Dropped, row: string, written: number): boolean {
+  return row >= from && row < to && written <= stamp;
 }
 
 function wins(cell: Cell, found: Cell): boolean {
@@ -91,8 +116,9 @@ function wins(cell: Cell, found: Cell): boolean {
   return Buffer.compare(cell.value, found.value) >= 0;
 }
 
-/** The store's record and its nodes, which are never forgotten. */
+/** The store's record and its nodes, which are listed until {@link expire}. */
 export class MemoryControlTable implements ControlTable {
+  excludesOlder = false;
   #record: StoreRecord | null = null;
   readonly #nodes = new Map<number, NodeRecord>();
 
@@ -120,9 +146,25 @@ export class MemoryControlTable implements ControlTable {
   nodes(): Promise<readonly NodeRecord[]> {
     return Promise.resolve([...this.#nodes.values()]);
   }
+
+  excludeOlder(): Promise<void> {
+    this.excludesOlder = true;
+    return Promise.resolve();
+  }
+
+  /** The row of a node reaches the end of its time to live. */
+  expire(id: number): void {
+    this.#nodes.delete(id);
+  }
+}
+
+export interface MemoryTables extends CqlTables {
+  readonly log: MemoryLogTable;
+  readonly state: MemoryStateTable;
+  readonly control: MemoryControlTable;
 }
 
 /** The tables of a new database. */
-export function memoryTables(schema?: Layout['schema']): CqlTables & { readonly log: MemoryLogTable } {
+export function memoryTables(schema?: Layout['schema']): MemoryTables {
   return { log: new MemoryLogTable(), state: new MemoryStateTable(schema), control: new MemoryControlTable() };
 }

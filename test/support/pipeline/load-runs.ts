@@ -155,7 +155,7 @@ class LoadRun {
       metadata: 6,
       soft: 2,
       tombstone: 1,
-      erase: this.#subject.erases ? 5 : 0,
+      erase: 5,
     });
     if (kind === 'append')
       return { kind, name, expected, count: random.chance(0.1) ? 34 : random.between(1, 3), alone: false };

@@ -11,7 +11,7 @@ import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
 import { MemoryCluster } from '../cluster/memory-cluster.ts';
-import { openPatientStore } from '../cql/cql-subjects.ts';
+import { EAGER, openPatientStore } from '../cql/cql-subjects.ts';
 import { memoryTables } from '../cql/memory-tables.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { MemoryStore } from '../store/memory-store.ts';
@@ -20,7 +20,6 @@ import { reclaimerOf } from '../store/state-twins.ts';
 export interface LoadSubject {
   /** Null: the time of the machine. */
   readonly clock: ManualClock | null;
-  readonly erases: boolean;
   readonly leader: () => Promise<ComposedPipeline>;
   readonly readers: () => readonly ComposedPipeline[];
   /** Replaces the leader, or reclaims space. */
@@ -47,7 +46,6 @@ export async function reclaimingNode(): Promise<LoadSubject> {
   const reclaimer = reclaimerOf(state, clock);
   return {
     clock,
-    erases: true,
     leader: () => Promise.resolve(pipeline),
     readers: () => [pipeline],
     disturb: () => reclaimer.erase(signal).then(() => reclaimer.reclaim(0, signal)),
@@ -60,7 +58,6 @@ export async function raftMembers(): Promise<LoadSubject> {
   const pipelines = new Map([...cluster.members].map(([name, { node }]) => [name, pipelineOf(node.store)]));
   return {
     clock: null,
-    erases: true,
     leader: async () => defined(pipelines.get((await cluster.leader()).name), 'the leader'),
     readers: () => [...pipelines.values()],
     disturb: async () => {
@@ -82,7 +79,7 @@ export async function cqlNodes(): Promise<LoadSubject> {
   const tables = memoryTables();
   let ids = 0;
   const open = async (): Promise<{ readonly store: Store; readonly pipeline: ComposedPipeline }> => {
-    const store = await openPatientStore(tables, ++ids);
+    const store = await openPatientStore(tables, ++ids, EAGER);
     return { store, pipeline: pipelineOf(store) };
   };
   let leader = await open();
@@ -91,7 +88,6 @@ export async function cqlNodes(): Promise<LoadSubject> {
   const stop = ({ pipeline, store }: typeof leader): Promise<void> => pipeline.stop().then(() => store.close());
   return {
     clock: null,
-    erases: false,
     leader: () => Promise.resolve(leader.pipeline),
     readers: () => [leader.pipeline, follower.pipeline],
     disturb: async () => {

@@ -76,7 +76,7 @@ export async function metricsPage(): Promise<string> {
     '## Server',
     list(await scrapeServer()),
     '## Server with `--storage cql`',
-    'It has these instead of the metrics of RocksDB, Raft and the log:',
+    'Only the leader has the metrics of reclaiming. All have these instead of those of RocksDB, Raft and the log:',
     await cqlGauges(),
     '## Operator',
     list(await operator.print()),

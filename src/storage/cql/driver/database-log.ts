@@ -2,16 +2,19 @@
  * The log's table in a CQL database.
  */
 import { asBuffer } from '../../record/utf8.ts';
-import type { LogCondition, LogRow, LogTable, LogTail, RowRange, TailChange } from '../log/log-table.ts';
+import type { LogCondition, LogRow, LogTable, LogTail, RowRange, RowRewrite, TailChange } from '../log/log-table.ts';
 import { IN_VALUES_MAX } from './cql-connection.ts';
 import type { CqlConnection, Row, Statement } from './cql-connection.ts';
 import { bytesIn, numberIn, textIn } from './columns.ts';
+import { databaseChunks } from './database-chunks.ts';
 
 const TAIL = 'SELECT epoch, start, next, mark FROM log WHERE store = ? AND bucket = ? LIMIT 1';
 const ADD = 'INSERT INTO log (store, bucket, pos, grp, size, data) VALUES (?, ?, ?, ?, ?, ?)';
 const ROWS = 'SELECT pos, grp, size, data FROM log WHERE store = ? AND bucket = ?';
 const POSITIONS = 'SELECT pos FROM log WHERE store = ? AND bucket = ?';
-const CHUNK = 'INSERT INTO chunks (store, pos, grp, n, data) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS';
+const FENCE = 'UPDATE log SET epoch = ? WHERE store = ? AND bucket = ? IF epoch <= ?';
+const REPLACE = 'UPDATE log SET grp = ?, size = ?, data = ? WHERE store = ? AND bucket = ? AND pos = ?';
+const DROP = 'DELETE FROM log WHERE store = ? AND bucket = ? AND pos >= ? AND pos < ?';
 
 /** The log of the store with this name. */
 export function databaseLog(session: CqlConnection, store: string): LogTable {
@@ -24,6 +27,8 @@ export function databaseLog(session: CqlConnection, store: string): LogTable {
     return session.read(query, [store, BigInt(bucket), BigInt(from), BigInt(to), limit], limit);
   };
   return {
+    ...databaseChunks(session, store),
+
     async tail(bucket) {
       return tailIn(await session.read(TAIL, [store, BigInt(bucket)], 1));
     },
@@ -44,6 +49,10 @@ export function databaseLog(session: CqlConnection, store: string): LogTable {
       return { applied, found: exists ? { epoch: numberIn(row, 'epoch'), next: numberIn(row, 'next') } : null };
     },
 
+    async rewrite(bucket, epoch, change) {
+      return (await session.swap(rewriteOf([store, BigInt(bucket)], BigInt(epoch), change))).applied;
+    },
+
     async rows(bucket, range) {
       return (await readRange(ROWS, bucket, range)).map(rowIn);
     },
@@ -60,23 +69,19 @@ export function databaseLog(session: CqlConnection, store: string): LogTable {
       }
       return (await Promise.all(reads)).flat().map(rowIn);
     },
-
-    async addChunk({ position, group, number, data }) {
-      // Not applied: it was stored before.
-      await session.swap([{ query: CHUNK, params: [store, BigInt(position), group, number, asBuffer(data)] }]);
-    },
-
-    chunks(position, group, count) {
-      const query = 'SELECT data FROM chunks WHERE store = ? AND pos = ? AND grp = ? AND n = ?';
-      const numbers = Array.from({ length: count }, (_, number) => number);
-      return Promise.all(
-        numbers.map(async (number) => {
-          const [row] = await session.read(query, [store, BigInt(position), group, number], 1);
-          return row === undefined ? null : bytesIn(row, 'data');
-        }),
-      );
-    },
   };
+}
+
+function rewriteOf(partition: readonly unknown[], epoch: bigint, { expected, rows, dropped }: RowRewrite): Statement[] {
+  return [
+    { query: FENCE, params: [epoch, ...partition, epoch] },
+    ...rows.map(({ position, group, size, data }): Statement => {
+      const params = [group, size, data === null ? null : asBuffer(data), ...partition, BigInt(position)];
+      if (position !== expected?.position) return { query: REPLACE, params };
+      return { query: `${REPLACE} IF grp = ?`, params: [...params, expected.group] };
+    }),
+    ...dropped.map(({ from, to }) => ({ query: DROP, params: [...partition, BigInt(from), BigInt(to)] })),
+  ];
 }
 
 /** The statement with the condition. It always compares `next` too, so that the answer has it. */

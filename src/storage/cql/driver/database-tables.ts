@@ -12,6 +12,8 @@ import { SCHEMA_VERSION } from './schema.ts';
 
 /** How long a node is listed after its last beat, in seconds. */
 const NODE_SECONDS = 30;
+const NODES = 'SELECT id, name, endpoint, beat FROM nodes WHERE store = ?';
+const FORMAT = 'INSERT INTO format (id, version) VALUES (?, ?)';
 
 /** The tables of the store with this name. `schema`: see `layoutSchema`. */
 export function databaseTables(
@@ -28,6 +30,9 @@ export function databaseTables(
 }
 
 function databaseControl(session: CqlConnection, store: string): ControlTable {
+  // What nodes show is in the column `beat` of a second partition, because servers may not add a
+  // column. It is written first and read last, so that a listed node has it unless it is older.
+  const shownIn = `${store}/shown`;
   return {
     async read() {
       const query = 'SELECT cluster_id, lineage, epoch, claim, leader FROM control WHERE store = ?';
@@ -53,23 +58,31 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
     },
 
     async beat(node) {
-      await session.write([beatOf(store, node)]);
+      if (node.shown !== null) await session.write([beatOf(shownIn, node, node.shown, 2 * NODE_SECONDS)]);
+      await session.write([beatOf(store, node, node.beat, NODE_SECONDS)]);
     },
 
     async nodes() {
-      const rows = await session.read('SELECT id, name, endpoint, beat FROM nodes WHERE store = ?', [store]);
+      const rows = await session.read(NODES, [store]);
+      const reports = await session.read(NODES, [shownIn]);
+      const shown = new Map(reports.map((row) => [numberIn(row, 'id'), numberIn(row, 'beat')]));
       return rows.map((row) => {
-        const [name, endpoint] = [textIn(row, 'name'), textIn(row, 'endpoint')];
-        return { id: numberIn(row, 'id'), name, endpoint, beat: numberIn(row, 'beat') };
+        const [id, name, endpoint] = [numberIn(row, 'id'), textIn(row, 'name'), textIn(row, 'endpoint')];
+        return { id, name, endpoint, beat: numberIn(row, 'beat'), shown: shown.get(id) ?? null };
       });
+    },
+
+    async excludeOlder() {
+      // Without a row for the layout, it is that of schema 2: see `schema.ts`.
+      await session.write([{ query: FORMAT, params: [0, SCHEMA_VERSION] }]);
     },
   };
 }
 
 /** Only the node itself writes its row, so its beat serves as the stamp. */
-function beatOf(store: string, { id, name, endpoint, beat }: NodeRecord): Statement {
-  const query = `INSERT INTO nodes (store, id, name, endpoint, beat) VALUES (?, ?, ?, ?, ?) USING TTL ${NODE_SECONDS} AND TIMESTAMP ?`;
-  return { query, params: [store, BigInt(id), name, endpoint, BigInt(beat), BigInt(beat)] };
+function beatOf(store: string, { id, name, endpoint, beat }: NodeRecord, value: number, seconds: number): Statement {
+  const query = `INSERT INTO nodes (store, id, name, endpoint, beat) VALUES (?, ?, ?, ?, ?) USING TTL ${seconds} AND TIMESTAMP ?`;
+  return { query, params: [store, BigInt(id), name, endpoint, BigInt(value), BigInt(beat)] };
 }
 
 function recordIn(row: Row): StoreRecord {

@@ -12,7 +12,7 @@
  * the condition holds for at most one attempt, and the id of the group in the log tells whether it
  * was one of ours. The outcome is known as soon as the database answers anything.
  *
- * Invariants: a group lies whole in the bucket of its first event. Only the newest bucket changes.
+ * Invariants: a group lies whole in the bucket of its first event. Only the newest bucket grows.
  * Everything that a leader writes after {@link FencedLog.takeOver} of a later one has no effect.
  */
 import { StoreError } from '../../../domain/errors.ts';
@@ -21,6 +21,7 @@ import { corruption } from '../../corruption.ts';
 import type { CommitOutcome } from '../../../ports/store.ts';
 import { bucketOf, bucketEnd, newestTail } from './buckets.ts';
 import type { LogChunk, LogRow, LogTable, LogTail } from './log-table.ts';
+import { isOfGroup } from './row-version.ts';
 import { Unanswered, untilAnswered } from '../until-answered.ts';
 import type { Retries } from '../until-answered.ts';
 
@@ -94,6 +95,11 @@ export class FencedLog {
   /** What the last write has recorded for the next leader. */
   get mark(): Uint8Array | null {
     return this.#tail.mark;
+  }
+
+  /** Whether no later epoch had begun when it was called. Rejects like the table. */
+  async holds(): Promise<boolean> {
+    return (await newestTail(this.#table, this.#tail.start))?.epoch === this.epoch;
   }
 
   /**
@@ -172,8 +178,8 @@ export class FencedLog {
         await this.#table.settledTail(bucket);
         return this.#table.rowsAt(bucket, [position]);
       });
-      if (row === undefined) throw corruption(`position ${position} of the log`, 'it is missing');
-      return row.group === id;
+      if (row === undefined) throw new Unanswered(true, new Error(`position ${position} is reclaimed already`));
+      return isOfGroup(row.group, id);
     } catch (error) {
       throw error instanceof Unanswered ? new Unanswered(true, error.cause) : error;
     }

@@ -9,7 +9,7 @@ import { groupOfPages } from '../../record/group.ts';
 import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
 import { INLINE_PAGE_BYTES, pagesOf } from '../../record/page.ts';
 import type { RowGroup } from './fenced-log.ts';
-import type { LogChunk, LogRow, LogTable } from './log-table.ts';
+import type { ChunkPlace, LogChunk, LogRow, LogTable } from './log-table.ts';
 
 /** Part of the format. The databases take 16 MiB in one request, and smaller ones sooner. */
 export const CHUNK_BYTES = 256 * KiB;
@@ -25,17 +25,27 @@ export function rowsOf(group: ItemGroup, id: string): RowGroup {
     const size = bytes.length;
     const isInline = size <= INLINE_PAGE_BYTES && inline + size <= INLINE_BYTES_MAX;
     rows.push({ position, group: id, size, data: isInline ? bytes : null });
-    if (isInline) {
-      inline += size;
-      continue;
-    }
-    for (let at = 0; at < size; at += CHUNK_BYTES) {
-      chunks.push({ position, group: id, number: at / CHUNK_BYTES, data: bytes.subarray(at, at + CHUNK_BYTES) });
-    }
+    if (isInline) inline += size;
+    else chunks.push(...chunksOf(position, id, bytes));
   }
   const last = defined(group.appends.at(-1), 'a group has at least one append');
   const first = defined(group.appends[0], 'a group has at least one append');
   return { id, count: last.firstPosition + last.count - first.firstPosition, rows, chunks };
+}
+
+/** A page that is stored in chunks. */
+export type ChunkedPage = Omit<LogRow, 'data'>;
+
+/** The places of a page's chunks. */
+export function chunkPlaces({ position, group, size }: ChunkedPage): ChunkPlace[] {
+  return Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, number) => ({ position, group, number }));
+}
+
+/** The chunks of a page, as views. */
+export function chunksOf(position: number, group: string, bytes: Uint8Array): LogChunk[] {
+  return chunkPlaces({ position, group, size: bytes.length }).map((place) => {
+    return { ...place, data: bytes.subarray(place.number * CHUNK_BYTES, (place.number + 1) * CHUNK_BYTES) };
+  });
 }
 
 /** The bytes of a row's page. Throws STORAGE_CORRUPT if chunks are missing. */

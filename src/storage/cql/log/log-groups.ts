@@ -6,6 +6,7 @@ import { corruption } from '../../corruption.ts';
 import { groupsOf } from './group-rows.ts';
 import type { LogPages } from './log-pages.ts';
 import type { LogRow, LogTable } from './log-table.ts';
+import { rewrittenAt } from './row-version.ts';
 import type { Ask } from '../until-answered.ts';
 
 /** Rows read at once; most have 4 KiB. */
@@ -13,7 +14,7 @@ const ROWS_AT_ONCE = 256;
 
 /**
  * The groups between two positions, which must both be the end of a group. Throws STORAGE_CORRUPT
- * if anything between them is missing.
+ * if anything between them is missing, or was rewritten.
  */
 export async function* readGroups(
   { pages, table, ask }: { readonly pages: LogPages; readonly table: Pick<LogTable, 'chunks'>; readonly ask: Ask },
@@ -25,6 +26,8 @@ export async function* readGroups(
   let held: LogRow[] = [];
   while (at < to) {
     const rows = await pages.scan({ from: at, to, limit: ROWS_AT_ONCE, reverse: false });
+    const rewritten = rows.find(({ group }) => rewrittenAt(group) > 0);
+    if (rewritten !== undefined) throw hole(rewritten.position);
     held.push(...rows);
     const last = rows.at(-1);
     at = last === undefined || rows.length < ROWS_AT_ONCE ? to : last.position + 1;

@@ -22,7 +22,10 @@ export interface LogTail {
 /** A page of a group, as `page.ts` defines pages. */
 export interface LogRow {
   readonly position: number;
-  /** The id of the page's group: a UUID that no other attempt to commit a group has. */
+  /**
+   * The id of the page's group: a UUID that no other attempt to commit a group has. It changes when
+   * the page is rewritten: see `row-version.ts`.
+   */
   readonly group: string;
   /** Length of the page in bytes. */
   readonly size: number;
@@ -30,13 +33,32 @@ export interface LogRow {
   readonly data: Uint8Array | null;
 }
 
-/** A part of a page that is too large for its row. */
-export interface LogChunk {
+/** Where a chunk is. */
+export interface ChunkPlace {
   readonly position: number;
   readonly group: string;
   /** The chunk's number in its page, from 0. */
   readonly number: number;
+}
+
+/** A part of a page that is too large for its row. */
+export interface LogChunk extends ChunkPlace {
   readonly data: Uint8Array;
+}
+
+/** Some chunks of a store. `next` continues the list; null: it is complete. */
+export interface ChunkList {
+  readonly chunks: readonly ChunkPlace[];
+  readonly next: string | null;
+}
+
+/** A change of the committed rows of a bucket. */
+export interface RowRewrite {
+  /** One of `rows` must still have this id, so that a late repetition has no effect. */
+  readonly expected: Pick<LogRow, 'position' | 'group'> | null;
+  readonly rows: readonly LogRow[];
+  /** The rows at from <= position < to are deleted. None of them is in `rows`. */
+  readonly dropped: readonly Pick<RowRange, 'from' | 'to'>[];
 }
 
 /** What must be true of a bucket for a write to take effect. Null: the bucket does not exist. */
@@ -79,6 +101,12 @@ export interface LogTable {
     rows: readonly LogRow[],
   ): Promise<Swapped<Pick<LogTail, 'epoch' | 'next'>>>;
 
+  /**
+   * Atomically changes rows and sets the bucket's epoch, unless the bucket is missing or has a later
+   * epoch, or the expected row differs. Returns whether this call did.
+   */
+  rewrite(bucket: number, epoch: number, change: RowRewrite): Promise<boolean>;
+
   /** The first rows of a range, or the last ones if it is reversed. */
   rows(bucket: number, range: RowRange): Promise<readonly LogRow[]>;
 
@@ -88,8 +116,14 @@ export interface LogTable {
   /** The rows at these positions, in any order. Leaves out missing ones. */
   rowsAt(bucket: number, positions: readonly number[]): Promise<readonly LogRow[]>;
 
-  /** Stores a chunk durably. Does nothing if it is stored already. */
-  addChunk(chunk: LogChunk): Promise<void>;
+  /** Stores a chunk durably, unless it is stored already. False: its place was emptied. */
+  addChunk(chunk: LogChunk): Promise<boolean>;
+
+  /** Leaves a chunk without bytes in this place for good, so that no late write can fill it. */
+  emptyChunk(place: ChunkPlace): Promise<void>;
+
+  /** Lists all chunks, in steps and in no useful order. Begin with null. Reads the whole table. */
+  listChunks(from: string | null): Promise<ChunkList>;
 
   /** The data of the first `count` chunks of a page, in order; null for a missing one. */
   chunks(position: number, group: string, count: number): Promise<readonly (Uint8Array | null)[]>;

@@ -1,6 +1,6 @@
 /**
- * The newest rows of the log, in memory. Most reads and all retries of appends want them, and a
- * committed row never changes.
+ * The newest rows of the log, in memory. Most reads and all retries of appends want them. They
+ * stay as they were committed, so they must be dropped when events in them are erased.
  *
  * Invariant: it has every row from its first one up to its end.
  */
@@ -15,13 +15,15 @@ export class RecentRows {
   #rows: LogRow[] = [];
   #end = 0;
   #bytes = 0;
+  #floor = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
   /** Takes consecutive committed rows. `end`: the position after their last event. */
-  add(rows: readonly LogRow[], end: number): void {
+  add(committed: readonly LogRow[], end: number): void {
+    const rows = committed.filter(({ position }) => position >= this.#floor);
     if (rows.length === 0 || end <= this.#end) return;
     if (rows[0]?.position !== this.#end) [this.#rows, this.#bytes] = [[], 0];
     this.#end = end;
@@ -34,6 +36,12 @@ export class RecentRows {
     let dropped = 0;
     while (this.#bytes > 0.75 * this.#bytesMax) this.#bytes -= ROW_BYTES + (this.#rows[dropped++]?.size ?? 0);
     this.#rows = this.#rows.slice(dropped);
+  }
+
+  /** Drops the rows below this position, and takes none of them again. */
+  dropBelow(position: number): void {
+    this.#floor = Math.max(this.#floor, position);
+    for (const { size } of this.#rows.splice(0, this.#indexOf(position))) this.#bytes -= ROW_BYTES + size;
   }
 
   /** The row at this position, if it is in memory. */

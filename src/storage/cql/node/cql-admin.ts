@@ -2,14 +2,25 @@
  * The cluster port of a node over a CQL database. Its nodes come and go by themselves: they have no
  * data, and are not added or removed. So this only reports.
  */
-import { membershipRefused } from '../../../domain/errors.ts';
+import { beyondEnd } from '../../../domain/beyond-end.ts';
+import { membershipRefused, notLeader } from '../../../domain/errors.ts';
 import { BUILD_VERSION } from '../../../lib/build-info.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { NodeRecord } from '../control-table.ts';
-import type { ClusterAdmin, ClusterStatus, LeaderHint, MemberStatus } from '../../../ports/cluster-admin.ts';
+import type {
+  ClusterAdmin,
+  ClusterStatus,
+  ErasureStatus,
+  LeaderHint,
+  MemberStatus,
+} from '../../../ports/cluster-admin.ts';
 import { watchStatus } from '../../../cluster/membership/cluster-status.ts';
 import type { CqlStore } from './cql-store.ts';
+import { LEFT } from './election.ts';
 import type { Election } from './election.ts';
+import { STALE_LEASES } from './freshness.ts';
+
+const CAVEAT = 'the files of the database keep the content until its operator compacts them and clears its snapshots';
 
 export interface CqlAdminParts {
   readonly store: CqlStore;
@@ -35,6 +46,7 @@ export class CqlAdmin implements ClusterAdmin {
     const members = election.nodes.map((node) => ({
       ...memberOf(node, leaderId, election.isAlive(node.id)),
       version: node.id === id ? BUILD_VERSION : undefined,
+      reclaimRemaining: node.id === id ? store.reclaimRemaining : 0,
     }));
     return {
       clusterId,
@@ -50,7 +62,7 @@ export class CqlAdmin implements ClusterAdmin {
       newestEventAt: store.newestEventAt,
       changing: false,
       quarantine: null,
-      members: members.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : a.id - b.id)),
+      members: members.sort(byName),
     };
   }
 
@@ -109,13 +121,32 @@ export class CqlAdmin implements ClusterAdmin {
     return refused('elected automatically: stop the leader instead');
   }
 
-  erasure(): Promise<never> {
-    return refused('unable to erase events');
+  /**
+   * A member is done when the database is, and it shows the erasure: its memory is then without the
+   * content too. Nodes that have long been silent are left out, because they refuse reads.
+   */
+  async erasure(position: number, signal: AbortSignal): Promise<ErasureStatus> {
+    const { store, election, id: own } = this.#parts;
+    if (!store.leads) throw notLeader(this.leader());
+    await store.awaitLinearizable(signal);
+    if (position >= store.appliedEnd) throw beyondEnd(null, position, store.appliedEnd);
+    const isErased = position < (await store.erasedThrough());
+    const members = election.nodes
+      .filter(({ id, shown }) => shown === null || (shown !== LEFT && election.isAlive(id, STALE_LEASES + 1)))
+      .map(({ id, name, shown }) => {
+        return { id, name, done: isErased && (id === own || position < (shown ?? 0)), active: election.isAlive(id) };
+      });
+    const done = isErased && members.every((member) => member.done);
+    return { position, done, caveat: CAVEAT, members: members.sort(byName) };
   }
 
   watch(signal: AbortSignal): AsyncIterable<ClusterStatus> {
     return watchStatus(this, this.#parts.election, this.#parts.clock, signal);
   }
+}
+
+function byName(a: Pick<NodeRecord, 'id' | 'name'>, b: Pick<NodeRecord, 'id' | 'name'>): number {
+  return a.name < b.name ? -1 : a.name > b.name ? 1 : a.id - b.id;
 }
 
 function memberOf({ id, name, endpoint }: NodeRecord, leaderId: number | null, isAlive: boolean): MemberStatus {

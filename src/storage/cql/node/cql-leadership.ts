@@ -7,7 +7,10 @@ import { newestTail } from '../log/buckets.ts';
 import { withDatabaseAdvice } from '../database-damage.ts';
 import { giveUpAfter } from '../until-answered.ts';
 import type { Ask } from '../until-answered.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredRecord } from '../../record/record.ts';
+import type { Reclaimer } from '../../reclaim/reclaimer.ts';
+import { Remover } from '../removal/remover.ts';
+import type { RemovalSettings } from '../removal/remover.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { isDamage } from '../../corruption.ts';
 import type { Election } from './election.ts';
@@ -20,6 +23,9 @@ export interface LeadershipParts extends Omit<TermParts, 'show' | 'showUpTo'> {
   readonly follower: LogFollower;
   readonly ask: Ask;
   readonly logger: Logger;
+  readonly removal: RemovalSettings;
+  /** Between two calls of {@link CqlLeadership.look}. */
+  readonly lookMillis: number;
   /** Aborted when closing begins: this node no longer takes over. */
   readonly closing: AbortSignal;
   /** Aborted when closing is complete. */
@@ -31,6 +37,7 @@ export interface LeadershipParts extends Omit<TermParts, 'show' | 'showUpTo'> {
 export class CqlLeadership {
   readonly #parts: LeadershipParts;
   #term: LeaderTerm | null = null;
+  #reclaimer: Reclaimer | null = null;
   #takingOver: Promise<void> | null = null;
 
   constructor(parts: LeadershipParts) {
@@ -45,6 +52,17 @@ export class CqlLeadership {
   /** Whether this node may decide appends. */
   get leads(): boolean {
     return this.#term?.isOver === false;
+  }
+
+  /** Positions that the reclaimer's current pass still has to look at. */
+  get reclaimRemaining(): number {
+    return this.leads ? (this.#reclaimer?.remaining ?? 0) : 0;
+  }
+
+  /** The metrics of the newest term's reclaimer. After the term, only its counters are left. */
+  reclaimGauges(): (readonly [string, number])[] {
+    const gauges = [...(this.#reclaimer?.gauges() ?? [])];
+    return gauges.map(([name, value]) => [name, this.leads || name.endsWith('_total') ? value : 0]);
   }
 
   /** Looks up the leader, and takes over if there is none. Rejects like `Election.look`. */
@@ -107,7 +125,7 @@ export class CqlLeadership {
     const parts = {
       ...this.#parts,
       showUpTo: (end: number) => follower.showUpTo(end),
-      show: (appends: readonly StoredAppend[]) => {
+      show: (appends: readonly StoredRecord[]) => {
         follower.show(appends);
       },
     };
@@ -115,6 +133,9 @@ export class CqlLeadership {
     const term = await LeaderTerm.begin(parts, epoch, follower.known, closing);
     if (term === null) return;
     this.#term = term;
+    const remover = new Remover({ ...this.#parts, term });
+    this.#reclaimer = remover.reclaimer;
+    void remover.run();
     const recoveryMillis = Math.round(clock.monotonicMillis() - began);
     logger.info('this node leads', { epoch, events: term.tail.nextPosition, recoveryMillis });
     term.over.addEventListener('abort', () => {

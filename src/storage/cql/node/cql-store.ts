@@ -5,8 +5,10 @@
  *
  * Must not know the driver of the database, or gRPC.
  */
+import { tooManyErasures } from '../../../cluster/checks/erasure-check.ts';
 import type { DecisionFacts, DecisionNeed } from '../../../domain/append.ts';
-import { notLeader, notServing, StoreError } from '../../../domain/errors.ts';
+import { notLeader, notServing } from '../../../domain/errors.ts';
+import type { StoreError } from '../../../domain/errors.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { assert } from '../../../lib/assert.ts';
 import { delay } from '../../../lib/clock.ts';
@@ -15,6 +17,8 @@ import type { CqlTables } from '../control-table.ts';
 import { failWithDatabaseAdvice, withDatabaseAdvice } from '../database-damage.ts';
 import type { FollowedState } from '../followed-state.ts';
 import type { LogPages } from '../log/log-pages.ts';
+import { readErased } from '../removal/notes.ts';
+import type { RemovalSettings } from '../removal/remover.ts';
 import type { Ask, Retries } from '../until-answered.ts';
 import type { EncodedGroup } from '../../record/group.ts';
 import { StateReads } from '../../state/state-reads.ts';
@@ -24,6 +28,7 @@ import type { LeaderHint } from '../../../ports/cluster-admin.ts';
 import { isDamage } from '../../corruption.ts';
 import { CqlLeadership } from './cql-leadership.ts';
 import type { Election } from './election.ts';
+import { Freshness } from './freshness.ts';
 import { LeaderTerm } from './leader-term.ts';
 import type { TermParts } from './leader-term.ts';
 import { LogFollower } from './log-follower.ts';
@@ -42,6 +47,11 @@ export interface CqlStoreParts extends Omit<TermParts, 'show' | 'showUpTo'> {
   readonly followMillis: number;
   /** Between two looks at who leads. */
   readonly lookMillis: number;
+  readonly leaseMillis: number;
+  readonly name: string;
+  readonly removal: RemovalSettings;
+  /** Memory of the erasures that are not carried out, at which further ones are refused. */
+  readonly erasureBytesMax: number;
   /** How long a grant waits for a leader. */
   readonly leaderWaitMillis: number;
   /** Closes the connection to the database. Called once, at the end. */
@@ -59,6 +69,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   #close: Promise<void> | null = null;
   readonly #leadership: CqlLeadership;
   #caughtUp = false;
+  readonly #freshness: Freshness;
   readonly #loops: Promise<unknown>;
 
   constructor(parts: CqlStoreParts) {
@@ -70,31 +81,21 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     });
     // The rejection must not count as unhandled when there is no listener.
     this.failed.catch(() => undefined);
-    const { election, ask, logger, clock, tables, pages, reader, retries } = parts;
-    const { idFilterBytes, idShape, answerMillis, idleMillis } = parts;
     this.#leadership = new CqlLeadership({
-      election,
-      ask,
-      logger,
-      clock,
-      tables,
-      pages,
-      reader,
-      retries,
-      idFilterBytes,
-      idShape,
-      answerMillis,
-      idleMillis,
+      ...parts,
       follower: this.#follower,
       closing: this.#closing.signal,
       closed: this.#closed.signal,
       failed: this.#rejectFailed,
     });
+    this.#freshness = new Freshness(parts.clock, parts.leaseMillis);
+    const look = (): Promise<void> => this.#freshness.look(() => this.#leadership.look());
     const follow = async (): Promise<void> => {
-      if (!this.leads) await this.#follower.follow();
+      await this.#freshness.follow(() => (this.leads ? Promise.resolve() : this.#follower.follow()));
+      await this.#follower.forgetErasures();
     };
     this.#loops = Promise.all([
-      this.#every(parts.lookMillis, 'look up the leader', () => this.#leadership.look()),
+      this.#every(parts.lookMillis, 'look up the leader', look),
       this.#every(parts.followMillis, 'follow the log', follow),
     ]);
   }
@@ -170,10 +171,21 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return null;
   }
 
-  refuseErasure(): StoreError {
-    const message =
-      'events cannot be erased in a store on a CQL database; deleting the stream hides them, but they stay in the database';
-    return new StoreError('INVALID_ARGUMENT', message, { field: 'ranges' });
+  refuseErasure(): StoreError<'OVERLOADED'> | null {
+    const { name, erasureBytesMax } = this.#parts;
+    const bytes = this.#leadership.term?.state.erasureBytes ?? 0;
+    return bytes < erasureBytesMax ? null : tooManyErasures(name, bytes, erasureBytesMax);
+  }
+
+  /** The position below which no row has erased content. Only for the leader. */
+  async erasedThrough(): Promise<number> {
+    const { ask, tables } = this.#parts;
+    return Math.max(await ask(() => readErased(tables.state)), this.#leadership.term?.state.erasedThrough ?? 0);
+  }
+
+  /** See `CqlLeadership`. */
+  get reclaimRemaining(): number {
+    return this.#leadership.reclaimRemaining;
   }
 
   async commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome> {
@@ -198,7 +210,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   get caughtUp(): boolean {
-    return this.#caughtUp;
+    return this.#caughtUp && this.state.isConsistent;
   }
 
   waitForApplied(end: number, signal: AbortSignal): Promise<void> {
@@ -220,6 +232,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
         ['cql_leading', this.leads ? 1 : 0],
         ['cql_nodes', nodes.length],
         ['cql_in_contact', isInContact ? 1 : 0],
+        ...this.#leadership.reclaimGauges(),
       ]),
     );
   }
@@ -227,6 +240,10 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   close(): Promise<void> {
     this.#close ??= this.#end();
     return this.#close;
+  }
+
+  protected override assertReadable(): void {
+    this.#freshness.assertFresh();
   }
 
   protected override readFailed(error: unknown): unknown {

@@ -10,11 +10,16 @@ import { askWithin, untilAnswered } from '../until-answered.ts';
 import type { Retries } from '../until-answered.ts';
 import type { LeaderHint } from '../../../ports/cluster-admin.ts';
 
+/** What a node claims to show when it no longer serves reads. */
+export const LEFT = Number.MAX_SAFE_INTEGER;
+
 export interface ElectionParts {
   readonly control: ControlTable;
   readonly retries: Retries;
-  /** This node, except for its beat. */
-  readonly node: Omit<NodeRecord, 'beat'>;
+  /** This node. */
+  readonly node: Omit<NodeRecord, 'beat' | 'shown'>;
+  /** The number of events that this node shows. */
+  readonly shown: () => number;
   /** A leader whose beat has not changed for so long is replaced. */
   readonly leaseMillis: number;
 }
@@ -28,6 +33,7 @@ export class Election {
   /** When each listed node's heartbeat last changed. */
   #beats = new Map<number, { readonly beat: number; readonly at: number }>();
   #beat = 0;
+  #hasLeft = false;
   /** When the database answered last. */
   #contactAt: number;
   /** The leader's last heartbeat, when its lease began, and whether the lease was extended. */
@@ -49,9 +55,9 @@ export class Election {
     return this.#nodes;
   }
 
-  /** Whether a listed node's heartbeat has changed within the last lease. */
-  isAlive(id: number): boolean {
-    return this.#now - (this.#beats.get(id)?.at ?? -Infinity) < this.#parts.leaseMillis;
+  /** Whether a listed node's heartbeat has changed within the last leases. */
+  isAlive(id: number, leases = 1): boolean {
+    return this.#now - (this.#beats.get(id)?.at ?? -Infinity) < leases * this.#parts.leaseMillis;
   }
 
   /** Whether the database answers. */
@@ -76,10 +82,9 @@ export class Election {
 
   /** Tells the others that this node lives, and looks who leads. Rejects with NOT_SERVING. */
   async look(signal: AbortSignal): Promise<void> {
-    const { control, retries, leaseMillis, node } = this.#parts;
+    const { control, retries, leaseMillis } = this.#parts;
     const ask = askWithin(retries, signal, leaseMillis);
-    this.#beat += 1;
-    const own = { ...node, beat: this.#beat };
+    const own = this.#nextBeat();
     const [record, nodes] = await Promise.all([
       ask(() => control.read()),
       ask(() => control.nodes()),
@@ -111,9 +116,13 @@ export class Election {
     return this.#claim(this.#parts.node.id, signal);
   }
 
-  /** Lets another node lead at once, if this one does. */
+  /** Lets another node lead at once, if this one does. Nobody waits for this one afterwards. */
   async resign(signal: AbortSignal): Promise<void> {
-    if (this.#record.leader === this.#parts.node.id) await this.#claim(0, signal);
+    const { control, retries, node } = this.#parts;
+    if (this.#record.leader === node.id) await this.#claim(0, signal);
+    this.#hasLeft = true;
+    const own = this.#nextBeat();
+    await untilAnswered(retries, signal, () => control.beat(own));
   }
 
   /** Calls `listener` at each change. Returns a function that stops this. */
@@ -133,6 +142,11 @@ export class Election {
   changed(): void {
     for (const listener of [...this.#listeners]) listener();
     this.#waiters.changed();
+  }
+
+  #nextBeat(): NodeRecord {
+    this.#beat += 1;
+    return { ...this.#parts.node, beat: this.#beat, shown: this.#hasLeft ? LEFT : this.#parts.shown() };
   }
 
   async #claim(leader: number, signal: AbortSignal): Promise<number | null> {

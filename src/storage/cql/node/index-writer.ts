@@ -15,7 +15,7 @@ import type { Ask } from '../until-answered.ts';
 import { writeProgress } from '../progress.ts';
 import type { EventState } from '../../state/event-state.ts';
 import type { EncodedGroup } from '../../record/group.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredRecord } from '../../record/record.ts';
 
 /**
  * Commits wait while the index backlog is at this limit. This bounds how long a linearizable read
@@ -38,7 +38,7 @@ export interface IndexWriterParts {
   readonly ask: Ask;
   readonly epoch: number;
   /** Makes appends visible on this node. */
-  readonly show: (appends: readonly StoredAppend[]) => void;
+  readonly show: (appends: readonly StoredRecord[]) => void;
   /** Called if indexes or the progress cannot be written. */
   readonly failed: (error: unknown) => void;
 }
@@ -114,7 +114,8 @@ export class IndexWriter {
       this.#taken.resolve(undefined);
       this.#taken = Promise.withResolvers();
       const { appliedIndex } = state;
-      show(await state.apply(groups.map((group, i) => ({ index: appliedIndex + 1 + i, term: epoch, group }))));
+      await state.apply(groups.map((group, i) => ({ index: appliedIndex + 1 + i, term: epoch, group })));
+      show(groups.flatMap(({ appends }) => appends));
       this.#recording ??= this.#record();
     }
     // In the same turn as the last look at the backlog: a later group starts a new run.

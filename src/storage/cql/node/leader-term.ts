@@ -10,6 +10,7 @@ import { notServing } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { unlessAborted } from '../../../lib/flow/deadline.ts';
 import { CqlKeyValue } from '../cql-key-value.ts';
+import type { PendingMark } from '../cql-key-value.ts';
 import type { CqlReader } from '../cql-reader.ts';
 import type { CqlTables } from '../control-table.ts';
 import { CHUNKS_AT_ONCE, FencedLog } from '../log/fenced-log.ts';
@@ -17,13 +18,15 @@ import { rowsOf } from '../log/group-rows.ts';
 import { readGroups } from '../log/log-groups.ts';
 import type { LogPages } from '../log/log-pages.ts';
 import { readProgress, writeProgress } from '../progress.ts';
+import { Journal } from '../removal/journal.ts';
+import type { RemovingTerm } from '../removal/removing-term.ts';
 import { askWithin, giveUpAfter } from '../until-answered.ts';
-import type { Retries } from '../until-answered.ts';
+import type { Ask, Retries } from '../until-answered.ts';
 import { EventState } from '../../state/event-state.ts';
 import type { IndexShape } from '../../state/event-id-index/index-shape.ts';
 import type { EncodedGroup } from '../../record/group.ts';
 import type { CommitOutcome, StoreTail } from '../../../ports/store.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredRecord } from '../../record/record.ts';
 import { IndexWriter } from './index-writer.ts';
 
 /**
@@ -48,7 +51,7 @@ export interface TermParts {
   /** Makes everything below this position visible on this node. All indexes are written. */
   readonly showUpTo: (end: number) => Promise<void>;
   /** Makes the next appends visible on this node. Their indexes are written. */
-  readonly show: (appends: readonly StoredAppend[]) => void;
+  readonly show: (appends: readonly StoredRecord[]) => void;
 }
 
 /** Ending earlier epochs takes a read, a write and another read. */
@@ -60,9 +63,15 @@ interface OpenedTerm {
   readonly state: EventState;
   readonly indexes: IndexWriter;
   readonly over: AbortController;
+  readonly ask: Ask;
 }
 
-export class LeaderTerm {
+export class LeaderTerm implements RemovingTerm {
+  readonly log: FencedLog;
+  readonly ask: Ask;
+  readonly journal: Journal;
+  committing: string | null = null;
+  markedEnd = 0;
   readonly #parts: TermParts;
   readonly #opened: OpenedTerm;
   /** Where the next decision continues, including groups in flight. */
@@ -77,6 +86,9 @@ export class LeaderTerm {
     this.#parts = parts;
     this.#opened = opened;
     this.#tail = opened.state.tail();
+    this.log = opened.log;
+    this.ask = opened.ask;
+    this.journal = new Journal({ table: parts.tables.state, ask: opened.ask, log: opened.log });
   }
 
   /**
@@ -134,7 +146,7 @@ export class LeaderTerm {
     const last = group.appends.at(-1);
     if (last !== undefined)
       this.#tail = { nextPosition: last.firstPosition + last.count, lastCreatedAt: last.createdAt };
-    return this.#next(() => this.#commit(group));
+    return this.inTurn(() => this.#commit(group));
   }
 
   /** Ends the term: nothing more is committed in it. */
@@ -148,12 +160,16 @@ export class LeaderTerm {
     this.#cancelSave();
     await this.#newest;
     await this.#opened.indexes.drain();
-    if (!this.isOver) await this.#next(() => this.#saveMark());
+    if (!this.isOver) await this.saveMark();
     this.end(notServing('the store is closed'));
   }
 
+  saveMark(): Promise<CommitOutcome> {
+    return this.inTurn(() => this.#saveMark());
+  }
+
   /** Runs `write` after all writes before it. */
-  #next(write: () => Promise<CommitOutcome>): Promise<CommitOutcome> {
+  inTurn(write: () => Promise<CommitOutcome>): Promise<CommitOutcome> {
     const before = this.#newest;
     const outcome = before.then(() => (this.isOver ? 'lost-race' : write()));
     this.#newest = outcome.then(
@@ -172,16 +188,19 @@ export class LeaderTerm {
     this.#cancelSave();
     await indexes.room();
     if (this.isOver) return 'lost-race';
-    const mark = keyValue.mark();
     const rows = rowsOf(group, randomUUID());
+    if (!(await this.journal.allowsCommit(rows).catch(() => false))) return 'lost-race';
+    const mark = keyValue.mark();
+    this.committing = rows.id;
     const rounds = 1 + Math.floor(rows.chunks.length / CHUNKS_AT_ONCE);
     const outcome = await this.#within((signal) => log.commit(rows, mark.bytes, signal), rounds);
     if (outcome !== 'committed') return outcome;
-    void mark.saved();
+    this.committing = null;
+    this.#saved(mark);
     this.#parts.pages.recent.add(rows.rows, log.next);
     indexes.add(group, this.#tail.nextPosition > log.next);
     this.#cancelSave = this.#parts.clock.setTimer(this.#parts.idleMillis, () => {
-      void this.#next(() => this.#saveMark()).catch(() => undefined);
+      void this.saveMark().catch(() => undefined);
     });
     return outcome;
   }
@@ -194,8 +213,13 @@ export class LeaderTerm {
     this.#savedEnd = log.next;
     const mark = keyValue.mark();
     const outcome = await this.#within((signal) => log.saveMark(mark.bytes, signal));
-    if (outcome === 'committed') void mark.saved();
+    if (outcome === 'committed') this.#saved(mark);
     return outcome;
+  }
+
+  #saved(mark: PendingMark): void {
+    this.markedEnd = mark.end;
+    void mark.saved();
   }
 
   /** The end of the term does not abort a write: its outcome would be unknown. */
@@ -210,7 +234,8 @@ async function recover(parts: TermParts, log: FencedLog, over: AbortController):
   const { tables, retries, pages, reader, clock, idFilterBytes, idShape = SHAPE, show } = parts;
   const ask = askWithin(retries, over.signal, parts.answerMillis);
   const keyValue = new CqlKeyValue({ reader, table: tables.state, ask }, log.mark);
-  const state = await EventState.open(keyValue, 'the event state', idShape, { clock, idFilterBytes });
+  const refresh = (position: number): Promise<void> => pages.settle(position);
+  const state = await EventState.open(keyValue, 'the event state', idShape, { clock, idFilterBytes, refresh });
   const failed = (error: unknown): void => {
     over.abort(endedBy(error));
   };
@@ -225,7 +250,7 @@ async function recover(parts: TermParts, log: FencedLog, over: AbortController):
   }
   await indexes.drain();
   over.signal.throwIfAborted();
-  return { log, keyValue, state, indexes, over };
+  return { log, keyValue, state, indexes, over, ask };
 }
 
 /** Why a term has ended. Null: a later one has begun. */

@@ -8,9 +8,11 @@ import type { FollowedState } from '../followed-state.ts';
 import { readGroups } from '../log/log-groups.ts';
 import type { LogPages } from '../log/log-pages.ts';
 import { readProgress } from '../progress.ts';
+import { readErased } from '../removal/notes.ts';
 import type { Ask } from '../until-answered.ts';
 import type { AppliedListener } from '../../../ports/store.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { isDamage } from '../../corruption.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 
 export interface FollowerParts {
   readonly tables: CqlTables;
@@ -55,26 +57,37 @@ export class LogFollower {
     if (nextPosition > this.#parts.followed.end) await this.showUpTo(nextPosition);
   }
 
+  /** Frees the memory of the erasures that the leader has carried out. */
+  async forgetErasures(): Promise<void> {
+    const { tables, ask, followed } = this.#parts;
+    if (followed.hasErasures) followed.erasedBelow(await ask(() => readErased(tables.state)));
+  }
+
   /** Shows everything below `end`, whose indexes must be written. */
   showUpTo(end: number): Promise<void> {
     const { pages, tables, ask, followed } = this.#parts;
     const reading = this.#reading.then(async () => {
       const from = followed.end;
       if (from >= end) return;
-      for await (const { appends } of readGroups({ pages, table: tables.log, ask }, from, end)) this.show(appends);
+      try {
+        for await (const { appends } of readGroups({ pages, table: tables.log, ask }, from, end)) this.show(appends);
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+        // The leader does not wait for a silent node before it rewrites pages.
+        for await (const items of followed.remains(end)) this.show(items);
+      }
     });
     this.#reading = reading.catch(() => undefined);
     return reading;
   }
 
-  /** Shows appends whose indexes are written, except for those that are visible already. */
-  show(appends: readonly StoredAppend[]): void {
+  /** Shows items whose indexes are written, except for those that are visible already. */
+  show(items: readonly PageItem[]): void {
     const { followed } = this.#parts;
-    const first = appends.findIndex(({ firstPosition }) => firstPosition >= followed.end);
+    const first = items.findIndex(({ firstPosition, count }) => firstPosition + count > followed.end);
     if (first === -1) return;
-    const fresh = first === 0 ? appends : appends.slice(first);
-    followed.take(fresh);
-    for (const listener of this.#listeners) listener(fresh);
+    const fresh = followed.take(first === 0 ? items : items.slice(first));
+    if (fresh.length > 0) for (const listener of this.#listeners) listener(fresh);
   }
 
   /** The end of the log, read after this call. Calls during a read share the next one. */

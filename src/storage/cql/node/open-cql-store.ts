@@ -2,6 +2,7 @@
  * Opens a store over the tables of a CQL database, and assembles its parts.
  */
 import { randomUUID } from 'node:crypto';
+import { DEFAULT_DRIVER_SETTINGS } from '../../../cluster/driver/settings.ts';
 import { StoreError } from '../../../domain/errors.ts';
 import { assert, defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
@@ -11,8 +12,10 @@ import type { CqlTables, NodeRecord } from '../control-table.ts';
 import { copyNoteIn } from '../copy-claim.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { FollowedState } from '../followed-state.ts';
+import { newestTail } from '../log/buckets.ts';
 import { LogPages } from '../log/log-pages.ts';
 import { readProgress } from '../progress.ts';
+import type { RemovalSettings } from '../removal/remover.ts';
 import { askWithin } from '../until-answered.ts';
 import type { IndexShape } from '../../state/event-id-index/index-shape.ts';
 import { silentLogger } from '../../../telemetry/logger.ts';
@@ -23,7 +26,7 @@ import { Election } from './election.ts';
 const RECENT_BYTES = 4 * 1024 * 1024;
 
 export interface CqlStoreOptions {
-  readonly node: Omit<NodeRecord, 'beat'>;
+  readonly node: Omit<NodeRecord, 'beat' | 'shown'>;
   readonly clock?: Clock;
   /** Returns numbers from 0 up to, but not including, 1. */
   readonly random?: () => number;
@@ -39,6 +42,11 @@ export interface CqlStoreOptions {
   readonly answerMillis?: number;
   /** Between two looks at the log by a node that does not lead. */
   readonly followMillis?: number;
+  /** Between two signs of life, which also say what the node shows. Default: a quarter lease. */
+  readonly lookMillis?: number;
+  readonly removal?: RemovalSettings;
+  /** See `CqlStoreParts`. */
+  readonly erasureBytesMax?: number;
   /** Closes the connection to the database. */
   readonly disconnect?: () => Promise<void>;
 }
@@ -71,8 +79,14 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
   }
   const pages = new LogPages(tables.log, ask, options.recentBytes ?? RECENT_BYTES);
   const reader = new CqlReader({ pages, table: tables.state, ask });
-  const followed = await FollowedState.open(reader, await ask(() => readProgress(tables.state)), clock);
-  const election = new Election({ control: tables.control, retries, node: options.node, leaseMillis }, record);
+  const logEnd = async (known: number): Promise<number> => (await ask(() => newestTail(tables.log, known)))?.next ?? 0;
+  const progress = await ask(() => readProgress(tables.state));
+  const followed = await FollowedState.open({ pages, table: tables.state, ask, clock, logEnd }, progress);
+  const { node } = options;
+  const election = new Election(
+    { control: tables.control, retries, node, leaseMillis, shown: () => followed.end },
+    record,
+  );
   const store = new CqlStore({
     tables,
     pages,
@@ -88,7 +102,11 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
     answerMillis,
     idleMillis: 1000,
     followMillis,
-    lookMillis: leaseMillis / 4,
+    lookMillis: options.lookMillis ?? leaseMillis / 4,
+    leaseMillis,
+    name: node.name,
+    removal: options.removal ?? {},
+    erasureBytesMax: options.erasureBytesMax ?? DEFAULT_DRIVER_SETTINGS.erasureBytesMax,
     leaderWaitMillis: 2 * leaseMillis,
     disconnect: async () => {
       closed.abort(new StoreError('NOT_SERVING', 'the store is closed', { reason: 'the store is closed' }));

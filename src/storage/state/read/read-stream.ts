@@ -16,7 +16,7 @@ import type { PageItem, RecordStub } from '../../record/removed-records.ts';
 import { decodePlace } from '../values.ts';
 import type { RecordPlace } from '../values.ts';
 import { ChunkSize } from './chunk-size.ts';
-import { currentItems, itemsAt } from '../state-view.ts';
+import { currentItems, itemsAt, rechecked } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 
 /** A record of the stream, or what is left of it. */
@@ -61,7 +61,7 @@ export async function* readStreamForwards(
   if (from > head.lastRevision) return;
   const start = from === 0 ? 0 : ((await placeOf(view, stream, from))?.firstRevision ?? from);
   let next = start;
-  for await (const items of itemChunks(view, head, start, head.lastRevision, false)) {
+  for await (const items of itemChunks(view, stream, start, head.lastRevision, false)) {
     for (const item of items) {
       if (item.firstRevision < next) throw hole(stream, next);
       if (item.firstRevision > next) await assertForgotten(view, stream, item.firstRevision - 1);
@@ -85,7 +85,7 @@ export async function* readStreamBackwards(
   const { head } = stream;
   const last = Math.min(from, head.lastRevision);
   let end: number | null = null;
-  for await (const items of itemChunks(view, head, 0, last, true)) {
+  for await (const items of itemChunks(view, stream, 0, last, true)) {
     const records: StoredRecord[] = [];
     for (const item of items) {
       const itemEnd = item.firstRevision + item.count;
@@ -112,18 +112,18 @@ function revisions({ streamNumber }: StreamHead, first: number, last: number): K
 /** The records of the stream that begin at first <= revision <= last, in chunks. */
 async function* itemChunks(
   view: StateView,
-  head: StreamHead,
+  stream: FoundStream,
   first: number,
   last: number,
   reverse: boolean,
 ): AsyncGenerator<StreamItem[]> {
   const size = new ChunkSize();
-  let range = revisions(head, first, last);
+  let range = revisions(stream.head, first, last);
   for (;;) {
     const limit = size.limit;
     const entries = await view.keyValue.scan(range, { limit, reverse });
     let bytes = 0;
-    for await (const items of itemsOf(view, head, entries)) {
+    for await (const items of itemsOf(view, stream, entries)) {
       for (const item of items) bytes += item.bytes.length;
       yield items;
     }
@@ -140,7 +140,7 @@ async function* itemChunks(
  */
 async function* itemsOf(
   view: StateView,
-  head: StreamHead,
+  stream: FoundStream,
   entries: readonly KeyValueEntry[],
 ): AsyncGenerator<StreamItem[]> {
   const places = entries.map(({ key, value }) => ({ key, place: decodePlace(value) }));
@@ -163,8 +163,8 @@ async function* itemsOf(
       if (isSmall) small.set(place.pagePosition, items);
     }
     const item = items.get(place.firstPosition);
-    if (item === undefined || item instanceof RemovedRange || item.streamNumber !== head.streamNumber) {
-      await assertDropped(view, key, place);
+    if (item === undefined || item instanceof RemovedRange || item.streamNumber !== stream.head.streamNumber) {
+      await assertDropped(view, stream, key, place);
       continue;
     }
     chunk.push(item);
@@ -175,17 +175,27 @@ async function* itemsOf(
   if (chunk.length > 0) yield chunk;
 }
 
-/** Throws STORAGE_CORRUPT if an index entry without a record still exists. */
-async function assertDropped(view: StateView, key: Uint8Array, { firstPosition }: RecordPlace): Promise<void> {
-  const [entry = null] = await view.keyValue.getMany([key]);
-  if (entry === null) return;
-  throw corruption(`record at position ${firstPosition}`, 'the stream index points to it, but it is not there');
+/**
+ * Throws STORAGE_CORRUPT if an index entry without a record still exists, unless its revisions may
+ * be forgotten: the CQL engine deletes the entry after the record.
+ */
+function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, place: RecordPlace): Promise<void> {
+  const { firstPosition, count } = place;
+  return rechecked(view, firstPosition, async () => {
+    const [forgottenBelow = 0] = await view.forgottenBelow([stream.streamId]);
+    if (readStreamIndexKey(key).firstRevision + count <= forgottenBelow) return;
+    const [entry = null] = await view.keyValue.getMany([key]);
+    if (entry === null) return;
+    throw corruption(`record at position ${firstPosition}`, 'the stream index points to it, but it is not there');
+  });
 }
 
 /** Throws STORAGE_CORRUPT unless members may have forgotten all revisions up to this one. */
-async function assertForgotten(view: StateView, stream: FoundStream, revision: number): Promise<void> {
-  const [forgottenBelow = 0] = await view.forgottenBelow([stream.streamId]);
-  if (revision >= forgottenBelow) throw hole(stream, revision);
+function assertForgotten(view: StateView, stream: FoundStream, revision: number): Promise<void> {
+  return rechecked(view, stream.head.lastPosition, async () => {
+    const [forgottenBelow = 0] = await view.forgottenBelow([stream.streamId]);
+    if (revision >= forgottenBelow) throw hole(stream, revision);
+  });
 }
 
 function hole({ streamId }: FoundStream, revision: number): Error {

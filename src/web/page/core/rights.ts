@@ -33,9 +33,8 @@ export function sessionOf(me: Me): Session {
     may: (action) => mayManage(rights, action),
     maySome: (action) => mayTouchSome(rights, action) || (action === 'read' && mayTouchSome(rights, 'backup')),
     mayOn: (need, streamId, acl) => {
-      // Nobody changes system streams, and the CQL engine cannot erase.
+      // Nobody changes system streams.
       if (NEEDS[need].action !== 'read' && streamId.startsWith('$')) return false;
-      if (need === 'erase' && me.storage === 'cql') return false;
       return mayTouch(rights, NEEDS[need], streamId, { ...NO_LISTS, ...acl });
     },
     mayChange: ({ source: { streamId, all } }) => {

@@ -20,6 +20,7 @@ const STAYS = 'Id, type, position and time stay. This cannot be undone.';
 
 interface Erasure {
   readonly done: boolean;
+  readonly caveat?: string;
   readonly members: readonly { readonly name: string; readonly done: boolean; readonly active: boolean }[];
   readonly archive?: { readonly done: boolean; readonly error: string; readonly caveat: string };
 }
@@ -103,8 +104,15 @@ function Progress({ position }: { position: number }): VNode {
   const loaded = useLoad((signal) => get<Erasure>(`erasures/${position}`, {}, signal), position, POLL_MILLIS);
   return (
     <Await on={loaded}>
-      {({ done, members, archive }) => {
+      {({ done, members, archive, caveat: ofStore }) => {
         const caveat = archive?.caveat && <Text of={`The archive may keep it: ${archive.caveat}`} />;
+        if (done && ofStore)
+          return (
+            <Notice tone="warning" title="The content is gone from the database">
+              <Text of={`But ${ofStore}. `} />
+              {caveat}
+            </Notice>
+          );
         if (done)
           return (
             <Notice tone={caveat ? 'warning' : 'good'} title="The content is gone from the disks of all members">

@@ -448,7 +448,11 @@ export interface GetErasureResponse {
   /** All members of the cluster, sorted by name. */
   members: ErasingMember[];
   /** Not set when the store has no archive. */
-  archive: ErasingArchive | undefined;
+  archive:
+    | ErasingArchive
+    | undefined;
+  /** What keeps the content although the erasure is done. Empty except with the CQL engine. */
+  caveat: string;
 }
 
 /** The progress of an erasure in the continuous archive. */
@@ -2644,7 +2648,7 @@ export const GetErasureRequest: MessageFns<GetErasureRequest> = {
 };
 
 function createBaseGetErasureResponse(): GetErasureResponse {
-  return { done: false, members: [], archive: undefined };
+  return { done: false, members: [], archive: undefined, caveat: "" };
 }
 
 export const GetErasureResponse: MessageFns<GetErasureResponse> = {
@@ -2657,6 +2661,9 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
     }
     if (message.archive !== undefined) {
       ErasingArchive.encode(message.archive, writer.uint32(26).fork()).join();
+    }
+    if (message.caveat !== "") {
+      writer.uint32(34).string(message.caveat);
     }
     return writer;
   },
@@ -2696,6 +2703,14 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
             }
 
             message.archive = ErasingArchive.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.caveat = reader.string();
             continue;
           }
         }

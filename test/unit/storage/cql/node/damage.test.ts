@@ -16,7 +16,7 @@ const EVENT = { ...proposed(1), data: randomBytes(40_000) };
 /** A leader over a database that has lost the chunks of all pages. */
 async function start() {
   const tables = memoryTables();
-  tables.log.addChunk = () => Promise.resolve();
+  tables.log.addChunk = () => Promise.resolve(true);
   const warn = vi.fn();
   const open = async (id: number) => {
     const node = { id, name: `node-${id}`, endpoint: '' };

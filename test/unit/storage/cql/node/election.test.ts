@@ -15,7 +15,7 @@ async function electionOf(id: number, control: ControlTable, clock: ManualClock)
   const node = { id, name: `node-${id}`, endpoint: `host-${id}:1` };
   const retries = { clock, random: () => 0 };
   const record = (await control.read()) ?? RECORD;
-  return new Election({ control, retries, node, leaseMillis: LEASE }, record);
+  return new Election({ control, retries, node, leaseMillis: LEASE, shown: () => 0 }, record);
 }
 
 describe('election', () => {

@@ -20,8 +20,8 @@ const clock = new ManualClock();
 
 async function followerOf(tables: CqlTables): Promise<{ follower: LogFollower; followed: FollowedState }> {
   const pages = new LogPages(tables.log, ask);
-  const reader = new CqlReader({ pages, table: tables.state, ask });
-  const followed = await FollowedState.open(reader, await readProgress(tables.state), clock);
+  const parts = { pages, table: tables.state, ask, clock, logEnd: () => Promise.resolve(0) };
+  const followed = await FollowedState.open(parts, await readProgress(tables.state));
   return { follower: new LogFollower({ tables, pages, followed, ask }), followed };
 }
 

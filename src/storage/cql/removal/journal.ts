@@ -1,0 +1,91 @@
+/**
+ * Records what a leader is about to write in several steps, so that the next one can clean up after
+ * it: chunks that may end up without a row, and index entries that may end up without a record.
+ *
+ * A leader has one row for its commits and one for its rewrites. It does one of each at a time, and
+ * the first failure ends its term, so only the newest entry of each row matters.
+ *
+ * Invariant: a leader writes the entry, then checks that it still leads, and only then acts. So a
+ * later leader finds all that an earlier one can still do, however late its writes arrive.
+ */
+import { z } from 'zod';
+import { parseObject } from '../../../lib/text/raw-members.ts';
+import { corruption } from '../../corruption.ts';
+import { writeU64 } from '../../record/big-endian.ts';
+import type { FencedLog, RowGroup } from '../log/fenced-log.ts';
+import type { PartRange, StateTable } from '../state-table.ts';
+import type { Ask } from '../until-answered.ts';
+
+/** No key of the event state begins with this byte. */
+const PART = Uint8Array.of(0xf1);
+const LANES = { commit: 0, rewrite: 1 };
+/** Above the stamps of entries, and in the past as a time: ScyllaDB refuses future ones. */
+const CLEARED = 2 ** 50;
+const ROWS_MAX = 2 ** 31 - 1;
+
+const WHOLE = z.int().nonnegative();
+const ENTRY = z.object({
+  /** The buckets whose rows are rewritten. */
+  buckets: z.array(WHOLE),
+  /** The pages in chunks, before and after. */
+  pages: z.array(z.object({ position: WHOLE, group: z.string(), size: WHOLE })),
+  /** Stream number and first revision of the records that become removed ranges. */
+  records: z.array(z.tuple([WHOLE, WHOLE])),
+});
+
+export type JournalEntry = z.infer<typeof ENTRY>;
+
+export interface JournalParts {
+  readonly table: StateTable;
+  readonly ask: Ask;
+  readonly log: Pick<FencedLog, 'epoch' | 'holds'>;
+}
+
+/** All calls reject like `ask`. */
+export class Journal {
+  readonly #parts: JournalParts;
+  #stamp = 0;
+
+  constructor(parts: JournalParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether the group may be committed. Most groups have no chunks, and need no entry. */
+  async allowsCommit({ rows }: RowGroup): Promise<boolean> {
+    const pages = rows.flatMap(({ data, ...page }) => (data === null ? page : []));
+    return pages.length === 0 || this.#note('commit', { buckets: [], pages, records: [] });
+  }
+
+  /** Whether the rewrite may be done. False: a later leader has begun. */
+  allowsRewrite(entry: JournalEntry): Promise<boolean> {
+    return this.#note('rewrite', entry);
+  }
+
+  /** Hands the entries of earlier leaders to `cleanUp`, and then deletes them. */
+  async recover(cleanUp: (entry: JournalEntry) => Promise<void>): Promise<void> {
+    const { table, ask, log } = this.#parts;
+    const earlier: PartRange = { part: PART, gte: rowOf(0, 0), lt: rowOf(log.epoch, 0) };
+    const rows = await ask(() => table.scan(earlier, { limit: ROWS_MAX, reverse: false, keysOnly: false }));
+    for (const { value } of rows) {
+      const { data } = ENTRY.safeParse(parseObject(new TextDecoder().decode(value)));
+      if (data === undefined) throw corruption('journal of an earlier leader', `its ${value.length} bytes are invalid`);
+      await cleanUp(data);
+    }
+    if (rows.length > 0) await ask(() => table.drop(earlier, CLEARED));
+  }
+
+  async #note(lane: keyof typeof LANES, entry: JournalEntry): Promise<boolean> {
+    const { table, ask, log } = this.#parts;
+    const change = { part: PART, row: rowOf(log.epoch, LANES[lane]), value: Buffer.from(JSON.stringify(entry)) };
+    this.#stamp += 1;
+    const stamp = this.#stamp;
+    await ask(() => table.write([change], stamp));
+    return ask(() => log.holds());
+  }
+}
+
+function rowOf(epoch: number, lane: number): Uint8Array {
+  const row = Buffer.alloc(9, lane);
+  writeU64(row, 0, epoch);
+  return row;
+}

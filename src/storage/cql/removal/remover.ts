@@ -1,0 +1,147 @@
+/**
+ * Runs the reclaimer of `../../reclaim` during a term: it carries erasures out, and frees the rows
+ * of removed events.
+ *
+ * Invariants: it cleans up after earlier leaders before it reads a page, so none of them can change
+ * one afterwards. It rewrites only pages below the mark, because the next leader replays the
+ * others. It also waits until the live servers show them, so that they need not refuse reads.
+ */
+import { reclaimableBelow } from '../../../domain/removal/archive-checkpoint.ts';
+import { delay } from '../../../lib/clock.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
+import { isDamage } from '../../corruption.ts';
+import { Pace } from '../../reclaim/pace.ts';
+import { readArchiveCheckpoint } from '../../reclaim/read-archive-checkpoint.ts';
+import { CHECK_MILLIS, DEFAULT_RECLAIM_RATE, Reclaimer } from '../../reclaim/reclaimer.ts';
+import type { EventState } from '../../state/event-state.ts';
+import type { ReclaimableState } from '../../state/reclaimable-state.ts';
+import type { CqlTables, NodeRecord } from '../control-table.ts';
+import { CqlReader } from '../cql-reader.ts';
+import { withDatabaseAdvice } from '../database-damage.ts';
+import { chunkPlaces } from '../log/group-rows.ts';
+import { LogPages } from '../log/log-pages.ts';
+import type { Retries } from '../until-answered.ts';
+import type { JournalEntry } from './journal.ts';
+import { danglingKeys, emptyUnused } from './leftovers.ts';
+import { OlderServers } from './older-servers.ts';
+import { deposed, RemovalKeyValue } from './removal-key-value.ts';
+import type { Removal, RemovingTerm } from './removing-term.ts';
+import { ONLY_FENCE, rewriteBucket } from './rewrite-log.ts';
+
+/** More than on a local disk, because each step takes several round trips. */
+const PAGES_MAX = 64;
+/** Checks until the next attempt. Each may read much before it finds the same damage. */
+const RETRY_CHECKS = { failure: 5, damage: 60 };
+
+/** See `ReclaimerParts`. */
+export interface RemovalSettings {
+  readonly bytesPerSecond?: number;
+  readonly checkMillis?: number;
+  readonly everythingMillis?: number;
+  /** The archive that this server keeps; null: none. */
+  readonly archiveTarget?: string | null;
+}
+
+export interface RemoverParts {
+  readonly term: RemovingTerm & { readonly state: EventState };
+  readonly tables: CqlTables;
+  readonly retries: Retries;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly removal: RemovalSettings;
+  readonly lookMillis: number;
+  readonly election: {
+    readonly record: { readonly lineage: string };
+    readonly nodes: readonly NodeRecord[];
+    isAlive(id: number): boolean;
+  };
+}
+
+export class Remover {
+  readonly reclaimer: Reclaimer;
+  readonly #parts: RemoverParts;
+  readonly #removal: Removal;
+  readonly #keyValue: RemovalKeyValue;
+  readonly #state: ReclaimableState;
+
+  constructor(parts: RemoverParts) {
+    const { term, tables, retries, clock, logger, election, lookMillis } = parts;
+    const { bytesPerSecond = DEFAULT_RECLAIM_RATE, archiveTarget = null, ...times } = parts.removal;
+    this.#parts = parts;
+    const pages = new LogPages(tables.log, term.ask);
+    this.#removal = { term, tables, pages, reader: new CqlReader({ pages, table: tables.state, ask: term.ask }) };
+    const pace = new Pace(clock, bytesPerSecond || DEFAULT_RECLAIM_RATE);
+    const older = new OlderServers({ ...this.#removal, clock, logger, pace, lookMillis, nodes: () => election.nodes });
+    const untilWritable = async (position: number): Promise<void> => {
+      await older.untilGone();
+      await this.#untilPassed(position);
+    };
+    const keyValue = new RemovalKeyValue({ ...this.#removal, random: retries.random, untilWritable });
+    this.#keyValue = keyValue;
+    const own = term.state.reclaimable;
+    const mayJoin = async (a: number, b: number): Promise<boolean> =>
+      (await pages.bucketWith(a)) === (await pages.bucketWith(b));
+    const partitioning = { pagesMax: PAGES_MAX, mayJoin };
+    this.#state = { ...own, keyValue, partitioning, view: () => ({ ...own.view(), keyValue }) };
+    this.reclaimer = new Reclaimer({
+      ...{ ...times, state: this.#state, clock, bytesPerSecond },
+      report: (message, fields) => {
+        logger.info(message, fields);
+      },
+      archivedEnd: async () => {
+        const { checkpoint } = await readArchiveCheckpoint(term.state.reads, election.record.lineage);
+        return reclaimableBelow(checkpoint, archiveTarget);
+      },
+      // If a later leader has rewritten the pages, their old chunks may still have the content.
+      forgetLog: async () => {
+        await older.untilGone();
+        if (!(await term.ask(() => term.log.holds()))) throw deposed();
+      },
+      trimLog: () => Promise.resolve(),
+    });
+  }
+
+  /** Works until the term is over. Never rejects. */
+  async run(): Promise<void> {
+    const { term, clock, logger } = this.#parts;
+    const isOver = (): boolean => term.over.aborted;
+    while (!isOver()) {
+      try {
+        await term.journal.recover((entry) => this.#cleanUp(entry));
+        await this.reclaimer.run(term.over);
+      } catch (cause) {
+        // A later leader deletes rows that this one looks for. That is not corruption.
+        if (!(await term.ask(() => term.log.holds()).catch(() => true))) term.end(null);
+        if (isOver()) return;
+        logger.warn('cannot erase or reclaim; retrying', { error: withDatabaseAdvice(cause) });
+        const checks = isDamage(cause) ? RETRY_CHECKS.damage : RETRY_CHECKS.failure;
+        await delay(clock, checks * this.#checkMillis, term.over).catch(() => undefined);
+      }
+    }
+  }
+
+  get #checkMillis(): number {
+    return this.#parts.removal.checkMillis ?? CHECK_MILLIS;
+  }
+
+  async #cleanUp({ buckets, pages, records }: JournalEntry): Promise<void> {
+    for (const bucket of buckets) if (!(await rewriteBucket(this.#removal, bucket, ONLY_FENCE))) throw deposed();
+    await emptyUnused(this.#removal, pages.flatMap(chunkPlaces));
+    const keys = await danglingKeys(this.#state.view(), records);
+    if (keys.length === 0) return;
+    await this.#untilPassed(0);
+    await this.#keyValue.deleteEntries(keys);
+  }
+
+  /** Resolves when a mark of this term and all live servers are beyond the position. */
+  async #untilPassed(position: number): Promise<void> {
+    const { term, clock, election } = this.#parts;
+    const lags = ({ id, shown }: NodeRecord): boolean => (shown ?? Infinity) <= position && election.isAlive(id);
+    for (;;) {
+      if (term.markedEnd <= position) await term.saveMark();
+      if (term.markedEnd > position && !election.nodes.some(lags)) return;
+      await delay(clock, this.#checkMillis / 10, term.over);
+    }
+  }
+}

@@ -32,3 +32,8 @@ export function findingOf(error: StoreError): string {
   if (!error.is('STORAGE_CORRUPT') || !error.message.endsWith(error.details.advice)) return error.message;
   return error.message.slice(0, -error.details.advice.length).replace(/[.;:,\s]+$/, '');
 }
+
+/** Like {@link findingOf}, for the message of a {@link corruption}. Other text stays as it is. */
+export function withoutAdvice(message: string): string {
+  return message.replace(`; ${ADVICE}`, '');
+}

@@ -16,11 +16,14 @@ import type { Clock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
 import { useDatabase } from '../../server/connect-database.ts';
 import { STORE } from '../../server/open-cql-member.ts';
+import type { CheckProgress } from '../../storage/check/check-directory.ts';
+import { checkKeyspace } from '../../storage/cql/check/check-keyspace.ts';
+import type { KeyspaceReport } from '../../storage/cql/check/check-keyspace.ts';
 import type { CqlTables } from '../../storage/cql/control-table.ts';
 import { copyNoteIn } from '../../storage/cql/copy-claim.ts';
 import { withDatabaseAdvice } from '../../storage/cql/database-damage.ts';
-import { agreeOnConsistency } from '../../storage/cql/driver/agreed-consistency.ts';
-import { checkDatabase } from '../../storage/cql/driver/check-database.ts';
+import { agreeOnConsistency, checkConsistency } from '../../storage/cql/driver/agreed-consistency.ts';
+import { checkDatabase, checkTables } from '../../storage/cql/driver/check-database.ts';
 import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
 import type { StorePlace } from './store-place.ts';
@@ -66,6 +69,22 @@ export function useTarget<T>(
     to.kind === 'directory'
       ? work((purpose) => openDirectoryTarget(to.path, purpose))
       : useTables(to.settings, (tables) => work((purpose) => openCqlTarget(tables, parts, purpose))),
+  );
+}
+
+/** Checks the store in a keyspace, which it only reads. Rejects like {@link copyPlaces}. */
+export function checkPlace(
+  settings: Settings,
+  clock: Clock,
+  signal: AbortSignal,
+  onProgress: CheckProgress,
+): Promise<KeyspaceReport> {
+  return asking(clock, signal, ({ ask }) =>
+    useDatabase(settings, undefined, async (session) => {
+      const { schema } = await checkTables(session);
+      await checkConsistency(session);
+      return checkKeyspace(databaseTables(session, STORE, schema), ask, session.keyspace, onProgress);
+    }),
   );
 }
 

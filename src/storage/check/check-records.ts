@@ -120,7 +120,8 @@ export class RecordCheck {
     const records = recordsIn(items);
     for (const record of records) verifyRecord(record);
     const isInline = value.length <= INLINE_PAGE_BYTES || items[0] instanceof RecordStub;
-    const alone = value.length === 0 ? (records[0]?.bytes.length ?? 0) + 4 > INLINE_PAGE_BYTES : isInline;
+    // A CQL log keeps a large stub like a large record.
+    const alone = value.length === 0 ? (items[0]?.bytes.length ?? 0) + 4 > INLINE_PAGE_BYTES : isInline;
     // An erased event without content is two bytes longer than before.
     const bytesMax = PAGE_BYTES + 2 * records.reduce((sum, record) => sum + erasedIn(record), 0);
     if (!alone || (items.length > 1 && value.length > bytesMax)) {

@@ -1,0 +1,63 @@
+/**
+ * The second pass of a check on a CQL database, which lists heads and retentions but no other keys.
+ * It reads the stream index head by head.
+ *
+ * It does not look for surplus entries of types, tags and event ids. A deposed leader may leave
+ * them, and no answer depends on them.
+ */
+import { checkStreamIndex, eachChunk } from '../../check/check-entries.ts';
+import type { EntriesCheck } from '../../check/check-entries.ts';
+import type { ProblemList } from '../../check/problem-list.ts';
+import type { KeyValueEntry } from '../../key-value/key-value.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import { kindRange, readStreamHeadKey, streamIndexKey } from '../../state/keys.ts';
+import { itemWith } from '../../state/state-view.ts';
+import type { StateView } from '../../state/state-view.ts';
+import { decodeHead } from '../../state/values.ts';
+
+const STREAMS_AT_ONCE = 256;
+
+/** See `EntriesCheck`. */
+export const checkStreams: EntriesCheck = async (view, problems, expected) => {
+  const found = { heads: 0, records: 0, retentions: 0 };
+  await eachChunk(view.keyValue, problems, kindRange('streamHead'), STREAMS_AT_ONCE, false, async (heads) => {
+    const streamIds = heads.map(({ key }) => readStreamHeadKey(key));
+    const forgotten = (await problems.guard(() => view.forgottenBelow(streamIds))) ?? [];
+    const counting = heads.map((head, i) =>
+      problems.guard(() => countRecords(view, problems, head, forgotten[i] ?? 0)),
+    );
+    for (const records of await Promise.all(counting)) found.records += records ?? 0;
+    found.heads += heads.length;
+  });
+  await eachChunk(view.keyValue, problems, kindRange('retention'), STREAMS_AT_ONCE, true, ({ length }) => {
+    found.retentions += length;
+  });
+  const counts = [
+    ['head', found.heads, expected.lastRecords, 'listed stream heads'],
+    ['index', found.records, expected.records, 'stream index entries'],
+    ['index', found.retentions, expected.retentions, 'listed retentions of streams'],
+  ] as const;
+  for (const [kind, count, wanted, name] of counts) {
+    if (count !== wanted) problems.add(kind, `found ${count} ${name}, expected ${wanted}`);
+  }
+  return found.heads;
+};
+
+/** Checks the stream index of one stream. A leader deletes a record's entry after the record. */
+async function countRecords(
+  view: StateView,
+  problems: ProblemList,
+  { value }: KeyValueEntry,
+  forgottenBelow: number,
+): Promise<number> {
+  const { streamNumber, lastRevision } = decodeHead(value);
+  // A damaged revision must not make the scan endless.
+  const range = {
+    gte: streamIndexKey(streamNumber, 0),
+    lt: streamIndexKey(streamNumber, Math.min(lastRevision + 1, view.end)),
+  };
+  const { records } = await checkStreamIndex(view, problems, range, async (firstRevision, { firstPosition }) => {
+    return firstRevision < forgottenBelow && (await itemWith(view, firstPosition)) instanceof RemovedRange;
+  });
+  return records;
+}

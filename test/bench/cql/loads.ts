@@ -22,7 +22,8 @@ export const EVENT_BYTES = 200;
 /** Events take different parts of it, because the database compresses. */
 const NOISE = randomBytes(1 << 20);
 
-function someData(): Buffer {
+/** The data of an event. */
+export function someData(): Buffer {
   const at = Math.floor(Math.random() * (NOISE.length - EVENT_BYTES));
   return NOISE.subarray(at, at + EVENT_BYTES);
 }

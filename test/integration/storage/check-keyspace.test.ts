@@ -1,23 +1,23 @@
 // The check of a keyspace accepts whatever a crash can leave, and finds planted damage.
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ConcurrencyLimit } from '../../../../../src/lib/flow/concurrency-limit.ts';
-import { createPipeline } from '../../../../../src/pipeline/create-pipeline.ts';
-import { checkKeyspace } from '../../../../../src/storage/cql/check/check-keyspace.ts';
-import type { KeyspaceReport } from '../../../../../src/storage/cql/check/check-keyspace.ts';
-import type { CqlTables } from '../../../../../src/storage/cql/control-table.ts';
-import { KeyWriter } from '../../../../../src/storage/cql/keys/key-writer.ts';
-import { idTreeOf } from '../../../../../src/storage/cql/keys/layout.ts';
-import type { CqlStore } from '../../../../../src/storage/cql/node/cql-store.ts';
-import { openCqlStore } from '../../../../../src/storage/cql/node/open-cql-store.ts';
-import { writeProgress } from '../../../../../src/storage/cql/progress.ts';
-import type { Ask } from '../../../../../src/storage/cql/until-answered.ts';
-import * as keys from '../../../../../src/storage/state/keys.ts';
-import { encodeHead, encodePlace } from '../../../../../src/storage/state/values.ts';
-import { memoryTables } from '../../../../support/cql/memory-tables.ts';
-import { proposed } from '../../../../support/events.ts';
-import { appendOfStep } from '../../../../support/store/life-steps.ts';
-import type { LifeStep } from '../../../../support/store/life-steps.ts';
+import { ConcurrencyLimit } from '../../../src/lib/flow/concurrency-limit.ts';
+import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { checkKeyspace } from '../../../src/storage/cql/check/check-keyspace.ts';
+import type { KeyspaceReport } from '../../../src/storage/cql/check/check-keyspace.ts';
+import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
+import { KeyWriter } from '../../../src/storage/cql/keys/key-writer.ts';
+import { idTreeOf } from '../../../src/storage/cql/keys/layout.ts';
+import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
+import { writeProgress } from '../../../src/storage/cql/progress.ts';
+import type { Ask } from '../../../src/storage/cql/until-answered.ts';
+import * as keys from '../../../src/storage/state/keys.ts';
+import { encodeHead, encodePlace } from '../../../src/storage/state/values.ts';
+import { EAGER, openPatientStore, untilRemoved } from '../../support/cql/cql-subjects.ts';
+import { memoryTables } from '../../support/cql/memory-tables.ts';
+import { proposed } from '../../support/events.ts';
+import { appendOfStep } from '../../support/store/life-steps.ts';
+import type { LifeStep } from '../../support/store/life-steps.ts';
 
 const { signal } = new AbortController();
 const ask: Ask = (work) => work();
@@ -37,10 +37,8 @@ function check(tables: CqlTables): Promise<KeyspaceReport> {
 }
 
 async function open(tables: CqlTables): Promise<CqlStore> {
-  const node = { id: 1, name: 'node-1', endpoint: '' };
-  const times = { leaseMillis: 600_000, answerMillis: 600_000, lookMillis: 20, removal: { checkMillis: 10 } };
   const idShape = { runBits: 2, bucketBits: 1, mergeBits: 1 };
-  const { store } = await openCqlStore(tables, { node, ...times, idShape });
+  const store = await openPatientStore(tables, 1, { ...EAGER, idShape });
   onTestFinished(() => store.close());
   await store.grant(signal);
   return store;
@@ -56,10 +54,7 @@ async function live(tables: CqlTables): Promise<void> {
     const eventOf = (id: number) => proposed(id, step.kind === 'append' ? { data, tags: [`tag-${id}`] } : {});
     await pipeline.append(appendOfStep(step, ids, eventOf), signal);
   }
-  const gauges = async () => Object.fromEntries(await store.gauges());
-  await expect
-    .poll(gauges, { interval: 5 })
-    .toMatchObject({ reclaim_removed_events_total: 12, reclaim_erasures_pending: 0, reclaim_running: 0 });
+  await untilRemoved(store);
   await pipeline.stop();
   await store.close();
 }
@@ -127,11 +122,7 @@ function firstRow(change: (data: Uint8Array) => Uint8Array | null): Plant {
 }
 
 it.each<[string, Plant, RegExp]>([
-  [
-    'a row that is cut off',
-    firstRow((data) => data.subarray(0, -1)),
-    /is damaged: [^;]*$/,
-  ],
+  ['a row that is cut off', firstRow((data) => data.subarray(0, -1)), /is damaged: [^;]*$/],
   ['a lost row', firstRow(() => null), /3 events are missing/],
   ['a lost chunk', ({ log }) => (log.chunks = () => Promise.resolve([null])), /page at position 6 is damaged/],
   ['a lost end', ({ state }) => writeProgress(state, { nextPosition: 40, lastCreatedAt: 1 }), /have shown 40 events/],

@@ -19,6 +19,7 @@ import { EVENT_BYTES, someData } from './loads.ts';
 const NOTHING = new Uint8Array(0);
 /** What a record has for each event besides its data, rounded up. */
 const EVENT_OVERHEAD = 80;
+const NO_RECLAIMING = { removal: { bytesPerSecond: 0 } };
 const DELETES_IN_FLIGHT = 1024;
 const { signal } = new AbortController();
 
@@ -38,7 +39,7 @@ function newEvent(): ProposedEvent {
 
 /** Creates the streams from <= stream < to, each with one append of so many events. */
 export async function fill(tables: CqlTables, from: number, to: number, events: number): Promise<void> {
-  const store = await openPatientStore(tables);
+  const store = await openPatientStore(tables, 1, NO_RECLAIMING);
   const { epoch, nextPosition } = await store.grant(signal);
   const perGroup = Math.max(1, Math.floor(INLINE_BYTES_MAX / (events * (EVENT_BYTES + EVENT_OVERHEAD))));
   let next = from;
@@ -59,7 +60,7 @@ export async function fill(tables: CqlTables, from: number, to: number, events: 
 
 /** Deletes nine of ten streams. */
 export async function deleteMost(tables: CqlTables, streams: number): Promise<void> {
-  const store = await openPatientStore(tables);
+  const store = await openPatientStore(tables, 1, NO_RECLAIMING);
   await store.grant(signal);
   const pipeline = createPipeline(store);
   let next = 0;

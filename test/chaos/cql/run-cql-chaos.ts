@@ -1,7 +1,7 @@
 /**
  * `npm run chaos -- cql --minutes 20 --seed 1`: chaos on three servers over three Cassandra nodes,
- * with the clients and the checker of `npm run chaos`, and with erasures. Exits with 1 on any violation. The history
- * and the logs stay in the directory that is printed.
+ * with the clients and the checker of `npm run chaos`, and with erasures. Exits with 1 on any
+ * violation. The history and the logs stay in the directory that is printed.
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

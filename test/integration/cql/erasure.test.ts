@@ -72,7 +72,8 @@ it('does not wait for a silent server, which refuses reads until it has caught u
   const route = { log: hold(tables.log), state: hold(tables.state), control: hold(tables.control) };
   const follower = await RemovingNode.open(route, 'b', { clock });
   await leader.append('s', ['secret']);
-  expect(await follower.texts('s')).toEqual(['secret']);
+  // Only a stream that was loaded repeatedly is read without the database.
+  for (let loads = 0; loads < 3; loads += 1) expect(await follower.texts('s')).toEqual(['secret']);
   held.isOn = true;
   await leader.append('s', ['secret too']);
   const position = await leader.erase('s');

@@ -35,7 +35,8 @@ it.each([2, 3] as const)('leaves a row for each bucket, and few tombstones, in s
   expect(tables.log.log).toHaveLength(3 + 4);
   expect(tables.log.content.includes('doomed')).toBe(false);
   expect(tables.state.count(keyKinds.streamIndex).rows).toBe(4);
-  expect(tables.state.count(keyKinds.tag).rows).toBe(3);
+  // In schema 3, the entries of 'doomed' had spilled, and the link to their partition stays.
+  expect(tables.state.count(keyKinds.tag).rows).toBe(schema === 2 ? 3 : 4);
   for (const kind of [keyKinds.streamIndex, keyKinds.type, keyKinds.tag]) {
     expect(tables.state.count(kind).tombstones).toBeLessThan(25);
   }

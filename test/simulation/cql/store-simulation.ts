@@ -5,8 +5,8 @@
  * Checked: the history is linearizable and has every event once (`support/history`); refused
  * appends are not stored; no node reports damage. After the faults: every node shows the whole log
  * without a further append, the indexes agree with it, and a dead leader is replaced in two leases.
- * Content is in no row and no answer once its erasure is done, and the rows of removed events and of
- * failed commits are freed.
+ * Content is in no row and no answer once its erasure is done, and the rows of removed events and
+ * of failed commits are freed.
  */
 import { defined } from '../../../src/lib/assert.ts';
 import type { Store } from '../../../src/ports/store.ts';

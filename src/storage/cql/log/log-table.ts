@@ -102,8 +102,8 @@ export interface LogTable {
   ): Promise<Swapped<Pick<LogTail, 'epoch' | 'next'>>>;
 
   /**
-   * Atomically changes rows and sets the bucket's epoch, unless the bucket is missing or has a later
-   * epoch, or the expected row differs. Returns whether this call did.
+   * Atomically changes rows and sets the bucket's epoch, unless the bucket is missing or has a
+   * later epoch, or the expected row differs. Returns whether this call did.
    */
   rewrite(bucket: number, epoch: number, change: RowRewrite): Promise<boolean>;
 

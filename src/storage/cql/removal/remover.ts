@@ -28,6 +28,7 @@ import { OlderServers } from './older-servers.ts';
 import { deposed, RemovalKeyValue } from './removal-key-value.ts';
 import type { Removal, RemovingTerm } from './removing-term.ts';
 import { ONLY_FENCE, rewriteBucket } from './rewrite-log.ts';
+import { WorkClock } from './work-clock.ts';
 
 /** More than on a local disk, because each step takes several round trips. */
 const PAGES_MAX = 64;
@@ -73,10 +74,12 @@ export class Remover {
     this.#removal = { term, tables, pages, reader: new CqlReader({ pages, table: tables.state, ask: term.ask }) };
     const pace = new Pace(clock, bytesPerSecond || DEFAULT_RECLAIM_RATE);
     const older = new OlderServers({ ...this.#removal, clock, logger, pace, lookMillis, nodes: () => election.nodes });
-    const untilWritable = async (position: number): Promise<void> => {
-      await older.untilGone();
-      await this.#untilPassed(position);
-    };
+    const working = new WorkClock(clock);
+    const untilWritable = (position: number): Promise<void> =>
+      working.without(async () => {
+        await older.untilGone();
+        await this.#untilPassed(position);
+      });
     const keyValue = new RemovalKeyValue({ ...this.#removal, random: retries.random, untilWritable });
     this.#keyValue = keyValue;
     const own = term.state.reclaimable;
@@ -85,7 +88,7 @@ export class Remover {
     const partitioning = { pagesMax: PAGES_MAX, mayJoin };
     this.#state = { ...own, keyValue, partitioning, view: () => ({ ...own.view(), keyValue }) };
     this.reclaimer = new Reclaimer({
-      ...{ ...times, state: this.#state, clock, bytesPerSecond },
+      ...{ ...times, state: this.#state, clock: working, bytesPerSecond },
       report: (message, fields) => {
         logger.info(message, fields);
       },
@@ -95,7 +98,7 @@ export class Remover {
       },
       // If a later leader has rewritten the pages, their old chunks may still have the content.
       forgetLog: async () => {
-        await older.untilGone();
+        await working.without(() => older.untilGone());
         if (!(await term.ask(() => term.log.holds()))) throw deposed();
       },
       trimLog: () => Promise.resolve(),

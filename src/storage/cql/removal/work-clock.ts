@@ -1,0 +1,36 @@
+/**
+ * The clock of the reclaimer, which rests several times as long as it has worked. Its monotonic
+ * time leaves out the waits for other servers: an upgrade may take days, and is no work.
+ */
+import type { Clock } from '../../../lib/clock.ts';
+
+export class WorkClock implements Clock {
+  readonly #clock: Clock;
+  #waitedMillis = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  nowMicros(): number {
+    return this.#clock.nowMicros();
+  }
+
+  monotonicMillis(): number {
+    return this.#clock.monotonicMillis() - this.#waitedMillis;
+  }
+
+  setTimer(millis: number, callback: () => void): () => void {
+    return this.#clock.setTimer(millis, callback);
+  }
+
+  /** Runs `wait`, and does not count its time. One at a time; nobody reads the clock meanwhile. */
+  async without(wait: () => Promise<void>): Promise<void> {
+    const began = this.#clock.monotonicMillis();
+    try {
+      await wait();
+    } finally {
+      this.#waitedMillis += this.#clock.monotonicMillis() - began;
+    }
+  }
+}

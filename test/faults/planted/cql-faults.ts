@@ -136,8 +136,8 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
   {
     name: 'cql-range-over-live-entries',
     mistake: 'a range tombstone does not end at the next live entry',
-    find: 'next = after.find((number) => !doomed.has(number)) ?? span.to;',
-    replace: 'next = span.to;',
+    find: "end = defined(live[next], 'a live entry after a run');",
+    replace: 'end = span.to;',
     caughtBy: STORE,
   },
   {

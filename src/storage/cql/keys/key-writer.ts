@@ -20,6 +20,7 @@ import { writeRows } from './write-rows.ts';
 /** The positions in a child of a type's or tag's tree. */
 const PERIOD = 2 ** 16;
 const COUNTERS = 2 ** 16;
+const ANY_ROW = { limit: 1, reverse: false, keysOnly: true };
 
 export class KeyWriter {
   readonly #asked: AskedTable;
@@ -88,7 +89,12 @@ export class KeyWriter {
     const rows = rowsOf(range);
     for (const root of partsOf(range, table.layout)) {
       const children = isWordKey(range.gte) ? await childrenIn(this.#asked, wordTreeOf(root, table.layout), rows) : [];
-      for (const { part } of [{ part: root }, ...children]) await ask(() => table.drop({ part, ...rows }, stamp));
+      // A root would otherwise collect the tombstones of all its children.
+      const isSpared =
+        children.length > 0 && (await ask(() => table.scan({ part: root, ...rows }, ANY_ROW))).length === 0;
+      for (const { part } of isSpared ? children : [{ part: root }, ...children]) {
+        await ask(() => table.drop({ part, ...rows }, stamp));
+      }
     }
   }
 

@@ -3,10 +3,12 @@
  * Each run of deleted entries gets one range tombstone that reaches to its live neighbours, and so
  * covers the earlier ones between them. A scan meets about one tombstone for each live entry.
  */
+import { defined } from '../../../lib/assert.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { writeU64 } from '../../record/big-endian.ts';
 import { keyKinds, keyText, positionOfKey } from '../../state/keys.ts';
+import type { KeyRange } from '../../state/keys.ts';
 import type { KeyWriter } from '../keys/key-writer.ts';
 
 /** The last part of these keys is a revision or a position. */
@@ -15,7 +17,9 @@ const NUMBER = 8;
 const SPAN = { revisions: 2 ** 10, positions: 2 ** 16 };
 /** The first revisions of a stream get a tombstone each, which saves two scans for most streams. */
 const SINGLE_REVISIONS = 64;
-const SPANS_AT_ONCE = 16;
+/** A scan finds at least so many live entries, and with them all runs in a step of a pass. */
+const LIVE_AT_ONCE = 64;
+const CALLS_AT_ONCE = 16;
 
 export interface EntryDeletion {
   readonly reader: KeyValueReader;
@@ -25,35 +29,50 @@ export interface EntryDeletion {
 }
 
 /** Rejects like the reader and the writer. Repeating it does no harm. */
-export async function deleteEntries(deletion: EntryDeletion, keys: readonly Uint8Array[]): Promise<void> {
+export async function deleteEntries(
+  { reader, writer, stamp }: EntryDeletion,
+  keys: readonly Uint8Array[],
+): Promise<void> {
   const { single = [], ranged = [] } = Object.groupBy(keys, (key) => {
     return key[0] === keyKinds.streamIndex && positionOfKey(key) < SINGLE_REVISIONS ? 'single' : 'ranged';
   });
-  await deletion.writer.delete(single, deletion.stamp);
+  await writer.delete(single, stamp);
   const spans = Map.groupBy(ranged, (key) => keyText(withNumber(key, spanOf(key).from)));
-  const limit = new ConcurrencyLimit(SPANS_AT_ONCE);
-  await Promise.all(Array.from(spans.values(), (some) => limit.run(() => deleteRuns(deletion, some))));
+  const limit = new ConcurrencyLimit(CALLS_AT_ONCE);
+  const runs = await Promise.all(Array.from(spans.values(), (some) => limit.run(() => runsOf(reader, some))));
+  await Promise.all(runs.flat().map((range) => limit.run(() => writer.deleteRange(range, stamp))));
 }
 
-/** Deletes keys of one span. */
-async function deleteRuns({ reader, writer, stamp }: EntryDeletion, keys: readonly Uint8Array[]): Promise<void> {
+/** The ranges between live entries that have these keys, which are of one span. */
+async function runsOf(reader: KeyValueReader, keys: readonly Uint8Array[]): Promise<KeyRange[]> {
+  const key = defined(keys[0], 'a key in each span');
+  const span = spanOf(key);
+  const rangeOf = (from: number, to: number): KeyRange => ({ gte: withNumber(key, from), lt: withNumber(key, to) });
+  const scan = async (from: number, to: number, limit: number, reverse: boolean): Promise<number[]> => {
+    if (from === to) return [];
+    const found = await reader.scan(rangeOf(from, to), { limit, reverse, keysOnly: true });
+    return found.map((one) => positionOfKey(one.key));
+  };
   const doomed = new Set(keys.map(positionOfKey));
-  let next = 0;
-  for (const key of keys.toSorted((a, b) => positionOfKey(a) - positionOfKey(b))) {
-    if (positionOfKey(key) < next) continue;
-    const span = spanOf(key);
-    const scan = async (from: number, to: number, limit: number, reverse: boolean): Promise<number[]> => {
-      if (from === to) return [];
-      const range = { gte: withNumber(key, from), lt: withNumber(key, to) };
-      return (await reader.scan(range, { limit, reverse, keysOnly: true })).map((one) => positionOfKey(one.key));
-    };
-    const [[before = span.from - 1], after] = await Promise.all([
-      scan(span.from, positionOfKey(key), 1, true),
-      scan(positionOfKey(key), span.to, doomed.size + 1, false),
-    ]);
-    next = after.find((number) => !doomed.has(number)) ?? span.to;
-    await writer.deleteRange({ gte: withNumber(key, before + 1), lt: withNumber(key, next) }, stamp);
+  const limit = doomed.size + LIVE_AT_ONCE;
+  const runs: KeyRange[] = [];
+  /** Live entries, or the edges of the span, with only doomed ones between neighbours. */
+  let live: number[] = [];
+  let end = span.from;
+  for (const number of [...doomed].sort((a, b) => a - b)) {
+    if (number < end) continue;
+    if (number > (live.at(-1) ?? -1)) {
+      const [[before = span.from - 1], after] = await Promise.all([
+        scan(span.from, number, 1, true),
+        scan(number, span.to, limit, false),
+      ]);
+      live = [before, ...after.filter((one) => !doomed.has(one)), ...(after.length < limit ? [span.to] : [])];
+    }
+    const next = live.findIndex((one) => one > number);
+    end = defined(live[next], 'a live entry after a run');
+    runs.push(rangeOf(defined(live[next - 1], 'a live entry before a run') + 1, end));
   }
+  return runs;
 }
 
 function spanOf(key: Uint8Array): { readonly from: number; readonly to: number } {

@@ -1,6 +1,6 @@
 // Where keys of the event state lie in a CQL database: reads find what was written, in order, and
 // no partition grows with the store.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { KeyWriter } from '../../../../../src/storage/cql/keys/key-writer.ts';
 import { LAYOUTS, placeOf } from '../../../../../src/storage/cql/keys/layout.ts';
 import { getKeys, scanKeys } from '../../../../../src/storage/cql/keys/read-keys.ts';
@@ -122,6 +122,23 @@ describe('no partition of schema 3 grows', () => {
     await writer.put(entriesOf(pages), 1, 0);
     await writer.delete(pages, 2);
     expect(table.sizes).toEqual([3 * (128 + 1), 1024 - 128, 1024 - 128, 1024 - 128]);
+  });
+
+  it('with the tombstones of ranges that have spilled', async () => {
+    const table = new MemoryStateTable();
+    const writer = new KeyWriter({ table, ask });
+    const pages = Array.from({ length: 200 }, (_, page) => typeKey('a', page));
+    await writer.put(entriesOf(pages), 1, 0);
+    const drops = vi.spyOn(table, 'drop');
+    for (let page = 0; page < 200; page += 2) {
+      await writer.deleteRange({ gte: typeKey('a', page), lt: typeKey('a', page + 1) }, 2);
+    }
+    // The root has only the first two pages, but would otherwise get the tombstones of 256
+    // children.
+    const root = hex(placeOf(typeKey('a', 0), table.layout).part);
+    expect(drops.mock.calls.filter(([{ part }]) => hex(part) === root)).toHaveLength(1);
+    const left = await scanKeys({ table, ask }, { gte: typeKey('a', 0), lt: typeKey('a', 200) }, ALL);
+    expect(left.map(({ key }) => hex(key))).toEqual(pages.filter((_, page) => page % 2 === 1).map(hex));
   });
 });
 

@@ -218,8 +218,10 @@ export class ConsumerGroups {
    * Parked events after an id, with the events that they refer to. Rejects with GROUP_NOT_FOUND.
    */
   async parked(name: string, after: number | null, limit: number, signal: AbortSignal): Promise<ParkedPage> {
-    const directory = await this.#job.current();
-    return parkedPage(this.#parts, directory.get(name).definition, after, limit, signal);
+    const group = (await this.#job.current()).get(name);
+    // The status counts an event as parked before that is durable.
+    await group.runner?.flushParked();
+    return parkedPage(this.#parts, group.definition, after, limit, signal);
   }
 
   /**

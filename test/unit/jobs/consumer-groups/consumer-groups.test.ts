@@ -225,3 +225,13 @@ it('replays an event that is being parked', async () => {
   for (const { delivery } of await consumer.next()) consumer.refuse(delivery, { kind: 'park' }, 'broken');
   expect(await subject.groups.unpark('g', () => true, 'replayed')).toBe(1);
 });
+
+it('lists an event that is being parked', async () => {
+  const subject = await openGroups();
+  await subject.create('g');
+  await subject.appendOrder();
+  const consumer = await join(subject);
+  for (const { delivery } of await consumer.next()) consumer.refuse(delivery, { kind: 'park' }, 'broken');
+  const { events } = await subject.groups.parked('g', null, 10, new AbortController().signal);
+  expect(events).toMatchObject([{ reason: 'broken' }]);
+});

@@ -34,6 +34,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/pipeline/append/event-clock.ts',
   'src/storage/state/read/event-reads.ts',
   'src/storage/state/read/visible-appends.ts',
+  'src/storage/cql/removal/work-clock.ts',
   'src/grpc/grpc-js/client-certificates.ts',
   'src/net/tls/tls-files.ts',
   'src/net/tls/optional-tls.ts',

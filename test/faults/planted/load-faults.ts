@@ -45,7 +45,7 @@ export const LOAD_FAULTS: readonly PlantedFault[] = [
   {
     name: 'stale-head-in-memory',
     mistake: 'a node over a CQL database keeps the heads that loads have read, but does not update them',
-    find: 'this.#heads.take(new Map(appends.map((append) => [append.streamId, headAfter(append)])));',
+    find: 'this.#heads.take(new Map(ofStreams.map((item) => [item.streamId, headAfter(item)])));',
     replace: '',
     caughtBy: ON_A_FOLLOWER,
   },

@@ -62,7 +62,8 @@ it('leaves no erased bytes in the files of Cassandra', { timeout: 4 * LONG_MILLI
   const place = ['--cql-contact-points', `127.0.0.1:${native}`, '--cql-datacenter', 'datacenter1'];
   place.push('--cql-keyspace', KEYSPACE);
   await graveyar(OLD, 'cql', 'init', ...place, '--create-keyspace', '1');
-  const current = await serve(MAIN, 'new', [...place, '--archive-to', archive]);
+  // Reclaiming the archive's old checkpoints would shut the old server out before it starts.
+  const current = await serve(MAIN, 'new', [...place, '--archive-to', archive, '--reclaim-rate', '0']);
   const { client } = current;
   const [small, large, metadata, kept] = [marker(), marker(), marker(), marker()];
   const tag = randomBytes(2 * PIECE).toString('hex');

@@ -69,7 +69,9 @@ export class PagePass {
     const plans = await onConsistentState(this.#state, this.#wait, () => planRemoval(this.#state, pages, below));
     const last = entries.at(-1);
     const isLast = last === undefined || (entries.length === found.length && found.length < limit);
-    const since = Math.min(this.#progress.since, below);
+    // The change that removed a record lies behind it, so the next pass finds that change again.
+    const postponed = plans.find(({ isPostponed }) => isPostponed === true)?.position ?? Infinity;
+    const since = Math.min(this.#progress.since, below, postponed);
     this.#progress = { next: isLast ? end : positionOfKey(last.key) + 1, end, since };
     if (last !== undefined) this.#from = keyAfter(last.key);
     const read = plans.reduce((sum, { before }) => sum + sizeOf(before), 0);

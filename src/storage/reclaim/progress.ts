@@ -10,7 +10,7 @@ export interface ReclaimProgress {
   readonly next: number;
   /** The pass ends before this position. Complete when `next` is not below it. */
   readonly end: number;
-  /** Changes of metadata at or above this position were made after the pass began. */
+  /** Changes of metadata at or above this position are left to the next pass. */
   readonly since: number;
 }
 

@@ -40,6 +40,8 @@ export interface PageRewrite {
   readonly after: readonly PageItem[];
   /** The tombstoned streams whose last record is gone. */
   readonly endedStreams: readonly string[];
+  /** Whether a removed record stays for an erasure, so that a later pass must return to it. */
+  readonly isPostponed?: boolean;
 }
 
 /**
@@ -67,11 +69,12 @@ export async function planRemoval(
     state.partitioning === undefined && isOnlyRecord(view, item, dropped);
   for (const { position, before } of found) {
     const endedStreams: string[] = [];
-    let changed = false;
+    let [changed, isPostponed] = [false, false];
     const after: PageItem[] = [];
     for (const item of before) {
-      const stays = item.firstPosition + item.count > below || isErased(state, item);
-      const left = stays ? item : await itemLeft(item, streams, now, mayEnd);
+      const remains = item.firstPosition + item.count > below ? item : await itemLeft(item, streams, now, mayEnd);
+      const left = remains !== item && isErased(state, item) ? item : remains;
+      isPostponed ||= left !== remains;
       changed ||= left !== item;
       if (left instanceof RemovedRange && !(item instanceof RemovedRange)) {
         dropped.add(indexNameOf(item));
@@ -85,7 +88,7 @@ export async function planRemoval(
         changed = true;
       } else after.push(left);
     }
-    plans.push({ position, before, after: changed ? after : before, endedStreams });
+    plans.push({ position, before, after: changed ? after : before, endedStreams, isPostponed });
   }
   return plans;
 }

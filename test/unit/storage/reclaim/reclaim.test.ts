@@ -228,6 +228,28 @@ describe('reclaiming', () => {
     }
   });
 
+  it('returns to a removed record that it had to leave to an erasure', async () => {
+    const twins = await Twins.open();
+    await twins.play({ kind: 'append', parts: [['a', 2, 10]] });
+    await twins.play({ kind: 'append', parts: [['a', 1, 10]] });
+    await twins.play({ kind: 'erase', name: 'a', from: 0, to: 0 });
+    await twins.play({ kind: 'change', name: 'a', document: DELETION });
+    const { reclaimer } = twins;
+    const removed = (): number | undefined => reclaimer.gauges().get('reclaim_removed_events_total');
+    await reclaimer.reclaim(0, SIGNAL);
+    expect(removed()).toBe(0);
+    const stop = new AbortController();
+    const running = reclaimer.run(stop.signal).catch(() => undefined);
+    // Far less than the hour until the next pass over everything.
+    for (let turn = 0; turn < 1000 && removed() === 0; turn += 1) {
+      twins.clock.advance(1000);
+      await yieldToEventLoop();
+    }
+    stop.abort();
+    await running;
+    expect(removed()).toBe(2);
+  });
+
   it('looks a record up once, however many erased ranges it has', async () => {
     const twins = await Twins.open();
     for (let i = 0; i < 2; i += 1) await twins.play({ kind: 'append', parts: [['a', 20, 10]] });

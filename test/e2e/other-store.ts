@@ -32,9 +32,9 @@ export class OtherStore {
   }
 
   /** Installs the chart with small members. `values` as for `helm --set`. */
-  async install(image: Image, replicas: number, values: readonly string[] = []): Promise<void> {
+  async install(image: Image, replicas: number, values: readonly string[] = [], charts = 'charts'): Promise<void> {
     const small = ['resources.requests.cpu=20m,resources.requests.memory=96Mi,storage.size=1Gi', ...values];
-    const chart = ['install', STORE, 'charts/graveyar-db', '--namespace', this.namespace, ...imageValues(image)];
+    const chart = ['install', STORE, `${charts}/graveyar-db`, '--namespace', this.namespace, ...imageValues(image)];
     await this.#cluster.helm(...chart, ...[...small, `replicas=${replicas}`].flatMap((value) => ['--set', value]));
   }
 
@@ -58,10 +58,12 @@ export class OtherStore {
     return (await this.#cluster.node.plane.api.list(path)) as readonly Pod[];
   }
 
-  async settled(replicas: number): Promise<void> {
+  async settled(replicas: number, image?: Image): Promise<void> {
     await this.#cluster.until(`${replicas} healthy members in ${this.namespace}`, async () => {
       const resource = await this.resource();
-      return resource === null ? 'the resource does not exist' : unsettled(resource, await this.pods(), replicas);
+      return resource === null
+        ? 'the resource does not exist'
+        : unsettled(resource, await this.pods(), replicas, image);
     });
   }
 

@@ -16,15 +16,17 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { helmProgram, kubernetesVersion } from '../tooling/kubernetes/binaries.ts';
 import { condaPrograms } from '../tooling/kubernetes/conda-programs.ts';
-import { buildImage } from '../tooling/kubernetes/image/build-image.ts';
+import { buildImage, buildReleaseImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
 import { cassandraJars } from '../support/cql/cassandra-files.ts';
 import { loadCompatibleSdk } from './phases/compatible-client.ts';
+import { OtherStore } from './other-store.ts';
 import { cqlPhases } from './phases/cql-phases.ts';
 import { phases } from './phases/phases.ts';
 import type { Phase } from './phases/phases.ts';
+import { RELEASE } from './phases/release-upgrade.ts';
 import { formatReport, isGood } from './report.ts';
 import type { PhaseReport, Report } from './report.ts';
 import type { Scene } from './scene.ts';
@@ -42,7 +44,8 @@ interface Inside {
    */
   readonly diagnoses: string;
   readonly helm: string;
-  readonly archive: string;
+  /** Of the images. */
+  readonly archives: readonly string[];
   readonly imageBytes: number;
 }
 
@@ -71,10 +74,13 @@ async function outside(): Promise<number> {
   else await condaPrograms('seaweedfs');
   const helm = await helmProgram();
   const { archive, bytes: imageBytes } = await buildImage(IMAGES[0].tag);
+  const only = values.only ?? [];
+  const isUpgraded = chosen(form, only).some(({ apart }) => apart !== undefined);
+  const archives = [archive, ...(isUpgraded ? [await buildReleaseImage(RELEASE)] : [])];
   const scratch = mkdtempSync(join(tmpdir(), 'graveyar-e2e-'));
   const report = join(scratch, 'report.json');
   try {
-    const inside: Inside = { form, only: values.only ?? [], report, diagnoses: tmpdir(), helm, archive, imageBytes };
+    const inside: Inside = { form, only, report, diagnoses: tmpdir(), helm, archives, imageBytes };
     process.env[VARIABLE] = JSON.stringify(inside);
     const code = await runInMachine([process.execPath, fileURLToPath(import.meta.url)], RUN_MILLIS[form]);
     // There is no report if the run failed before the end of its first phase.
@@ -85,19 +91,19 @@ async function outside(): Promise<number> {
   }
 }
 
-async function inside({ form, only, report: file, diagnoses, helm, archive, imageBytes }: Inside): Promise<number> {
+async function inside({ form, only, report: file, diagnoses, helm, archives, imageBytes }: Inside): Promise<number> {
   const started = performance.now();
   const node = await startNode();
-  await node.runtime.importImages(archive);
+  for (const archive of archives) await node.runtime.importImages(archive);
   const [now, next] = IMAGES.map(({ repository, tag }) => `${repository}:${tag}`);
   await node.runtime.ctr('images', 'tag', now ?? '', next ?? '');
   const cluster = new TestCluster(node, helm);
   const startSeconds = (performance.now() - started) / 1000;
   console.log(`the Kubernetes ${kubernetesVersion()} node is ready after ${startSeconds.toFixed(0)} s`);
   // The pause leaves processor time for the database.
-  const client = new AppendingClient(cluster.address, form === 'cql' ? 50 : 0);
+  const ofRun = new AppendingClient(cluster.address, form === 'cql' ? 50 : 0);
   const notes: string[] = [];
-  const scene: Scene = {
+  const sceneOf = (client: AppendingClient): Scene => ({
     cluster,
     images: IMAGES,
     acknowledged: () => client.acknowledged,
@@ -106,24 +112,36 @@ async function inside({ form, only, report: file, diagnoses, helm, archive, imag
     lastRetry: () => client.lastRetry,
     quietly: (work) => client.quietly(work),
     note: (line) => void notes.push(line),
-  };
+  });
   const reports: PhaseReport[] = [];
   const report: Report = { form, kubernetes: kubernetesVersion(), startSeconds, imageBytes, phases: reports };
-  const all = form === 'cql' ? cqlPhases() : phases(form);
-  const wanted = all.filter(({ name }) => only.length === 0 || only.some((text) => name.includes(text)));
-  const needed = Math.max(1, ...wanted.map(({ needs = 3 }) => needs));
-  for (const phase of all.filter((one, at) => at < needed || wanted.includes(one))) {
-    const phaseReport = { ...(await runPhase(phase, scene, client)), notes: notes.splice(0) };
+  for (const phase of chosen(form, only)) {
+    const apart = phase.apart === undefined ? null : new OtherStore(cluster, phase.apart);
+    const client = apart === null ? ofRun : new AppendingClient(apart.address);
+    const phaseReport = { ...(await runPhase(phase, sceneOf(client), client)), notes: notes.splice(0) };
     for (const line of phaseReport.notes) console.log(`   ${line}`);
     reports.push(phaseReport);
     writeFileSync(file, JSON.stringify(report, null, 2));
-    if (phaseReport.failure === '') continue;
-    console.log(await cluster.diagnose(diagnoses));
-    break;
+    if (phaseReport.failure !== '') {
+      console.log(await cluster.diagnose(diagnoses));
+      break;
+    }
+    if (apart === null) continue;
+    await client.stop();
+    await node.plane.api.delete(`/api/v1/namespaces/${apart.namespace}`);
   }
   console.log(`\n${formatReport(report)}`);
   // Processes that still run end with the machine.
   return isGood(report) ? 0 : 1;
+}
+
+/** The phases with one of these texts in their names, and those that they need. */
+function chosen(form: Report['form'], only: readonly string[]): readonly Phase[] {
+  const all = form === 'cql' ? cqlPhases() : phases(form);
+  const wanted = all.filter(({ name }) => only.length === 0 || only.some((text) => name.includes(text)));
+  const count = wanted.length === 0 ? 1 : Math.max(...wanted.map(({ needs = 3 }) => needs));
+  const needed = all.filter(({ apart }) => apart === undefined).slice(0, count);
+  return all.filter((phase) => needed.includes(phase) || wanted.includes(phase));
 }
 
 async function runPhase(

@@ -26,7 +26,8 @@ export interface Scene {
 /** The number of members in most phases. */
 export const MEMBERS = 3;
 
-const PROGRESS_MILLIS = 90_000;
+/** The longest time without an acknowledged append. */
+export const PROGRESS_MILLIS = 90_000;
 
 /** Resolves when ten more appends are acknowledged. */
 export async function appendsGoOn({ cluster, acknowledged }: Scene): Promise<void> {

@@ -17,6 +17,8 @@ import { isReady, PodHistory } from '../tooling/kubernetes/pod-history.ts';
 import type { Pod } from '../tooling/kubernetes/pod-history.ts';
 
 export const NAMESPACE = 'shop';
+/** The store admits the applications of this namespace. */
+export const APPLICATION_NAMESPACE = 'billing';
 export const STORE = 'store';
 export const OPERATOR_NAMESPACE = 'graveyar-system';
 export const OPERATOR = 'operator';
@@ -67,8 +69,8 @@ export class TestCluster {
   }
 
   /** Installs or upgrades the operator's chart. Resolves when its pod is ready. */
-  async installOperator(image: Image): Promise<void> {
-    const chart = ['upgrade', '--install', OPERATOR, 'charts/graveyar-db-operator'];
+  async installOperator(image: Image, charts = 'charts'): Promise<void> {
+    const chart = ['upgrade', '--install', OPERATOR, `${charts}/graveyar-db-operator`];
     const where = ['--namespace', OPERATOR_NAMESPACE, '--create-namespace', '--wait', '--timeout', '3m'];
     await this.helm(...chart, ...where, ...imageValues(image));
   }
@@ -81,7 +83,16 @@ export class TestCluster {
     const chart = ['upgrade', '--install', STORE, 'charts/graveyar-db', '--namespace', NAMESPACE, '--create-namespace'];
     const small = ['--set', 'resources.requests.cpu=50m,resources.requests.memory=128Mi,storage.size=1Gi'];
     const mode = security === 'Required' ? [] : ['--set', `security.mode=${security}`];
-    const output = await this.helm(...chart, ...imageValues(image), ...small, ...mode, '--set', `replicas=${replicas}`);
+    const access = [{ namespaces: [APPLICATION_NAMESPACE], grants: [{ actions: ['read', 'append'], streams: '*' }] }];
+    const values = [
+      ...small,
+      ...mode,
+      '--set',
+      `replicas=${replicas}`,
+      '--set-json',
+      `access=${JSON.stringify(access)}`,
+    ];
+    const output = await this.helm(...chart, ...imageValues(image), ...values);
     this.#security = security;
     return output;
   }
@@ -196,7 +207,7 @@ export class TestCluster {
     mkdirSync(directory, { recursive: true });
     const commands = [
       ['get', 'all,pvc,pv,graveyarclusters,endpointslices', '-A', '-o', 'wide'],
-      ['get', 'graveyarclusters', '-A', '-o', 'yaml'],
+      ['get', 'graveyarclusters,graveyarusers', '-A', '-o', 'yaml'],
       ['describe', 'pods', '-A'],
       ['logs', '-n', OPERATOR_NAMESPACE, '-l', 'app.kubernetes.io/name=graveyar-db-operator', '--tail=400'],
       ['logs', '-n', NAMESPACE, '-l', 'graveyar.dev/cluster', '--tail=200', '--prefix', '--ignore-errors'],

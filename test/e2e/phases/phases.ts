@@ -2,10 +2,12 @@
  * The phases of a run, one function each. A client appends meanwhile. A phase resolves when the
  * store has settled again, and throws if that takes too long. The runner checks the appends.
  */
+import { Application } from './application.ts';
 import { useCompatibleClient } from './compatible-client.ts';
 import { evictMembers } from './evict-members.ts';
 import { deleteCopies, startCopies } from './copied-volumes.ts';
 import { labelMillis } from './leader-label.ts';
+import { RELEASE, RELEASED, upgradeRelease } from './release-upgrade.ts';
 import { replaceAuthority } from './replaced-authority.ts';
 import { restoreBackup } from './restored-backup.ts';
 import { upgrade } from './rolling-upgrade.ts';
@@ -21,6 +23,8 @@ export interface Phase {
   readonly run: (scene: Scene) => Promise<void>;
   /** How many of the first phases must run before it. Default: the three that create the store. */
   readonly needs?: number;
+  /** The namespace of a store of its own, with its own client. Both end with the phase. */
+  readonly apart?: string;
 }
 
 const PVC = `/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims`;
@@ -29,12 +33,17 @@ const DEPLOYMENT = `/apis/apps/v1/namespaces/${OPERATOR_NAMESPACE}/deployments`;
 /** The phases of the long and of the short form, in order. */
 export function phases(form: 'short' | 'full'): readonly Phase[] {
   const full = form === 'full';
+  const application = new Application();
   return [
+    ...(full ? [{ name: `upgrade from ${RELEASE}`, run: upgradeRelease, needs: 0, apart: RELEASED }] : []),
     { name: 'install, one member', run: install },
     { name: 'scale 1 to 3', run: (scene) => scale(scene, MEMBERS) },
     { name: 'turn on TLS and users', run: turnOnSecurity },
-    { name: 'helm test', run: helmTest },
     { name: 'kubectl and graveyar report the same status', run: sameStatus },
+    // The application cannot pause, as the phase above needs.
+    { name: 'application: get access, delete the authority', run: application.start },
+    { name: 'helm test', run: helmTest },
+    { name: 'application: trust the new authority', run: application.trustNewAuthority },
     { name: `kill the leader's pod ${full ? 20 : 3} times`, run: (scene) => killLeaders(scene, full ? 20 : 3) },
     ...(full ? [{ name: 'connect with the SDK of KurrentDB', run: useCompatibleClient }] : []),
     { name: 'evict members', run: evictMembers },
@@ -46,6 +55,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     ...(full ? [{ name: 'replace the certificate authority', run: replaceOwnAuthority }] : []),
     ...(full ? [{ name: 'replace the certificate authority of another store', run: replaceAuthority }] : []),
     { name: 'rolling upgrade', run: upgrade },
+    { name: 'application: no failure since; revoke', run: application.end },
     { name: 'lose the leader without an operator', run: withoutOperator },
     { name: 'restart all pods', run: restartAll },
     { name: 'uninstall, install on kept volumes', run: reinstall },

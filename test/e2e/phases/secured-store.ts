@@ -42,7 +42,7 @@ export async function replaceOwnAuthority(scene: Scene): Promise<void> {
   const { cluster, note } = scene;
   await notingRetries(scene, async () => {
     const before = await certificateOf(cluster);
-    await cluster.node.plane.api.delete(`${secretsIn(NAMESPACE)}/${NAMES.authority}`);
+    await deleteAuthority(cluster);
     await cluster.until('a certificate of another authority', async () =>
       (await certificateOf(cluster)) === before ? 'it is still the old one' : null,
     );
@@ -59,6 +59,11 @@ export async function replaceOwnAuthority(scene: Scene): Promise<void> {
     await appendsGoOn(scene);
   });
   await cluster.settled(MEMBERS);
+}
+
+/** Makes the operator create another authority. */
+export async function deleteAuthority({ node }: TestCluster): Promise<void> {
+  await node.plane.api.delete(`${secretsIn(NAMESPACE)}/${NAMES.authority}`);
 }
 
 /** What a client needs, from the Secrets. The authorities are in a file that it reads again. */
@@ -89,7 +94,12 @@ async function certificateOf(cluster: TestCluster): Promise<string> {
   return (await secretOf(cluster, NAMESPACE, NAMES.certificate))('tls.crt');
 }
 
-async function secretOf(cluster: TestCluster, namespace: string, name: string): Promise<(key: string) => string> {
+/** Returns a function that gives the text of each key. */
+export async function secretOf(
+  cluster: TestCluster,
+  namespace: string,
+  name: string,
+): Promise<(key: string) => string> {
   const found = (await cluster.node.plane.api.find(`${secretsIn(namespace)}/${name}`)) as Secret | null;
   if (found === null) throw new Error(`there is no Secret ${namespace}/${name}`);
   return (key) => Buffer.from(found.data[key] ?? '', 'base64').toString('utf8');

@@ -3,6 +3,7 @@
  * `ctr images import`. Unchanged sources are not built again. As a program, it prints the path of
  * the archive.
  */
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   existsSync,
@@ -49,24 +50,49 @@ const POLL_MILLIS = 200;
  * upgrades need: only a label differs. A build takes minutes the first time, about ten seconds
  * after a change of the sources, and no time without one. Only one process builds at a time.
  */
-export async function buildImage(tag = 'test'): Promise<BuiltImage> {
+export function buildImage(tag = 'test'): Promise<BuiltImage> {
+  return buildOnce(tag, hashOfSources(), () => ROOT);
+}
+
+/** Builds `graveyar-db:<commit>` from the Dockerfile of a release, once. Returns its archive. */
+export async function buildReleaseImage(commit: string): Promise<string> {
+  const unpack = (scratch: string): string => {
+    const [tar, sources] = [join(scratch, 'sources.tar'), join(scratch, 'sources')];
+    mkdirSync(sources);
+    execFileSync('git', ['archive', '--output', tar, commit], { cwd: ROOT });
+    execFileSync('tar', ['-xf', tar, '-C', sources]);
+    return sources;
+  };
+  return (await buildOnce(commit, 'release', unpack)).archive;
+}
+
+/** Returns the folder with the Dockerfile. It may use the folder `scratch`. */
+type Sources = (scratch: string) => string;
+
+async function buildOnce(tag: string, version: string, sources: Sources): Promise<BuiltImage> {
   const reference = `docker.io/library/graveyar-db:${tag}`;
   const directory = join(cacheDirectory(), 'image');
-  const archive = join(directory, `graveyar-db-${tag}-${hashOfSources()}.tar`);
+  const archive = join(directory, `graveyar-db-${tag}-${version}.tar`);
   const image = (): BuiltImage => ({ archive, reference, bytes: statSync(archive).size });
   if (existsSync(archive)) return image();
   installBuilders();
   mkdirSync(directory, { recursive: true });
   const lock = await waitForLock(join(directory, 'lock'));
   try {
-    if (!existsSync(archive)) await build(directory, tag, archive, reference);
+    if (!existsSync(archive)) await build(directory, tag, archive, reference, sources);
   } finally {
     await lock.release();
   }
   return image();
 }
 
-async function build(directory: string, tag: string, archive: string, reference: string): Promise<void> {
+async function build(
+  directory: string,
+  tag: string,
+  archive: string,
+  reference: string,
+  sources: Sources,
+): Promise<void> {
   console.log(`building the image ${reference}`);
   const started = performance.now();
   const scratch = mkdtempSync(join(tmpdir(), 'graveyar-build-'));
@@ -78,7 +104,7 @@ async function build(directory: string, tag: string, archive: string, reference:
       ...['--build-arg', `BUILD_IMAGE=${builder}`, '--build-arg', `BASE_IMAGE=${base}`],
       ...['--label', `graveyar.dev/build=${tag}`],
       ...machineVolumes(scratch),
-      ...['--tag', reference, ROOT],
+      ...['--tag', reference, sources(scratch)],
     ]);
     const partial = `${archive}.partial`;
     rmSync(partial, { force: true });

@@ -1,0 +1,58 @@
+/**
+ * The operator, the charts and the image of the last release are upgraded to ours, as the manual
+ * describes it. The values stay as they were, except for the image. A client appends meanwhile.
+ */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { secretNames } from '../../../operator/resources/security.ts';
+import { checkOutRelease } from '../../support/releases/checkout.ts';
+import { OtherStore } from '../other-store.ts';
+import { appendsGoOn, MEMBERS } from '../scene.ts';
+import type { Scene } from '../scene.ts';
+import { imageValues, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluster.ts';
+import type { Image } from '../test-cluster.ts';
+import { clientOptions, secretOf } from './secured-store.ts';
+
+export const RELEASE = '0e67bb42';
+/** The namespace of the store. */
+export const RELEASED = 'released';
+
+/** The phase. It must come before any other operator is installed. */
+export async function upgradeRelease(scene: Scene): Promise<void> {
+  const { cluster, images, note } = scene;
+  const released: Image = { ...images[0], tag: RELEASE };
+  const charts = join(checkOutRelease(RELEASE).root, 'charts');
+  const store = new OtherStore(cluster, RELEASED);
+  await cluster.installOperator(released, charts);
+  await store.createNamespace();
+  await store.install(released, MEMBERS, [], charts);
+  await store.settled(MEMBERS);
+  scene.useFromNow(await clientOptions(cluster, RELEASED));
+  scene.beginToAppend();
+  await appendsGoOn(scene);
+  const identity = async (): Promise<unknown[]> => {
+    const { status } = (await store.resource()) ?? {};
+    const keys = { admin: 'password', operator: 'token', authority: 'tls.key' } as const;
+    const secrets = (['admin', 'operator', 'authority'] as const).map(async (which) =>
+      (await secretOf(cluster, RELEASED, secretNames(STORE)[which]))(keys[which]),
+    );
+    return [status?.clusterId, status?.members?.map(({ id }) => id), ...(await Promise.all(secrets))];
+  };
+  const before = await identity();
+  const pods = async (): Promise<unknown[]> => (await store.pods()).map(({ metadata }) => metadata.uid);
+  const podsBefore = await pods();
+  const upgrade = (release: string, chart: string, namespace: string): Promise<string> => {
+    const values = ['--reuse-values', ...imageValues(images[0])];
+    return cluster.helm('upgrade', release, chart, '--namespace', namespace, ...values, '--wait', '--timeout', '4m');
+  };
+
+  await upgrade(OPERATOR, 'charts/graveyar-db-operator', OPERATOR_NAMESPACE);
+  // Only the new operator writes this condition.
+  await cluster.kubectl('wait', '--namespace', RELEASED, '--for=condition=Ready', `gyc/${STORE}`, '--timeout=4m');
+  assert.deepEqual(await pods(), podsBefore, 'the new operator restarted members');
+  await upgrade(STORE, 'charts/graveyar-db', RELEASED);
+  await store.settled(MEMBERS, images[0]);
+  assert.deepEqual(await identity(), before);
+  await appendsGoOn(scene);
+  note(scene.lastRetry() === '' ? 'no append was repeated' : `an append was repeated: ${scene.lastRetry()}`);
+}

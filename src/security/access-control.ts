@@ -50,8 +50,8 @@ export interface AccessControlOptions {
   /** The password of the first administrator, if there has never been a user. Null: none. */
   readonly adminPassword?: string | null;
   /**
-   * Whether this member waits to be bootstrapped: until then, its refusals are final. Any other
-   * member without a cluster is about to get the users of one. Default: false.
+   * Whether this member waits to be bootstrapped: until then, it needs no cluster to refuse a call
+   * that manages it. Other callers may be users of a cluster that it will join. Default: false.
    */
   readonly mayBootstrap?: boolean;
   /** Whether this member is about to join a cluster that exists. Default: false. */
@@ -180,7 +180,8 @@ export class AccessControl {
   async #again(credentials: Credentials, error: unknown, version: number): Promise<Caller> {
     const isRefusal = isStoreError(error) && error.is('UNAUTHENTICATED');
     const hasAny = credentials.authorization !== null || credentials.certificateNames().length > 0;
-    if (!isRefusal || !hasAny || (this.#mayBootstrap && this.#pipeline.identity === null)) throw error;
+    const isFinal = credentials.managesCluster === true && this.#mayBootstrap && this.#pipeline.identity === null;
+    if (!isRefusal || !hasAny || isFinal) throw error;
     const late = (): Error => notServing('this member cannot reach its cluster to verify the credentials');
     await withDeadline(this.#clock, CATCH_UP_MILLIS, this.#stopped.signal, late, (signal) =>
       this.accounts.current(signal),

@@ -13,6 +13,8 @@ export interface Credentials {
   readonly address: string;
   /** The same object for all calls of a connection. Default: the call has one of its own. */
   readonly connection?: object;
+  /** Whether the call inspects or changes the cluster. Default: false. */
+  readonly managesCluster?: boolean;
 }
 
 /** An authenticated caller. */

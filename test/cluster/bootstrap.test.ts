@@ -1,7 +1,8 @@
 // Processes that wait for a cluster: each bootstraps at most one, despite restarts and concurrent
 // requests.
-import { rm } from 'node:fs/promises';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { GraveyarError } from '../../src/client/index.ts';
 import type { ClusterState } from '../../src/client/index.ts';
 import { startCluster, waitingNodes } from '../support/processes/cluster-processes.ts';
@@ -22,8 +23,8 @@ afterEach(async () => {
   await directory.remove();
 }, 60_000);
 
-async function waiting(count: number): Promise<ClusterProcesses> {
-  cluster = await waitingNodes(directory.path, count);
+async function waiting(count: number, flags: readonly string[] = []): Promise<ClusterProcesses> {
+  cluster = await waitingNodes(directory.path, count, flags);
   await Promise.all(cluster.nodes.map((node) => node.start()));
   return cluster;
 }
@@ -148,6 +149,28 @@ describe('a member that waits for a cluster', { timeout: 180_000 }, () => {
     await untilReady(second);
     expect(await statusOf(second)).toMatchObject({ clusterId: 'one', role: 'learner' });
     expect((await refusal(bootstrap(second, 'two', memberId))).message).toContain('belongs to another cluster, one');
+  });
+
+  it('sends the users of a cluster to other members, but refuses wrong credentials to manage it', async () => {
+    const [file, password] = [join(directory.path, 'password'), 'correct horse'];
+    await writeFile(file, password);
+    const nodes = await waiting(2, ['--authentication', '--admin-password-file', file]);
+    const [full, empty] = [nodeAt(0), nodeAt(1)];
+    const admin = nodes.client({ credentials: { username: 'admin', password } }, [full]);
+    // The password is hashed after the start.
+    const { memberId } = await vi.waitFor(() => admin.cluster.status(), 60_000);
+    await admin.cluster.bootstrap('one', memberId);
+    await untilReady(full);
+    await vi.waitFor(() => admin.access.setUser('ann', { roles: ['writer'] }), 60_000);
+    const credentials = { token: (await admin.access.createToken('ann')).secret };
+
+    const both = nodes.client({ credentials, discover: false }, [empty, full]);
+    await both.append('s', [{ type: 'first' }]);
+    expect(await both.readStream('s').toArray()).toHaveLength(1);
+    const alone = nodes.client({ credentials, deadlineMillis: 5_000 }, [empty]);
+    expect((await refusal(alone.streamMetadata('s'))).code).not.toBe('UNAUTHENTICATED');
+    expect((await refusal(alone.cluster.bootstrap('two', 1))).code).toBe('UNAUTHENTICATED');
+    expect((await refusal(alone.cluster.status())).code).toBe('UNAUTHENTICATED');
   });
 
   it('is the only kind of member that accepts a bootstrap request', async () => {

@@ -141,7 +141,9 @@ export class CallGate {
     try {
       // The certificate of a forwarded call is that of the member.
       const names = (): readonly string[] => (forwarded ? [] : certificateNames(base));
-      const credentials = { authorization, address, connection: callerOf(base), certificateNames: names };
+      const managesCluster = rule.needs === 'cluster-read' || rule.needs === 'cluster-admin';
+      const connection = callerOf(base);
+      const credentials = { authorization, address, connection, certificateNames: names, managesCluster };
       const caller = this.#access.authenticate(credentials);
       return caller instanceof Promise ? caller.catch(refuse).then(admit) : admit(caller);
     } catch (error) {

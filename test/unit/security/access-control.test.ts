@@ -80,14 +80,16 @@ it('a member catches up before it refuses a certificate', async () => {
 });
 
 it.each([
-  ['joins a cluster, sends the caller to another', false, 'NOT_SERVING'],
-  ['may bootstrap a cluster, refuses the caller', true, 'UNAUTHENTICATED'],
-])('a member without users that %s', async (_, mayBootstrap, code) => {
+  ['joins a cluster, sends the caller to another', false, true, 'NOT_SERVING'],
+  ['may bootstrap a cluster, sends an application to another', true, false, 'NOT_SERVING'],
+  ['may bootstrap a cluster, refuses a caller that wants to manage it', true, true, 'UNAUTHENTICATED'],
+])('a member without users that %s', async (_, mayBootstrap, managesCluster, code) => {
   const empty = withMethods(await MemoryStore.open(), {
     identity: null,
     awaitLinearizable: () => Promise.reject(notServing('this member has no cluster')),
   });
-  await expect(open(empty, true, mayBootstrap).authenticate(ANN)).rejects.toMatchObject({ code });
+  const access = open(empty, true, mayBootstrap);
+  await expect(access.authenticate({ ...ANN, managesCluster })).rejects.toMatchObject({ code });
 });
 
 it('a member that has started authorizes reads only when it has caught up with its cluster', async () => {

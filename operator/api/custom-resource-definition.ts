@@ -86,7 +86,6 @@ const COLUMNS = [
     type: 'string',
     jsonPath: '.status.conditions[?(@.type=="Degraded")].reason',
     description: 'Most severe problem.',
-    priority: 1,
   },
   {
     name: 'Image',

@@ -2,6 +2,7 @@
  * Problems of a cluster, for the condition Degraded. Nothing is decided here.
  */
 import { hadMembers, isFormed } from '../api/cluster-status.ts';
+import { claimName } from '../resources/names.ts';
 import type { Problem, Upkeep } from './action.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
 import type { Intent, Situation } from './concern.ts';
@@ -72,12 +73,13 @@ function conflictingData({ slots }: Situation, clusterId: string | null): Proble
   if (clusterId === null) {
     const ids = clusterIdsOf(all);
     if (ids.length < 2) return null;
-    const holders = (id: string): string[] => all.filter((slot) => answerIn(id, slot) !== null).map(({ name }) => name);
+    const holders = (id: string): string[] =>
+      all.filter((slot) => answerIn(id, slot) !== null).map(({ name }) => claimName(name));
     const clusters = ids.map((id) => `${id} in ${holders(id).join(', ')}`).join('; ');
     return {
       reason,
       lasts: true,
-      message: `kept volumes belong to different clusters (${clusters}): delete the ones you do not need`,
+      message: `kept volumes belong to different clusters (${clusters}): delete the claims that you do not need, and then their pods`,
     };
   }
   const foreign = all.filter((slot) => isForeign(clusterId, slot)).map(({ name }) => name);

@@ -406,9 +406,19 @@ describe('the status', () => {
         'ARCHIVING',
         'RESTORABLE-FROM',
         'RESTORABLE-TO',
+        'DEGRADED',
         'AGE',
       ],
-      ['lived', '3', '2', 'lived-2', 'True', 'RollingUpdate', expect.stringMatching(/^\d+[sm]/) as string],
+      [
+        'lived',
+        '3',
+        '2',
+        'lived-2',
+        'True',
+        'RollingUpdate',
+        'MemberUnhealthy',
+        expect.stringMatching(/^\d+[sm]/) as string,
+      ],
     ]);
     expect((await columns('-o', 'wide'))[1]).toEqual([
       'lived',

@@ -175,6 +175,8 @@ describe('bootstrap', () => {
     };
     expect(planned(scene).status.clusterId).toBeUndefined();
     expect(condition(scene, 'Degraded')).toBe('True ConflictingData');
+    const { message } = planned(scene).status.conditions?.find(({ type }) => type === 'Degraded') ?? {};
+    expect(message).toMatch(/ in data-\S+-4-0\b.*delete the claims that you do not need, and then their pods/);
   });
 
   it('reports that the bootstrapMember has lost its volume', () => {

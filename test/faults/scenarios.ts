@@ -19,6 +19,7 @@ import { runRestores } from '../support/restore/restore-runs.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
+import * as cql from './cql-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
 import { tornFlushLeavesNothing } from './storage-scenarios.ts';
 
@@ -284,6 +285,8 @@ export const SCENARIOS = {
   'time never goes back': timeNeverGoesBack,
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
   'nodes share a CQL database': () => seeded(simulateStore, 120),
+  'a deposed leader rewrites nothing': cql.deposedLeaderRewritesNothing,
+  'a rewritten commit is recognized': cql.rewrittenCommitIsRecognized,
   'reclaiming waits for the archive': archive.reclaimingWaits,
   'lost moments are told': archive.lossesAreTold,
   'a leader without a target loses nothing': archive.mistakenLeaderLosesNothing,

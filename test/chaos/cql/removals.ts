@@ -26,12 +26,16 @@ export function removals(session: CqlConnection, seed: number, report: (text: st
     const access = accessOf(client, () => random.pick(servers) ?? client, session);
     const mortals = new MortalStreams(access, random);
     const repeat = async (work: () => Promise<void>): Promise<void> => {
-      for (; !signal.aborted; await pause(REST_MILLIS)) await work();
+      while (!signal.aborted) {
+        await work();
+        await pause(REST_MILLIS);
+      }
     };
     try {
       await Promise.all([repeat(() => mortals.live()), repeat(() => mortals.live()), repeat(() => mortals.check())]);
       const { erased, removed } = mortals;
-      for (const end = performance.now() + RECLAIM_MILLIS; ; await pause(4 * REST_MILLIS)) {
+      for (const end = performance.now() + RECLAIM_MILLIS; ;) {
+        await pause(4 * REST_MILLIS);
         const left = await access.stored([...erased, ...removed]);
         if (left.length === 0) break;
         if (performance.now() > end) throw new Error(`the database still has ${left.join()}`);
@@ -74,12 +78,13 @@ function kill(client: GraveyarClient, stream: string, death: Death): Promise<num
 
 /** Null: it was rejected. */
 async function untilAnswered<T>(call: () => Promise<T>): Promise<T | null> {
-  for (; ; await pause(REST_MILLIS)) {
+  for (;;) {
     try {
       return await call();
     } catch (error) {
       if (fateOf(error) === 'rejected') return null;
     }
+    await pause(REST_MILLIS);
   }
 }
 

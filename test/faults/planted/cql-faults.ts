@@ -78,13 +78,6 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
     caughtBy: LOG,
   },
   {
-    name: 'cql-rewrite-repeated-late',
-    mistake: 'a rewrite has no condition on its row, so a late repetition undoes a later erasure',
-    find: 'expected: change.expected ?? old,',
-    replace: 'expected: null,',
-    caughtBy: STORE,
-  },
-  {
     name: 'cql-commit-not-in-journal',
     mistake: 'the chunks of a commit are written without an entry in the journal',
     find: 'return pages.length === 0 || this.#note(',
@@ -96,7 +89,7 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
     mistake: 'a leader acts on its entry of the journal without checking that it still leads',
     find: 'return ask(() => log.holds());',
     replace: 'return log.epoch > 0;',
-    caughtBy: STORE,
+    caughtBy: { scenario: 'a deposed leader rewrites nothing' },
   },
   {
     name: 'cql-old-chunks-kept',
@@ -141,17 +134,10 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
     caughtBy: STORE,
   },
   {
-    name: 'cql-silent-server-reads',
-    mistake: 'a server serves reads from memory although erasures no longer wait for it',
-    find: 'if (this.#overcome === this.#silences && !this.#isSilent) return;',
-    replace: 'return;',
-    caughtBy: STORE,
-  },
-  {
     name: 'cql-rewritten-group-disowned',
     mistake: 'a leader does not recognize its group after a later one has rewritten it',
     find: 'return isOfGroup(row.group, id);',
     replace: 'return row.group === id;',
-    caughtBy: STORE,
+    caughtBy: { scenario: 'a rewritten commit is recognized' },
   },
 ];

@@ -29,11 +29,12 @@ export function mortalAccess(
 ): MortalAccess {
   const pause = (): Promise<void> => nodes.wait(random.between(20_000, 150_000));
   const append = async (change: Append): Promise<number> => {
-    for (; ; await pause()) {
+    for (;;) {
       const answer = await clients.ask(nodes.pick(random, 0.9), (pipeline, signal) => {
         return pipeline.append(change, signal).catch(nothingIfRejected);
       });
       if (typeof answer !== 'string') return answer[0]?.firstPosition ?? 0;
+      await pause();
     }
   };
   return {
@@ -43,10 +44,11 @@ export function mortalAccess(
     },
     kill: (stream, death, id) => append(appendOfStep(stepOf(stream, death), [id])),
     untilErased: async (position) => {
-      for (; ; await pause()) {
+      for (;;) {
         const node = nodes.pick(random, 1);
         const status = await clients.ask(node, async (_, signal) => node?.admin?.erasure(position, signal));
         if (typeof status === 'object' && status.done) return;
+        await pause();
       }
     },
     read: async (streamId, { direction, consistency: kind }) => {

@@ -122,7 +122,10 @@ class StoreSimulation {
       return this.#clients.client(this.#workload, 0.9).run(rest, () => this.#fates === FAIR);
     });
     const repeat = async (work: () => Promise<void>): Promise<void> => {
-      for (; this.#fates !== FAIR; await rest()) await work();
+      while (this.#fates !== FAIR) {
+        await work();
+        await rest();
+      }
     };
     clients.push(...Array.from({ length: MORTAL_CLIENTS }, () => repeat(() => this.#mortals.live())));
     clients.push(repeat(() => this.#mortals.check()));

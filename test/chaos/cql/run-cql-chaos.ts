@@ -7,6 +7,8 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { exitDespiteLeaks, expectLeakedHandles } from '../../../src/lib/leaked-handles.ts';
 import { startRing } from '../../support/cql/cassandra-ring.ts';
 import type { HistoryLine } from '../../support/history/history.ts';
 import { FAULTS } from '../../support/nemesis/faults.ts';
@@ -46,6 +48,7 @@ const ring = await startRing(directory, 'proxied');
 try {
   const store = new ServersUnderTest(directory, ring, await ring.init('chaos'));
   const session = await ring.connect('chaos');
+  expectLeakedHandles();
   const report = await runChaos({
     ...{ directory, seed, clients, store, network: store.network, nodes: store.members.length },
     millis: minutes * 60_000,
@@ -62,6 +65,7 @@ try {
 } finally {
   await ring.stop();
 }
+exitDespiteLeaks(systemClock);
 
 function onEvent(text: string): void {
   console.log(`${(performance.now() / 1000).toFixed(1).padStart(7)} s  ${text}`);

@@ -38,7 +38,8 @@ export function installPackages(what: string, missing: readonly string[]): void 
   if (ownPolicy) writeFileSync(SERVICE_POLICY, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
   try {
     aptGet('update');
-    aptGet('install', '--yes', '--no-install-recommends', ...missing);
+    // Another test may be installing.
+    aptGet('install', '--option', 'DPkg::Lock::Timeout=300', '--yes', '--no-install-recommends', ...missing);
   } finally {
     if (ownPolicy) rmSync(SERVICE_POLICY, { force: true });
   }

@@ -45,9 +45,9 @@ export class GroupLife {
 
   /** Creates the consumer group, and begins to append events. */
   async start(): Promise<void> {
-    const filter = { kind: 'stream-prefix', prefix: 'life-' } as const;
+    const filter = { kind: 'stream-prefix', prefix: 'order-' } as const;
     await this.#client.groups.create(GROUP, { filter, settings: CROWD_SETTINGS });
-    this.#producing = Promise.all(Array.from({ length: STREAMS }, (_, n) => this.#produce(`life-${n}`)));
+    this.#producing = Promise.all(Array.from({ length: STREAMS }, (_, n) => this.#produce(`order-${n}`)));
     this.#producing.catch(() => undefined);
   }
 
@@ -64,7 +64,7 @@ export class GroupLife {
     this.#stopped.abort();
     await within(millis, 'the producers to stop', this.#producing);
     const ends: StreamEnd[] = [];
-    for await (const { streamId, lastRevision } of this.#client.listStreams({ prefix: 'life-' })) {
+    for await (const { streamId, lastRevision } of this.#client.listStreams({ prefix: 'order-' })) {
       ends.push({ stream: streamId, events: lastRevision + 1 });
     }
     await this.#crowd.finish(ends, millis);

@@ -31,19 +31,28 @@ export async function fillStore(client: GraveyarClient, streamId: string): Promi
   throw new Error(`${APPENDS_MAX} appends have not filled the disk`);
 }
 
-/** Appends one event, and retries for a minute while the disk is full. Returns its id. */
-export async function appendWhenThereIsRoom(client: GraveyarClient, streamId: string): Promise<string> {
+/**
+ * Calls `write`, and again for a minute while the disk is full. Deletions and metadata need this
+ * too: on a small disk, a compaction takes nearly all of the reserve for a moment.
+ */
+export async function whenThereIsRoom(write: () => Promise<unknown>): Promise<void> {
   const end = performance.now() + 60_000;
-  const id = randomUUID();
   for (;;) {
     try {
-      await client.append(streamId, [{ id, type: 't' }]);
-      return id;
+      await write();
+      return;
     } catch (error) {
       if (!(error instanceof DiskFullError) || performance.now() > end) throw error;
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   }
+}
+
+/** Appends one event {@link whenThereIsRoom}. Returns its id. */
+export async function appendWhenThereIsRoom(client: GraveyarClient, streamId: string): Promise<string> {
+  const id = randomUUID();
+  await whenThereIsRoom(() => client.append(streamId, [{ id, type: 't' }]));
+  return id;
 }
 
 /** Ids of all events of a stream, in order. */

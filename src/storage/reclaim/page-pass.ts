@@ -80,6 +80,7 @@ export class PagePass {
     // Not before the write: until then, the events still need their ids.
     for (const { after } of plans) this.#noteForgotten(after);
     this.reclaimed = plans.flatMap(reclaimedBy);
+    for (const { count } of this.reclaimed) this.removedEvents += count;
     this.readBytes += read;
     return read + written;
   }
@@ -108,7 +109,6 @@ export class PagePass {
       changes.push({ plan, isMerged });
       written += isMerged ? 0 : sizeOf(plan.after);
       this.freedBytes += sizeOf(plan.before) - (isMerged ? 0 : sizeOf(plan.after));
-      this.removedEvents += removedIn(plan.after) - removedIn(plan.before);
     }
     if (changes.length === 0 && firstRange === this.#range && !this.done) return 0;
     await this.#state.keyValue.write((batch) => {
@@ -140,8 +140,4 @@ function onlyRange(items: readonly PageItem[]): RemovedRange | null {
 
 function endOf({ firstPosition, count }: RemovedRange): number {
   return firstPosition + count;
-}
-
-function removedIn(items: readonly PageItem[]): number {
-  return items.reduce((sum, item) => sum + (item instanceof RemovedRange ? item.count : 0), 0);
 }

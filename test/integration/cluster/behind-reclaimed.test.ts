@@ -38,7 +38,7 @@ it('shows no state in between, and then the same events as the others', async ()
   for (let id = 9; id <= 12; id += 1) await cluster.append(id, 's', ['c']);
   const { node } = await cluster.leader(['c']);
   await eventually('the leader to reclaim', async () => {
-    return ((await node.store.gauges()).get('reclaim_removed_events_total') ?? 0) >= 7;
+    return ((await node.store.gauges()).get('reclaim_removed_events_total') ?? 0) >= 8;
   });
   const during: Promise<void>[] = [];
   cluster.network.onChunk = () => during.push(look());

@@ -228,6 +228,23 @@ describe('reclaiming', () => {
     }
   });
 
+  it('counts each removed event once, also if its place or its id stays', async () => {
+    const twins = await Twins.open();
+    const removedAfterPass = async (): Promise<number | undefined> => {
+      await twins.reclaimer.reclaim(0, SIGNAL);
+      return twins.reclaimer.gauges().get('reclaim_removed_events_total');
+    };
+    await twins.play({ kind: 'append', parts: [['a', 3, 10]] });
+    await twins.play({ kind: 'change', name: 'a', document: DELETION });
+    expect(await removedAfterPass()).toBe(3);
+    await twins.play({ kind: 'append', parts: [['a', 2, 10]] });
+    expect(await removedAfterPass()).toBe(3);
+    for (let i = 0; i < 2; i += 1) await twins.play({ kind: 'append', parts: [['b', 1, 10]] });
+    await twins.play({ kind: 'change', name: 'b', document: '{"$maxCount":1}' });
+    expect(await removedAfterPass()).toBe(4);
+    expect(await checkState(twins.reclaimedKeys)).toMatchObject({ removedEvents: 4 });
+  });
+
   it('returns to a removed record that it had to leave to an erasure', async () => {
     const twins = await Twins.open();
     await twins.play({ kind: 'append', parts: [['a', 2, 10]] });
@@ -237,17 +254,17 @@ describe('reclaiming', () => {
     const { reclaimer } = twins;
     const removed = (): number | undefined => reclaimer.gauges().get('reclaim_removed_events_total');
     await reclaimer.reclaim(0, SIGNAL);
-    expect(removed()).toBe(0);
+    expect(removed()).toBe(1);
     const stop = new AbortController();
     const running = reclaimer.run(stop.signal).catch(() => undefined);
     // Far less than the hour until the next pass over everything.
-    for (let turn = 0; turn < 1000 && removed() === 0; turn += 1) {
+    for (let turn = 0; turn < 1000 && removed() === 1; turn += 1) {
       twins.clock.advance(1000);
       await yieldToEventLoop();
     }
     stop.abort();
     await running;
-    expect(removed()).toBe(2);
+    expect(removed()).toBe(3);
   });
 
   it('looks a record up once, however many erased ranges it has', async () => {

@@ -29,13 +29,13 @@ RUN npm ci --ignore-scripts
 # What .dockerignore lets through: the sources, and the files of .git that name the commit.
 COPY . .
 # CI checks the types.
-RUN node node_modules/typescript/bin/tsc -p test/tsconfig.build.json --noCheck --declaration false \
+RUN node node_modules/typescript/bin/tsc -p src/build/tsconfig.build.json --noCheck --declaration false \
   && node src/web/build-page.ts
 # The command graveyar. BASE_IMAGE may have no /usr/bin/env.
 RUN sed --in-place '1c #!/usr/local/bin/node' dist/src/main.js && chmod 755 dist/src/main.js
 # For `graveyar --version`. Needed only if the sources are no clone: --build-arg COMMIT=<hash>.
 ARG COMMIT=""
-RUN node test/tooling/stamp-commit.ts "${COMMIT}"
+RUN node src/build/stamp-commit.ts "${COMMIT}"
 
 FROM ${BUILD_IMAGE} AS dependencies
 WORKDIR /app

@@ -5,7 +5,7 @@
  * When you add a code, the compiler leads you through the places that must know it: whether to
  * retry (below), the gRPC status and details (src/wire/error-details.ts), the SDK's error class
  * (src/client/error-from-status.ts), the exit code (src/exit/failure.ts), the manual's advice
- * (test/tooling/docs/errors-page.ts), and the test of them all (test/unit/wire/status.test.ts).
+ * (src/build/reference/errors-page.ts), and the test of them all (test/unit/wire/status.test.ts).
  * Check `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY`
  * (src/jobs/consumer-groups/state/journal.ts) by hand.
  */

@@ -9,7 +9,7 @@ import { memberStatefulSet } from '../../operator/resources/member-stateful-set.
 import { defined } from '../../src/lib/assert.ts';
 import { CHART, Helm } from '../tooling/charts/helm.ts';
 import type { Rendered } from '../tooling/charts/helm.ts';
-import { clusterValues } from '../tooling/charts/cluster-values.ts';
+import { clusterValues } from '../../src/build/charts/cluster-values.ts';
 import { clusterCertificates } from '../support/processes/cluster-certificates.ts';
 import { clusterWith } from '../support/operator/cluster-specs.ts';
 import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';

@@ -13,7 +13,7 @@ import { freePorts } from '../support/processes/free-ports.ts';
 import { cleanEnvironment } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../support/temporary-directory.ts';
-import { CLIENT_PACKAGE, ENTRY_POINTS } from '../tooling/client-package/entry-points.ts';
+import { CLIENT_PACKAGE, ENTRY_POINTS } from '../../src/build/client-package/entry-points.ts';
 import { projectWith } from '../tooling/kurrent/node-packages.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 

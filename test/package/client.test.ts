@@ -7,7 +7,7 @@ import * as sdk from '../../src/client/index.ts';
 import { codeBlocks, commandsOf } from '../docs/markdown.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../tooling/client-package/entry-points.ts';
+import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { copyCheckout, run, userShell, VERSIONS } from './sources.ts';
 

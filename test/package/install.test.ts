@@ -130,5 +130,5 @@ it.each([
 it.each(['ci', 'install'])('npm %s in a checkout builds nothing', async (npmCommand) => {
   // Without npm on the PATH, a build would fail.
   const env = { PATH: '', npm_command: npmCommand };
-  expect(await run(scratch.path, env, process.execPath, join(ROOT, 'test/tooling/prepare-package.js'))).toBe('');
+  expect(await run(scratch.path, env, process.execPath, join(ROOT, 'src/build/prepare-package.js'))).toBe('');
 });

@@ -38,7 +38,7 @@ export function userShell(version: string, scratch: string): Environment {
 /** Copies what a build needs into `scratch`, and returns the copy's path. */
 export function copyCheckout(scratch: string): string {
   const checkout = join(scratch, 'checkout');
-  const isNeeded = /^(src\/|operator\/|test\/tooling\/(client-package\/)?[^/]+$|(test\/)?[^/]+$)/;
+  const isNeeded = /^(src\/|operator\/|charts\/|[^/]+$)/;
   for (const path of listFiles().filter((one) => isNeeded.test(one))) cpSync(join(ROOT, path), join(checkout, path));
   symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
   return checkout;

@@ -210,7 +210,11 @@ describe('imports', () => {
     expect(cycles).toEqual([]);
   });
 
-  it('never lead from the product to the tests', () => {
-    expect(productSources.flatMap(({ imports }) => imports).filter((to) => to.startsWith('test/'))).toEqual([]);
+  it('never lead from the product or its build to the tests', () => {
+    expect(forbidden(sources, ({ path }, to) => path.startsWith('test/') || !to.startsWith('test/'))).toEqual([]);
+  });
+
+  it('never lead from the product to its build, which is not installed', () => {
+    expect(forbidden(productSources, (_, to) => !to.startsWith('src/build/'))).toEqual([]);
   });
 });

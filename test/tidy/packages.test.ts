@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { OPTIONAL_PEERS } from '../tooling/client-package/entry-points.ts';
+import { OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { isProjectFile, operatorSources, productSources, ROOT, sources } from './sources.ts';
 
 const manifest = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as Record<string, Record<string, string>>;
 const allPackages = { ...manifest['dependencies'], ...manifest['devDependencies'] };
 /** Files that run only in a checkout, or are bundled. */
-const NEVER_INSTALLED = /^(test\/|src\/web\/(page\/|build-page\.ts))/;
+const NEVER_INSTALLED = /^(test\/|src\/build\/|src\/web\/(page\/|build-page\.ts))/;
 
 /** Paths of the files that import a package or a part of it. */
 function importersOf(name: string): string[] {

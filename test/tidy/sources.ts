@@ -17,9 +17,9 @@ export const isGenerated = (path: string): boolean => path.includes('/gen/');
 export const sources = files
   .filter((path) => /^(src|test|operator)\/.*\.tsx?$/.test(path) && !isGenerated(path))
   .map(parseSource);
-export const serverSources = sources.filter(({ path }) => path.startsWith('src/'));
+export const serverSources = sources.filter(({ path }) => /^src\/(?!build\/)/.test(path));
 export const operatorSources = sources.filter(({ path }) => path.startsWith('operator/'));
-/** The sources that users run: all but the tests. */
+/** The sources that users run: all but the tests and the build. */
 export const productSources = [...serverSources, ...operatorSources];
 
 /** Whether an import names a file of the project, not a package. */

@@ -40,7 +40,7 @@ it.each([
 ])('finds the commit that the build has stamped, given %j', async (args, commit) => {
   const root = await sources();
   mkdirSync(join(root, 'dist'));
-  execFileSync(process.execPath, [join(ROOT, 'test/tooling/stamp-commit.ts'), ...args], { cwd: root });
+  execFileSync(process.execPath, [join(ROOT, 'src/build/stamp-commit.ts'), ...args], { cwd: root });
   expect(readBuildInfo(join(root, 'dist'))).toEqual({ version: '7.1.0', commit });
 });
 

@@ -25,7 +25,7 @@ async function runQuick(scratch: string, filter: readonly string[]): Promise<Cou
     await check('format', 'prettier', ['--check', '--log-level', 'warn', '.']),
     await check('types', 'tsc', []),
     await check('types of the page', 'tsc', ['-p', 'src/web/page']),
-    await check('generated code', 'node', ['test/tooling/generate-code.ts', '--check']),
+    await check('generated code', 'node', ['src/build/generate-code.ts', '--check']),
     await lint,
     await test(scratch, ['unit', 'quick'], []),
   ];
@@ -37,7 +37,7 @@ async function runSystem(scratch: string, filter: readonly string[]): Promise<Co
   if (filter.length > 0) return [await test(scratch, ['*'], filter)];
   process.env['THOROUGH'] = '1';
   return [
-    await check('build', 'tsc', ['-p', 'test/tsconfig.build.json', '--outDir', join(scratch, 'dist')]),
+    await check('build', 'tsc', ['-p', 'src/build/tsconfig.build.json', '--outDir', join(scratch, 'dist')]),
     await check('programs of Kubernetes', 'node', ['test/tooling/kubernetes/prepare.ts']),
     await test(scratch, ['long', 'workers', 'system'], []),
     await test(scratch, ['e2e'], []),

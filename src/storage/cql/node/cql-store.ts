@@ -33,6 +33,9 @@ import { LeaderTerm } from './leader-term.ts';
 import type { TermParts } from './leader-term.ts';
 import { LogFollower } from './log-follower.ts';
 
+/** The gauges that only this engine has. The reference of the metrics describes each. */
+export type CqlGauge = 'cql_epoch' | 'cql_in_contact' | 'cql_leading' | 'cql_nodes';
+
 const CLOSED = 'the store is closed';
 
 export interface CqlStoreParts extends Omit<TermParts, 'show' | 'showUpTo'> {
@@ -225,15 +228,14 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
 
   gauges(): Promise<ReadonlyMap<string, number>> {
     const { record, nodes, isInContact } = this.#parts.election;
+    const own: Record<CqlGauge, number> = {
+      cql_epoch: record.epoch,
+      cql_leading: this.leads ? 1 : 0,
+      cql_nodes: nodes.length,
+      cql_in_contact: isInContact ? 1 : 0,
+    };
     return Promise.resolve(
-      new Map([
-        ['applied_events', this.appliedEnd],
-        ['cql_epoch', record.epoch],
-        ['cql_leading', this.leads ? 1 : 0],
-        ['cql_nodes', nodes.length],
-        ['cql_in_contact', isInContact ? 1 : 0],
-        ...this.#leadership.reclaimGauges(),
-      ]),
+      new Map([['applied_events', this.appliedEnd], ...Object.entries(own), ...this.#leadership.reclaimGauges()]),
     );
   }
 

@@ -126,8 +126,6 @@ function hashOfSources(): string {
       '{src,operator}/**/*.{ts,tsx,css,html,svg,json}',
       'package*.json',
       'tsconfig.json',
-      'test/tsconfig.build.json',
-      'test/tooling/stamp-commit.ts',
       'LICENSE',
       'Dockerfile',
       '.dockerignore',

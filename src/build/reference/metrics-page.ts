@@ -2,51 +2,71 @@
  * The reference of the metrics, from what a real server and the operator's registry print. The
  * server has TLS on both ports, because some metrics exist only then.
  */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempDisposableSync } from 'node:fs';
+import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { OperatorMetrics } from '../../../operator/operator-metrics.ts';
-import { defined } from '../../../src/lib/assert.ts';
-import { openPatientStore } from '../../support/cql/cql-subjects.ts';
-import { memoryTables } from '../../support/cql/memory-tables.ts';
-import { runGraveyar, startServerProcess } from '../../support/processes/server-process.ts';
-import { freePorts } from '../../support/processes/free-ports.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { loadSettings } from '../../config/load-settings.ts';
+import { keepProcessAlive, systemClock } from '../../lib/clock.ts';
+import { startServer } from '../../server/start-server.ts';
+import type { CqlGauge } from '../../storage/cql/node/cql-store.ts';
+import { silentLogger } from '../../telemetry/logger.ts';
+import { ROOT } from '../checkout.ts';
 import { code, page, plain } from './markdown.ts';
 
 const INTRODUCTION = `\`curl 127.0.0.1:4001/metrics\` prints them for Prometheus, together with the usual \`process_\` and \`nodejs_\`
 metrics. All names below begin with \`graveyar_\`. [Monitoring](../operating/monitoring.md) says what to alert on.`;
 
-const CQL_GAUGES: Readonly<Record<string, string>> = {
+const CQL_GAUGES: Readonly<Record<CqlGauge, string>> = {
   cql_epoch: 'Increases with each change of the leader.',
   cql_in_contact: '1 if the database has answered this server within one lease, else 0.',
   cql_leading: '1 if this server leads, else 0.',
   cql_nodes: 'Servers that were alive in the last 30 s.',
 };
 
-/** The gauges that only the CQL engine has, from a store over a model of the database. */
-async function cqlGauges(): Promise<string> {
-  const store = await openPatientStore(memoryTables());
-  const names = [...(await store.gauges().finally(() => store.close())).keys()];
-  return names
-    .filter((name) => name.startsWith('cql_'))
-    .sort()
-    .map((name) => `- ${code(`store_${name}`)} (gauge): ${defined(CQL_GAUGES[name], `the description of ${name}`)}`)
+function cqlGauges(): string {
+  return Object.entries(CQL_GAUGES)
+    .map(([name, meaning]) => `- ${code(`store_${name}`)} (gauge): ${meaning}`)
     .join('\n');
 }
 
+/** A member announces its ports, so it cannot leave them to the system. */
+async function freePort(): Promise<string> {
+  await using server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return String((server.address() as AddressInfo).port);
+}
+
 async function scrapeServer(): Promise<string> {
-  const { path, remove } = await temporaryDirectory();
+  using scratch = mkdtempDisposableSync(join(tmpdir(), 'graveyar-metrics-'));
+  const certificates = join(scratch.path, 'certs');
+  execFileSync(process.execPath, [join(ROOT, 'src/main.ts'), 'certs', 'create', certificates], { stdio: 'pipe' });
+  const [port, peerPort, metricsPort] = await Promise.all([freePort(), freePort(), freePort()]);
+  const flags = {
+    dataDirectory: join(scratch.path, 'data'),
+    tlsDirectory: join(certificates, 'node-1'),
+    port,
+    peerPort,
+    metricsPort,
+  };
+  using stack = new DisposableStack();
+  stack.defer(keepProcessAlive());
+  const server = await startServer(loadSettings({ flags, environment: {}, file: null }), {
+    logger: silentLogger,
+    clock: systemClock,
+    environment: {},
+    onFatal: (error) => {
+      throw error;
+    },
+  });
   try {
-    await runGraveyar(['certs', 'create', join(path, 'certs')]);
-    const [port = '', peerPort = ''] = (await freePorts(2)).map(String);
-    const flags = ['--tls-directory', join(path, 'certs/node-1'), '--port', port, '--peer-port', peerPort];
-    const server = await startServerProcess({ dataDirectory: join(path, 'data'), flags });
-    try {
-      return await (await fetch(new URL('/metrics', server.metricsUrl))).text();
-    } finally {
-      await server.stop();
-    }
+    return await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
   } finally {
-    await remove();
+    await server.stop();
   }
 }
 
@@ -77,7 +97,7 @@ export async function metricsPage(): Promise<string> {
     list(await scrapeServer()),
     '## Server with `--storage cql`',
     'Only the leader has the metrics of reclaiming. All have these instead of those of RocksDB, Raft and the log:',
-    await cqlGauges(),
+    cqlGauges(),
     '## Operator',
     list(await operator.print()),
   );

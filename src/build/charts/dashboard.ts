@@ -1,7 +1,7 @@
 /**
  * The Grafana dashboard, from which `files/dashboard.json` of the chart is generated.
  */
-import { ERROR_CODES } from '../../../src/web/history.ts';
+import { ERROR_CODES } from '../../web/history.ts';
 
 /** A title, a unit of Grafana, and queries by their legends. */
 type Panel = readonly [title: string, unit: string, queries: Readonly<Record<string, string>>];

@@ -2,9 +2,9 @@
  * The reference of the error codes. It does not compile when a code has no advice.
  */
 import { status } from '@grpc/grpc-js';
-import { StoreError } from '../../../src/domain/errors.ts';
-import type { ErrorCode, ErrorDetails } from '../../../src/domain/errors.ts';
-import { canonicalCode } from '../../../src/wire/error-details.ts';
+import { StoreError } from '../../domain/errors.ts';
+import type { ErrorCode, ErrorDetails } from '../../domain/errors.ts';
+import { canonicalCode } from '../../wire/error-details.ts';
 import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `In the SDK, every error is a \`GraveyarError\` with one of these as its \`code\`. Most have a class of that name, such as

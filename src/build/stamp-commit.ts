@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BUILD, COMMIT_FILE } from '../../src/lib/build-info.ts';
+import { BUILD, COMMIT_FILE } from '../lib/build-info.ts';
 
 const [given = ''] = process.argv.slice(2);
 if (!/^([0-9a-f]{7,64})?$/.test(given)) throw new Error(`the commit "${given}" is not 7 to 64 hexadecimal digits`);

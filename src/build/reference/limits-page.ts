@@ -2,10 +2,10 @@
  * The reference of the limits and of the settings of consumer groups, with their doc comments.
  */
 import ts from 'typescript';
-import { formatSize } from '../../../src/config/size.ts';
-import { GROUP_NUMBERS, GROUP_RANGES } from '../../../src/domain/consumer-group.ts';
-import { limits } from '../../../src/domain/limits.ts';
-import { parseSource, visit } from '../source-tree.ts';
+import { formatSize } from '../../config/size.ts';
+import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
+import { limits } from '../../domain/limits.ts';
+import { readText } from '../checkout.ts';
 import { code, page, plain, table } from './markdown.ts';
 
 const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, which names the field. Text is measured in bytes of UTF-8.
@@ -15,11 +15,13 @@ The SDK exports these numbers as \`limits\`. Servers with less than 1 GiB of
 /** The doc comments of the properties in a file, by name. */
 function commentsIn(path: string): Map<string, string> {
   const comments = new Map<string, string>();
-  visit(parseSource(path).tree, (node) => {
+  const visit = (node: ts.Node): void => {
+    ts.forEachChild(node, visit);
     if (!ts.isPropertyAssignment(node) && !ts.isPropertySignature(node)) return;
     const text = ts.getTextOfJSDocComment(ts.getJSDocCommentsAndTags(node).find(ts.isJSDoc)?.comment);
     if (text !== undefined) comments.set(node.name.getText(), plain(text));
-  });
+  };
+  visit(ts.createSourceFile(path, readText(path), ts.ScriptTarget.Latest, true));
   return comments;
 }
 

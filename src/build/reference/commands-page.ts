@@ -4,12 +4,12 @@
  */
 import { Command } from 'commander';
 import type { Option } from 'commander';
-import { createProgram } from '../../../src/cli/program.ts';
-import { addServerFlags } from '../../../src/cli/server-address.ts';
-import { SETTING_KEYS } from '../../../src/config/settings.ts';
-import { flagOf } from '../../../src/config/setting.ts';
-import { EXIT_CODE_HELP } from '../../../src/exit/exit-code.ts';
-import { systemClock } from '../../../src/lib/clock.ts';
+import { createProgram } from '../../cli/program.ts';
+import { addServerFlags } from '../../cli/server-address.ts';
+import { SETTING_KEYS } from '../../config/settings.ts';
+import { flagOf } from '../../config/setting.ts';
+import { EXIT_CODE_HELP } from '../../exit/exit-code.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { code, page, plain } from './markdown.ts';
 
 const SETTING_FLAGS = new Set(SETTING_KEYS.map(flagOf));

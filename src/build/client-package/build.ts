@@ -2,9 +2,9 @@
  * Builds the client package in `dist/client`, after the compiler has filled `dist`. The exports of
  * `graveyar_db` lead there too.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ROOT } from '../source-tree.ts';
+import { readText, ROOT } from '../checkout.ts';
 import { bundle } from './bundle.ts';
 import { declarations } from './declarations.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from './entry-points.ts';
@@ -15,8 +15,7 @@ const README = `# ${CLIENT_PACKAGE}
 ${DESCRIPTION}. The manual is in \`docs/applications\` of its repository.
 `;
 
-const read = (...path: string[]): string => readFileSync(join(ROOT, ...path), 'utf8');
-const manifestIn = (folder: string) => JSON.parse(read(folder, 'package.json')) as Record<string, string>;
+const manifestIn = (folder: string) => JSON.parse(readText(folder, 'package.json')) as Record<string, string>;
 
 function manifest(): object {
   const { version, license, engines } = manifestIn('.');
@@ -38,7 +37,7 @@ function notices(inputs: readonly string[]): string {
   const sections = [...folders].sort().map((folder) => {
     const { name = '', version = '', license = '' } = manifestIn(folder);
     const texts = readdirSync(join(ROOT, folder)).filter((file) => /^(licen[sc]e|notice)/i.test(file));
-    return [`# ${name} ${version} (${license})`, ...texts.map((file) => read(folder, file))].join('\n\n');
+    return [`# ${name} ${version} (${license})`, ...texts.map((file) => readText(folder, file))].join('\n\n');
   });
   return sections.join('\n\n');
 }
@@ -51,7 +50,7 @@ for (const [path, text] of new Map([
   ...declarations(join(ROOT, 'dist')),
   ['package.json', `${JSON.stringify(manifest(), null, 2)}\n`],
   ['README.md', README],
-  ['LICENSE', read('LICENSE')],
+  ['LICENSE', readText('LICENSE')],
   ['NOTICE', notices(inputs)],
 ])) {
   mkdirSync(dirname(join(target, path)), { recursive: true });

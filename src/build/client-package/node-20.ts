@@ -2,7 +2,7 @@
  * What the server uses and Node 20 lacks. The bundler puts each export in the place of the function
  * that it is named after, so the globals of an application stay as they are.
  */
-export { withResolvers as 'Promise.withResolvers' } from '../../../src/lib/with-resolvers.ts';
+export { withResolvers as 'Promise.withResolvers' } from '../../lib/with-resolvers.ts';
 export { fromAsync as 'Array.fromAsync', groupInMap as 'Map.groupBy', groupInObject as 'Object.groupBy' };
 
 function groupInMap<K, T>(items: Iterable<T>, keyOf: (item: T, at: number) => K): Map<K, T[]> {

@@ -9,9 +9,9 @@ import { builtinModules } from 'node:module';
 import { join, relative } from 'node:path';
 import { build, transform } from 'esbuild';
 import type { Metafile, Plugin } from 'esbuild';
-import { defined } from '../../../src/lib/assert.ts';
-import * as buildInfo from '../../../src/lib/build-info.ts';
-import { ROOT } from '../source-tree.ts';
+import { defined } from '../../lib/assert.ts';
+import * as buildInfo from '../../lib/build-info.ts';
+import { ROOT } from '../checkout.ts';
 import { ENTRY_POINTS, OPTIONAL_PEERS } from './entry-points.ts';
 
 const TARGET = { platform: 'node', target: 'node20.19' } as const;

@@ -3,8 +3,12 @@
  */
 import { reclaimableBelow } from '../domain/removal/archive-checkpoint.ts';
 import { BUILD_VERSION } from '../lib/build-info.ts';
+import type { MemberInfo } from '../ports/cluster-admin.ts';
+import type { QuarantineReason } from '../ports/member-health.ts';
 import { Attester, endOf } from './attestation/attester.ts';
 import type { MemberStart } from './attestation/attestation.ts';
+import { addressesOf } from './member-options.ts';
+import type { Beginning } from './member-options.ts';
 import { MemberReports } from './membership/member-report.ts';
 import { ToldVoters } from './attestation/told-voters.ts';
 import { VotePermission } from './attestation/vote-permission.ts';
@@ -22,14 +26,10 @@ import type { ConfigurationCopy } from './membership/configuration-copy.ts';
 import { decodeConfiguration } from './membership/configuration.ts';
 import { Discovery } from './membership/joining/discovery.ts';
 import { JoinRequests } from './membership/joining/join-requests.ts';
-import type { MemberInfo } from './membership/member.ts';
 import { RaftAdmin } from './membership/raft-admin.ts';
 import { RemovalWatch } from './membership/removal-watch.ts';
 import { SelfDescription } from './membership/self-description.ts';
 import { Quarantine } from './quarantine.ts';
-import type { QuarantineReason } from './quarantine.ts';
-import type { Beginning } from '../ports/replicated-node.ts';
-import { addressesOf } from '../ports/replicated-node.ts';
 import { SelfRepair } from './self-repair.ts';
 import type { Rejoining } from './self-repair.ts';
 import type { EventState } from '../storage/state/event-state.ts';

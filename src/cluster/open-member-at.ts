@@ -5,15 +5,16 @@
 import { FEATURE_LEVEL } from '../domain/feature-level.ts';
 import { systemClock, yieldToEventLoop } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
-import type { OpenReplicatedStoreOptions, ReplicatedNode } from '../ports/replicated-node.ts';
+import type { MemberInfo } from '../ports/cluster-admin.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { SILENT_CLUSTER } from '../telemetry/cluster-observer.ts';
 import { silentLogger } from '../telemetry/logger.ts';
 import type { MemberStart } from './attestation/attestation.ts';
 import { ENDLESS_DISK } from './disk/member-disk.ts';
 import type { MemberDisk } from './disk/member-disk.ts';
 import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
+import type { OpenReplicatedStoreOptions } from './member-options.ts';
 import { decodeConfiguration, NO_CONFIGURATION } from './membership/configuration.ts';
-import type { MemberInfo } from './membership/member.ts';
 import { openMemberData } from './open-member-data.ts';
 import type { DataPlaces } from './open-member-data.ts';
 import { ReplicatedMember } from './replicated-member.ts';

@@ -7,7 +7,9 @@
  */
 import { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
-import { findingOf, isDamage } from '../storage/corruption.ts';
+import type { MemberInfo } from '../ports/cluster-admin.ts';
+import type { QuarantineReason } from '../ports/member-health.ts';
+import { findingOf, isDamage } from '../record/corruption.ts';
 import { textFile } from '../storage/files/directory/text-file.ts';
 import { EventState } from '../storage/state/event-state.ts';
 import type { KeyValue } from '../storage/key-value/key-value.ts';
@@ -19,9 +21,7 @@ import { PeerRecords } from './attestation/peer-records.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { encodeConfiguration } from './membership/configuration.ts';
 import { CONFIGURATION_FILE, ConfigurationCopy } from './membership/configuration-copy.ts';
-import type { MemberInfo } from './membership/member.ts';
 import { decodeReason } from './quarantine.ts';
-import type { QuarantineReason } from './quarantine.ts';
 import { recoverLog } from './recover-log.ts';
 import type { LogPlaces } from './recover-log.ts';
 

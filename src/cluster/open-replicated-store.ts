@@ -14,12 +14,13 @@ import { silentLogger } from '../telemetry/logger.ts';
 import { openDisk, waitForSpace } from './disk/open-disk.ts';
 import type { OpenDisk } from './disk/open-disk.ts';
 import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
+import type { OpenReplicatedStoreOptions } from './member-options.ts';
 import { newClusterKey } from './membership/cluster-secrets.ts';
 import { OldData } from './old-data.ts';
 import { openMemberAt, selfOf } from './open-member-at.ts';
 import type { MemberPlaces } from './open-member-at.ts';
 import { openReadOnly } from './read-only/open-read-only.ts';
-import type { OpenReplicatedStoreOptions, ReplicatedNode } from '../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { decodeRejoining, encodeRejoining, REJOIN_FILE } from './self-repair.ts';
 import type { Rejoining } from './self-repair.ts';
 

@@ -6,28 +6,13 @@
  * it. Must not know how that happens.
  */
 import { isStoreError, StoreError } from '../domain/errors.ts';
-import { isDamage } from '../storage/corruption.ts';
+import type { QuarantineKind, QuarantineReason } from '../ports/member-health.ts';
+import { isDamage } from '../record/corruption.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
-/**
- * `set-back`: the data directory was restored to an older state, or is a copy.
- * `diverged-log`: entries committed here differ from the cluster's.
- * `diverged-state`: the log matches the cluster's, but the state applied from it does not.
- * `damaged`: bytes on disk differ from what was written, or are missing.
- * `unreadable`: the damage keeps the state or the log from being opened.
- */
-export const QUARANTINE_KINDS = ['set-back', 'diverged-log', 'diverged-state', 'damaged', 'unreadable'] as const;
-export type QuarantineKind = (typeof QUARANTINE_KINDS)[number];
-
 /** Kinds of members whose log is not the one that the other members know. */
 const WITHOUT_LOG: ReadonlySet<QuarantineKind> = new Set(['set-back', 'diverged-log', 'unreadable']);
-
-export interface QuarantineReason {
-  readonly kind: QuarantineKind;
-  /** What was found, for people to read. */
-  readonly finding: string;
-}
 
 /**
  * Kinds that are always recorded, because the next start may not detect them again: the other

@@ -4,6 +4,7 @@
  * not know who opens them.
  */
 import { StoreError } from '../domain/errors.ts';
+import type { MemberInfo } from '../ports/cluster-admin.ts';
 import { SNAPSHOT_TEMPORARILY_UNAVAILABLE } from '../raft/log/storage.ts';
 import type { Snapshot } from '../raft/messages.ts';
 import type { EventState } from '../storage/state/event-state.ts';
@@ -18,7 +19,6 @@ import {
   NO_CONFIGURATION,
 } from './membership/configuration.ts';
 import { NO_SECRETS } from './membership/cluster-secrets.ts';
-import type { MemberInfo } from './membership/member.ts';
 
 /** Where the log and the state are stored, and which member they belong to. */
 export interface LogPlaces {

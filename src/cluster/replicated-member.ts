@@ -2,6 +2,7 @@
  * One running member of a cluster. The driver reports changes to it, and it passes them on to the
  * parts in a fixed order. `assemble-member.ts` constructs the parts.
  */
+import type { Overrun } from '../ports/backups.ts';
 import { assembleMember } from './assemble-member.ts';
 import type { MemberParts, RunningParts } from './assemble-member.ts';
 import { notServing } from '../domain/errors.ts';
@@ -15,7 +16,6 @@ import { findCluster } from './membership/joining/find-cluster.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import type { ConnectionListener, Transport } from './transport.ts';
-import type { Overrun } from '../storage/reclaim/reclaimer.ts';
 
 export class ReplicatedMember implements ReplicatedNode, DriverListener {
   readonly store: ReplicatedStore;

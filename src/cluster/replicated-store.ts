@@ -15,7 +15,7 @@ import type { Clock } from '../lib/clock.ts';
 import { withAnySignal, withDeadline } from '../lib/flow/deadline.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import type { EventState } from '../storage/state/event-state.ts';
-import type { EncodedGroup } from '../storage/record/group.ts';
+import type { EncodedGroup } from '../record/group.ts';
 import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Reclaimer } from '../storage/reclaim/reclaimer.ts';
 import { StateReads } from '../storage/state/state-reads.ts';

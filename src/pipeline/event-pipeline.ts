@@ -129,7 +129,9 @@ export type SubscriptionTarget = (
 
 /** `after`: after this revision (stream) or position (all). */
 export type SubscriptionStart =
-  { readonly kind: 'beginning' } | { readonly kind: 'after'; readonly value: number } | { readonly kind: 'end' };
+  | { readonly kind: 'beginning' }
+  | { readonly kind: 'after'; readonly value: number }
+  | { readonly kind: 'end' };
 
 /**
  * `position` is the last position examined; null when there was none. `nextPosition` is the first

@@ -4,7 +4,7 @@
  */
 import type { Moments } from '../domain/removal/archive-checkpoint.ts';
 import type { Ancestor, StoreIdentity } from '../domain/store-identity.ts';
-import type { PageItem } from '../storage/record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 
 /** Which records to read. */
 export interface RecordRead {
@@ -56,4 +56,10 @@ export interface Backups {
   archive(): ArchiveStatus | null;
   /** For every erasure up to this position. Null: the store has no archive. */
   erasure(position: number): Promise<ArchiveErasure | null>;
+}
+
+/** The moments that cannot be archived from this member, because its disk was full. */
+export interface Overrun extends Moments {
+  /** Of the first record that was reclaimed before it was archived. */
+  readonly position: number;
 }

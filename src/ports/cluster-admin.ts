@@ -7,9 +7,24 @@
  * MEMBER_NOT_FOUND, OUTCOME_UNKNOWN (check `status` and retry), NOT_SERVING, or the signal's
  * reason.
  */
-import type { DiskReport } from '../cluster/disk/member-disk.ts';
-import type { QuarantineKind, QuarantineReason } from '../cluster/quarantine.ts';
-import type { MemberInfo } from '../cluster/membership/member.ts';
+import type { DiskReport, QuarantineKind, QuarantineReason } from './member-health.ts';
+
+/**
+ * A member's description in the configuration: sent in the configuration change that adds the
+ * member, and stored with the state.
+ */
+export interface MemberInfo {
+  /**
+   * Random positive safe integer, created with the data directory: an empty disk is a new member.
+   */
+  readonly id: number;
+  /** For people, for example `node-1`. Unique in a cluster, 1 to 63 bytes. */
+  readonly name: string;
+  /** `host:port` where it listens for members. */
+  readonly peerAddress: string;
+  /** `host:port` where it serves clients. Returned to clients that look for the leader. */
+  readonly clientAddress: string;
+}
 
 export type MemberRole = 'leader' | 'voter' | 'learner';
 

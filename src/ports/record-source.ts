@@ -4,9 +4,9 @@
  * know the engines.
  */
 import { assert } from '../lib/assert.ts';
-import type { ItemGroup } from '../storage/record/group.ts';
-import { RemovedRange } from '../storage/record/removed-records.ts';
-import type { PageItem } from '../storage/record/removed-records.ts';
+import type { ItemGroup } from '../record/group.ts';
+import { RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 
 /** The records of a store below a position. */
 export interface RecordSource {

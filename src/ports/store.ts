@@ -13,9 +13,9 @@ import type { Query } from '../domain/query/query.ts';
 import type { VisibleFrom } from '../domain/removal/retention.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import type { ByteBudget } from '../lib/flow/byte-budget.ts';
-import type { EncodedGroup } from '../storage/record/group.ts';
-import type { PageItem } from '../storage/record/removed-records.ts';
-import type { StoredAppend } from '../storage/record/stored-append.ts';
+import type { EncodedGroup } from '../record/group.ts';
+import type { PageItem } from '../record/removed-records.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 
 /**
  * `lost-race`: nothing of the group became durable, because this leader was deposed or another

@@ -3,8 +3,9 @@
  * port for other members, and opens the replicated store. Without any setting for a larger cluster,
  * the server is a cluster of one and opens no such port.
  */
+import type { Beginning } from '../cluster/member-options.ts';
 import { openReplicatedStore } from '../cluster/open-replicated-store.ts';
-import type { Beginning, ReplicatedNode } from '../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import type { Transport } from '../cluster/transport.ts';
 import { clientAddressOf, hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';

@@ -11,7 +11,7 @@ import { encodeFork, forksIn, isSameStore, LINEAGE_EVENT_TYPE, LINEAGE_STREAM } 
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { RecordSink } from '../ports/record-source.ts';
-import { encodeGroup } from '../storage/record/group.ts';
+import { encodeGroup } from '../record/group.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 
 /** A store that is being written, with its state for reading. */

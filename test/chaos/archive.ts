@@ -6,7 +6,7 @@ import { existsSync, renameSync } from 'node:fs';
 import { GraveyarClient } from '../../src/client/index.ts';
 import type { ArchiveState } from '../../src/client/index.ts';
 import { systemClock } from '../../src/lib/clock.ts';
-import { recordsIn } from '../../src/storage/record/removed-records.ts';
+import { recordsIn } from '../../src/record/removed-records.ts';
 import { openArchive } from '../../src/transfer/backup/open-archive.ts';
 import { openTarget } from '../../src/transfer/backup/target/open-target.ts';
 import { verifyArchive } from '../../src/transfer/backup/upkeep/verify-archive.ts';

@@ -12,34 +12,35 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   lib: [],
   domain: ['lib'],
   raft: ['lib'],
+  record: ['domain', 'lib'],
   net: ['lib'],
   config: ['net', 'lib'],
   wire: ['domain', 'net', 'lib'],
   telemetry: ['domain', 'net', 'lib'],
   certificates: ['net'],
-  ports: ['cluster', 'storage', 'domain', 'lib', 'telemetry'],
-  storage: ['ports', 'domain', 'raft', 'lib'],
-  'storage/cql': ['ports', 'storage', 'cluster', 'domain', 'lib', 'telemetry'],
-  cluster: ['ports', 'raft', 'storage', 'domain', 'lib', 'telemetry'],
-  'cluster/peer': ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry'],
-  transfer: ['ports', 'cluster', 'storage', 'storage/cql', 'raft', 'domain', 'lib'],
-  'transfer/restore': ['transfer', 'security', 'ports', 'storage', 'domain'],
-  pipeline: ['ports', 'storage', 'domain', 'lib', 'telemetry'],
+  ports: ['domain', 'lib', 'record'],
+  storage: ['ports', 'domain', 'raft', 'lib', 'record'],
+  'storage/cql': ['ports', 'storage', 'domain', 'lib', 'telemetry', 'record'],
+  cluster: ['ports', 'raft', 'storage', 'domain', 'lib', 'telemetry', 'record'],
+  'cluster/peer': ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry', 'ports'],
+  transfer: ['ports', 'cluster', 'storage', 'storage/cql', 'raft', 'domain', 'lib', 'record'],
+  'transfer/restore': ['transfer', 'security', 'ports', 'storage', 'domain', 'record'],
+  pipeline: ['ports', 'domain', 'lib', 'telemetry', 'record'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
   jobs: ['pipeline', 'domain', 'lib'],
-  'jobs/archive': ['jobs', 'transfer', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry'],
-  'jobs/consumer-groups': ['jobs', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry'],
+  'jobs/archive': ['jobs', 'transfer', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry', 'record'],
+  'jobs/consumer-groups': ['jobs', 'pipeline', 'ports', 'domain', 'lib', 'telemetry', 'record'],
   grpc: [
     'wire',
     'security',
     'pipeline',
     'jobs/consumer-groups',
     'ports',
-    'storage',
     'domain',
     'net',
     'lib',
     'telemetry',
+    'record',
   ],
   'grpc/kurrent': [
     'grpc',
@@ -48,10 +49,10 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'pipeline',
     'jobs/consumer-groups',
     'ports',
-    'storage',
     'domain',
     'net',
     'lib',
+    'record',
   ],
   web: ['grpc', 'wire', 'security', 'ports', 'domain', 'net', 'lib', 'telemetry'],
   'web/page': ['security', 'config', 'domain', 'lib'],
@@ -146,6 +147,27 @@ function forbidden(among: readonly SourceFile[], isAllowed: (from: SourceFile, t
   );
 }
 
+/** The cycles of imports between the parts of the product. `partOf` names the part of a file. */
+function cyclesAmong(partOf: (path: string) => string): string[] {
+  const graph = new Map<string, Set<string>>();
+  for (const [part, files] of Map.groupBy(productSources, ({ path }) => partOf(path))) {
+    graph.set(part, new Set(files.flatMap(({ imports }) => imports.map(partOf)).filter((to) => to !== part)));
+  }
+  const done = new Set<string>();
+  const cycles: string[] = [];
+  const walk = (path: string, trail: readonly string[]): void => {
+    if (trail.includes(path)) {
+      cycles.push([...trail.slice(trail.indexOf(path)), path].join(' -> '));
+      return;
+    }
+    if (done.has(path)) return;
+    for (const to of graph.get(path) ?? []) walk(to, [...trail, path]);
+    done.add(path);
+  };
+  for (const path of graph.keys()) walk(path, []);
+  return cycles;
+}
+
 describe('imports', () => {
   it('are found in the sources', () => {
     expect(serverSources.length).toBeGreaterThan(20);
@@ -193,21 +215,12 @@ describe('imports', () => {
     expect(broken).toEqual([]);
   });
 
-  it('form no cycle, type-only imports included', () => {
-    const graph = new Map(productSources.map(({ path, imports }) => [path, imports]));
-    const done = new Set<string>();
-    const cycles: string[] = [];
-    const walk = (path: string, trail: readonly string[]): void => {
-      if (trail.includes(path)) {
-        cycles.push([...trail.slice(trail.indexOf(path)), path].join(' -> '));
-        return;
-      }
-      if (done.has(path)) return;
-      for (const to of graph.get(path) ?? []) walk(to, [...trail, path]);
-      done.add(path);
-    };
-    for (const path of graph.keys()) walk(path, []);
-    expect(cycles).toEqual([]);
+  it('form no cycle of files, type-only imports included', () => {
+    expect(cyclesAmong((path) => path)).toEqual([]);
+  });
+
+  it('form no cycle between the folders of src and operator', () => {
+    expect(cyclesAmong((path) => path.split('/', 2).join('/'))).toEqual([]);
   });
 
   it('never lead from the product or its build to the tests', () => {

@@ -7,7 +7,8 @@
  * those applied since the last report of a member, are not counted. Members that are down do not
  * count, nor do quarantined ones: damage may keep them from erasing until they are replaced.
  */
-import { StoreError } from '../../domain/errors.ts';
+import type { StoreError } from '../../domain/errors.ts';
+import { tooManyErasures } from '../../domain/removal/erasure-limit.ts';
 import type { MemberReports } from '../membership/member-report.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from '../membership/configuration.ts';
@@ -28,11 +29,4 @@ export function refuseErasure({ driver, reports }: ErasureCheckParts): StoreErro
     return tooManyErasures(members.find((member) => member.id === id)?.name ?? String(id), bytes, limit);
   }
   return null;
-}
-
-/** The error for a member whose erasures take `bytes` of memory. */
-export function tooManyErasures(name: string, bytes: number, limit: number): StoreError<'OVERLOADED'> {
-  const reason = `the erasures that member ${name} has not carried out yet take ${bytes} bytes of memory, and the limit is ${limit}`;
-  const details = { queue: `erasures that member ${name} has not carried out, in bytes`, limit };
-  return new StoreError('OVERLOADED', `${reason}; nothing was erased: try again later`, details);
 }

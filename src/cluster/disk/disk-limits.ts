@@ -3,15 +3,7 @@
  * left. Pure. Must not know how space is measured.
  */
 import { MiB } from '../../lib/sizes.ts';
-
-/**
- * `ample`: everything goes on.
- * `full`: the reserve is in use. It is for deletions, metadata and the member's own upkeep; events
- * are appended only while a majority has room.
- * `exhausted`: the reserve is nearly used up. The member takes no more entries.
- */
-export const DISK_LEVELS = ['ample', 'full', 'exhausted'] as const;
-export type DiskLevel = (typeof DISK_LEVELS)[number];
+import type { DiskLevel } from '../../ports/member-health.ts';
 
 /** A file system. Sizes are in bytes. */
 export interface DiskSpace {

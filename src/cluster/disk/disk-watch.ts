@@ -8,12 +8,13 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
 import type { ReserveFile } from '../../storage/files/directory/reserve-file.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import type { DiskLevel, DiskLimits, DiskSpace } from './disk-limits.ts';
+import type { DiskLimits, DiskSpace } from './disk-limits.ts';
 import { defaultReserve, levelAt, limitsOf, ROOM_AGAIN, WRITE_AMPLIFICATION } from './disk-limits.ts';
-import type { DiskReport, MemberDisk } from './member-disk.ts';
+import type { MemberDisk } from './member-disk.ts';
 
 export interface DiskWatchParts {
   /** The data directory. */

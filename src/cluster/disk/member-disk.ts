@@ -1,17 +1,7 @@
 /**
  * The disk of a member, as the parts of the member see it. Types, and a disk that never fills.
  */
-import type { DiskLevel } from './disk-limits.ts';
-
-/** What a member reports about its disk. */
-export interface DiskReport {
-  readonly level: DiskLevel;
-  /** The data directory. */
-  readonly path: string;
-  readonly freeBytes: number;
-  /** See `DiskLimits.reserveBytes`. */
-  readonly reserveBytes: number;
-}
+import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
 
 export interface MemberDisk {
   readonly level: DiskLevel;

@@ -9,7 +9,7 @@ import type { EngineLimits } from '../../storage/rocks/rocks-key-value.ts';
 import { DEFAULT_SEGMENT_BYTES } from '../../storage/log/segment-log/open-segments.ts';
 import { SILENT_CLUSTER } from '../../telemetry/cluster-observer.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
-import type { OpenReplicatedStoreOptions } from '../../ports/replicated-node.ts';
+import type { OpenReplicatedStoreOptions } from '../member-options.ts';
 import { writeBufferFor } from './disk-limits.ts';
 import { DiskWatch } from './disk-watch.ts';
 

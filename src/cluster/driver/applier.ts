@@ -17,10 +17,10 @@ import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { EntryType } from '../../raft/messages.ts';
 import type { EventState, InstalledSnapshot, StateEntry } from '../../storage/state/event-state.ts';
-import { decodeGroup } from '../../storage/record/group.ts';
-import type { EncodedGroup, ItemGroup } from '../../storage/record/group.ts';
+import { decodeGroup } from '../../record/group.ts';
+import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
 import type { AppliedListener } from '../../ports/store.ts';
-import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { Failure } from './failure.ts';
 import type { ApplyBatching } from './pacing/apply-batching.ts';
 

@@ -13,7 +13,7 @@ import { RawNode } from '../../raft/raw-node.ts';
 import type { StateType } from '../../raft/ready.ts';
 import type { ProposalResult } from '../../raft/results.ts';
 import type { ProgressStatus, Status } from '../../raft/status.ts';
-import type { EncodedGroup } from '../../storage/record/group.ts';
+import type { EncodedGroup } from '../../record/group.ts';
 import type { CommitOutcome } from '../../ports/store.ts';
 import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { TermClaims } from '../checks/term-claims.ts';

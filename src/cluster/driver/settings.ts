@@ -3,6 +3,7 @@
  * have the same times.
  */
 import { limits } from '../../domain/limits.ts';
+import { DEFAULT_ERASURE_BYTES_MAX } from '../../domain/removal/erasure-limit.ts';
 import { assert } from '../../lib/assert.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { RaftConfig } from '../../raft/config.ts';
@@ -75,7 +76,7 @@ export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   keepBytes: 64 * MiB,
   snapshotChunkBytes: MiB,
   reclaimBytesPerSecond: DEFAULT_RECLAIM_RATE,
-  erasureBytesMax: 32 * MiB,
+  erasureBytesMax: DEFAULT_ERASURE_BYTES_MAX,
   reclaimCheckMillis: 1000,
   reclaimEverythingMillis: 3_600_000,
   archiveTarget: null,

@@ -1,31 +1,26 @@
 /**
  * Builds the cluster status that a member reports, from the current state of its driver and what
- * the other members have reported, and streams it.
+ * the other members have reported.
  *
  * A member is healthy if it has answered the leader within an election timeout, has caught up, and
  * is not quarantined.
  */
-import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
+import type { DiskReport } from '../../ports/member-health.ts';
 import { StateType } from '../../raft/ready.ts';
 import type { ProgressStatus } from '../../raft/status.ts';
 import { ProgressState } from '../../raft/status.ts';
 import type { ClusterStatus, ErasureStatus, MemberStatus } from '../../ports/cluster-admin.ts';
 import type { MemberReports } from './member-report.ts';
-import type { DiskReport } from '../disk/member-disk.ts';
 import type { Quarantine } from '../quarantine.ts';
 import { memberIds } from './configuration.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
-import type { Leadership } from '../leadership/leadership.ts';
 
 /**
  * How many entries a member may be behind the leader and still count as caught up. A learner must
  * have caught up to become a voter.
  */
 export const BEHIND_MAX = 1000;
-
-/** Progress is reported at most this often; changes of role and members at once. */
-const INTERVAL_MILLIS = 1000;
 
 type MemberName = Pick<MemberStatus, 'id' | 'name'>;
 
@@ -128,43 +123,6 @@ export function erasureStatus(
     done: shown.every(({ done }) => done),
     members: shown.sort(byName),
   };
-}
-
-/**
- * Yields the statuses of `source`: the current one, and a new one after changes. Intermediate
- * states may be skipped. Rejects with the signal's reason.
- */
-export async function* watchStatus(
-  source: { status(): ClusterStatus },
-  leadership: Pick<Leadership, 'onChange'>,
-  clock: Clock,
-  signal: AbortSignal,
-): AsyncGenerator<ClusterStatus> {
-  let told = '';
-  for (;;) {
-    signal.throwIfAborted();
-    const status = source.status();
-    const text = JSON.stringify(status);
-    if (text !== told) {
-      told = text;
-      yield status;
-    }
-    await nextChange(leadership, clock, signal);
-  }
-}
-
-function nextChange(leadership: Pick<Leadership, 'onChange'>, clock: Clock, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      stop();
-      cancel();
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const stop = leadership.onChange(end);
-    const cancel = clock.setTimer(INTERVAL_MILLIS, end);
-    signal.addEventListener('abort', end, { once: true });
-  });
 }
 
 /** Orders members by name, then by id. */

@@ -5,7 +5,7 @@
  * Format: the checksum of the rest in 8 hexadecimal digits, a space, and the configuration as the
  * state has it. The copy may be older than the state; it is never used in place of a sound one.
  */
-import { checksum } from '../../storage/record/checksum.ts';
+import { checksum } from '../../record/checksum.ts';
 import type { TextFile } from '../../storage/files/directory/text-file.ts';
 import type { Configuration } from './configuration.ts';
 import { decodeConfiguration, encodeConfiguration, memberIds } from './configuration.ts';

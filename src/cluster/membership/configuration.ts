@@ -9,13 +9,13 @@
  */
 import { z } from 'zod';
 import { StoreError } from '../../domain/errors.ts';
+import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import type { ConfState } from '../../raft/messages.ts';
 import { EMPTY_CONF_STATE } from '../../raft/messages.ts';
-import { corruption } from '../../storage/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { LogFields } from '../../telemetry/logger.ts';
 import type { ClusterKeys, ClusterSecrets, Invitation } from './cluster-secrets.ts';
 import { INVITATIONS_SCHEMA, KEYS_SCHEMA, NO_SECRETS, SECRETS_SCHEMA } from './cluster-secrets.ts';
-import type { MemberInfo } from './member.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
 export interface Configuration {

@@ -8,9 +8,8 @@
  */
 import { z } from 'zod';
 import { FIRST_LEVEL } from '../../domain/feature-level.ts';
-import { DISK_LEVELS } from '../disk/disk-limits.ts';
-import type { QuarantineKind } from '../quarantine.ts';
-import { QUARANTINE_KINDS } from '../quarantine.ts';
+import { DISK_LEVELS, QUARANTINE_KINDS } from '../../ports/member-health.ts';
+import type { QuarantineKind } from '../../ports/member-health.ts';
 
 const isKnownKind = (kind: string): kind is QuarantineKind => (QUARANTINE_KINDS as readonly string[]).includes(kind);
 

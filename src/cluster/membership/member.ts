@@ -1,23 +1,7 @@
 /**
  * Describes the members of a cluster, beyond what the Raft core knows about them.
  */
-
-/**
- * A member's description in the configuration: sent in the configuration change that adds the
- * member, and stored with the state.
- */
-export interface MemberInfo {
-  /**
-   * Random positive safe integer, created with the data directory: an empty disk is a new member.
-   */
-  readonly id: number;
-  /** For people, for example `node-1`. Unique in a cluster, 1 to 63 bytes. */
-  readonly name: string;
-  /** `host:port` where it listens for members. */
-  readonly peerAddress: string;
-  /** `host:port` where it serves clients. Returned to clients that look for the leader. */
-  readonly clientAddress: string;
-}
+import type { MemberInfo } from '../../ports/cluster-admin.ts';
 
 /**
  * The most members that a cluster may have, learners included. Members tell each other who they

@@ -8,6 +8,7 @@
  */
 import { membershipRefused, notLeader } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
+import { watchStatus } from '../../ports/watch-status.ts';
 import type { Attester } from '../attestation/attester.ts';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { assert } from '../../lib/assert.ts';
@@ -27,7 +28,7 @@ import type {
 } from '../../ports/cluster-admin.ts';
 import { credentialsOf, isRotating, newClusterKey, rotatedKeys } from './cluster-secrets.ts';
 import type { StatusParts } from './cluster-status.ts';
-import { clusterStatus, erasureStatus, watchStatus } from './cluster-status.ts';
+import { clusterStatus, erasureStatus } from './cluster-status.ts';
 import type { Configuration } from './configuration.ts';
 import { configurationWith, memberIds } from './configuration.ts';
 import { ConfigurationChanges, outcomeUnknown } from './configuration-changes.ts';

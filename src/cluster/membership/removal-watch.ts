@@ -9,12 +9,13 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
+import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Configuration } from './configuration.ts';
 import { memberIds } from './configuration.ts';
 import type { Discovery } from './joining/discovery.ts';
-import type { Introduction, MemberInfo } from './member.ts';
+import type { Introduction } from './member.ts';
 
 /** Election timeouts without a leader after which a member asks whether it was removed. */
 const LEADERLESS_TIMEOUTS = 5;

@@ -5,11 +5,11 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import { confChange, ConfChangeTransition, ConfChangeType } from '../../raft/conf-change/conf-change.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { encodeContext } from './configuration.ts';
 import type { JoinRequests } from './joining/join-requests.ts';
-import type { MemberInfo } from './member.ts';
 import { isDescribedAs } from './member.ts';
 
 const RETRY_MILLIS = 2000;

@@ -13,11 +13,12 @@
  */
 import { diskFull, StoreError } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import { EntryType } from '../../raft/messages.ts';
 import type { Entry } from '../../raft/messages.ts';
 import type { DataDirectory } from '../../storage/files/directory/data-directory.ts';
 import { EventState } from '../../storage/state/event-state.ts';
-import { decodeGroup } from '../../storage/record/group.ts';
+import { decodeGroup } from '../../record/group.ts';
 import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { OverlayKeyValue } from '../../storage/key-value/overlay-key-value.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
@@ -28,7 +29,6 @@ import { ROOM_AGAIN } from '../disk/disk-limits.ts';
 import type { OpenDisk } from '../disk/open-disk.ts';
 import { decodeConfiguration, NO_CONFIGURATION } from '../membership/configuration.ts';
 import type { Configuration } from '../membership/configuration.ts';
-import type { MemberInfo } from '../membership/member.ts';
 import type { ReplicatedNode } from '../../ports/replicated-node.ts';
 import type { Transport } from '../transport.ts';
 import { readOnlyAdmin } from './read-only-admin.ts';

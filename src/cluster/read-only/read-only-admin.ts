@@ -6,12 +6,18 @@ import { beyondEnd } from '../../domain/beyond-end.ts';
 import { membershipRefused } from '../../domain/errors.ts';
 import { BUILD_VERSION } from '../../lib/build-info.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { watchStatus } from '../../ports/watch-status.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
-import type { ClusterAdmin, ClusterStatus, ErasureStatus, MemberStatus } from '../../ports/cluster-admin.ts';
+import type {
+  ClusterAdmin,
+  ClusterStatus,
+  ErasureStatus,
+  MemberInfo,
+  MemberStatus,
+} from '../../ports/cluster-admin.ts';
 import type { DiskWatch } from '../disk/disk-watch.ts';
-import { byName, shownDisk, watchStatus } from '../membership/cluster-status.ts';
+import { byName, shownDisk } from '../membership/cluster-status.ts';
 import type { Configuration } from '../membership/configuration.ts';
-import type { MemberInfo } from '../membership/member.ts';
 
 export interface ReadOnlyAdminParts {
   readonly self: MemberInfo;

@@ -12,13 +12,13 @@
  */
 import { notServing } from '../../domain/errors.ts';
 import type { Message } from '../../raft/messages.ts';
-import { checksum } from '../../storage/record/checksum.ts';
-import { corruption } from '../../storage/corruption.ts';
+import { checksum } from '../../record/checksum.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
-import { decodeItemGroup } from '../../storage/record/group.ts';
-import { StoredRecord } from '../../storage/record/record.ts';
-import { recordsIn, RemovedRange } from '../../storage/record/removed-records.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import { decodeItemGroup } from '../../record/group.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { MemberDisk } from '../disk/member-disk.ts';
 import type { Adoption } from '../membership/joining/adoption.ts';

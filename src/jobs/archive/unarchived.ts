@@ -5,7 +5,7 @@
 import { ARCHIVE_STREAM } from '../../domain/removal/archive-checkpoint.ts';
 import { endOf } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
-import { RemovedRange } from '../../storage/record/removed-records.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
 
 /** An event that waits for the archive. */
 export interface UnarchivedEvent {

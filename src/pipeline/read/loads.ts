@@ -10,7 +10,7 @@ import type { Query } from '../../domain/query/query.ts';
 import { isSameStore } from '../../domain/store-identity.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import type { ReadDirection } from '../../ports/store.ts';
-import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { AllRead, Loaded, LoadedStream, StreamRead } from '../event-pipeline.ts';
 import type { QueryGaps } from '../query-gaps.ts';

@@ -8,7 +8,7 @@ import type { Backups } from '../../ports/backups.ts';
 import { recordSource } from '../../ports/record-source.ts';
 import type { LiveRecordSource } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
-import { StoredRecord } from '../../storage/record/record.ts';
+import { StoredRecord } from '../../record/record.ts';
 import { readForks } from '../check-store-identity.ts';
 import { awaitConsistency } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';

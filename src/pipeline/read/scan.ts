@@ -11,7 +11,7 @@ import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { ReadDirection } from '../../ports/store.ts';
 import type { Store } from '../../ports/store.ts';
-import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventBatch, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from './batch-builder.ts';
 import { selectRuns } from './selection.ts';

@@ -6,7 +6,7 @@
  * Invariant: the non-empty chunks depend only on the visible appends.
  */
 import type { ReadDirection, Store } from '../../ports/store.ts';
-import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
 type Chunk = readonly StoredAppend[];

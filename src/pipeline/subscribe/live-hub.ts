@@ -10,8 +10,8 @@
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { defined } from '../../lib/assert.ts';
 import type { Store } from '../../ports/store.ts';
-import { affectedBy } from '../../storage/record/stored-append.ts';
-import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import { affectedBy } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { LiveConsumer, LiveRoute } from './live-consumer.ts';
 import { RouteTable } from './route-table.ts';

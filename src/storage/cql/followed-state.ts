@@ -24,9 +24,9 @@ import { headAfter } from '../state/write-group.ts';
 import { BatchingReader } from '../key-value/batching-reader.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import type { StoreTail } from '../../ports/store.ts';
-import { recordsIn, RemovedRange } from '../record/removed-records.ts';
-import type { PageItem } from '../record/removed-records.ts';
-import type { StoredAppend } from '../record/stored-append.ts';
+import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { CqlReader } from './cql-reader.ts';
 import type { CqlReaderParts } from './cql-reader.ts';
 

@@ -6,7 +6,7 @@ import { METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-meta
 import { currentItems, readHeads } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
 import { keyAfter, pageKey, positionOfKey, typeKey } from '../state/keys.ts';
-import { recordsIn } from '../record/removed-records.ts';
+import { recordsIn } from '../../record/removed-records.ts';
 
 const PAGES_AT_ONCE = 64;
 /** With more changed pages than this, the pass begins at the first event. */

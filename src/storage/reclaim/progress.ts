@@ -2,8 +2,8 @@
  * The progress of reclaiming, stored in one entry of the state. Layout: docs/internals/FORMAT.md,
  * "Keys".
  */
-import { readU64, writeU64 } from '../record/big-endian.ts';
-import { corruption } from '../corruption.ts';
+import { readU64, writeU64 } from '../../lib/big-endian.ts';
+import { corruption } from '../../record/corruption.ts';
 
 export interface ReclaimProgress {
   /** The pass continues with the page at this position, or the first after it. */

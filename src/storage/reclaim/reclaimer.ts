@@ -7,9 +7,9 @@
  * file of the state and of the log. Records that are not archived stay, unless the disk is full;
  * erasures never wait for that. Must not know who decides what is removed.
  */
-import type { Moments } from '../../domain/removal/archive-checkpoint.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { Overrun } from '../../ports/backups.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../state/keys.ts';
 import { changedFrom } from './changed-from.ts';
@@ -19,7 +19,7 @@ import { eraseContent } from './erase-content.ts';
 import { forgetIds } from './forget-ids.ts';
 import { hashSomeTags } from './hash-tags.ts';
 import { Pace } from './pace.ts';
-import { PAGE_BYTES } from '../record/page.ts';
+import { PAGE_BYTES } from '../../record/page.ts';
 import { PagePass } from './page-pass.ts';
 import { decodeProgress, NOTHING_RECLAIMED } from './progress.ts';
 import type { ReclaimProgress } from './progress.ts';
@@ -58,12 +58,6 @@ export interface ReclaimerParts {
    * log.
    */
   readonly trimLog: () => Promise<void>;
-}
-
-/** The moments that cannot be archived from this member, because its disk was full. */
-export interface Overrun extends Moments {
-  /** Of the first record that was reclaimed before it was archived. */
-  readonly position: number;
 }
 
 export const DEFAULT_RECLAIM_RATE = 32 * 1024 * 1024;

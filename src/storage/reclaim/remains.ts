@@ -6,8 +6,8 @@ import type { StreamHead } from '../../domain/append.ts';
 import { visibleFrom } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { isInherited } from '../state/inherited.ts';
-import { StoredRecord } from '../record/record.ts';
-import type { RecordStub } from '../record/removed-records.ts';
+import { StoredRecord } from '../../record/record.ts';
+import type { RecordStub } from '../../record/removed-records.ts';
 
 /** The state of a record's stream. */
 export interface StreamState {

@@ -4,13 +4,13 @@
  */
 import { keepsAll } from '../../domain/removal/retention.ts';
 import { defined } from '../../lib/assert.ts';
-import { writeU32 } from '../record/big-endian.ts';
-import { withoutErased } from '../record/erase-events.ts';
+import { writeU32 } from '../../lib/big-endian.ts';
+import { withoutErased } from '../../record/erase-events.ts';
 import { currentItems, readHeads } from '../state/state-view.ts';
 import type { FetchedPage, StateView } from '../state/state-view.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { addFacts } from '../state/write-group.ts';
-import { RECORD_LENGTH_SIZE } from '../record/group.ts';
+import { RECORD_LENGTH_SIZE } from '../../record/group.ts';
 import type { WriteBatch } from '../key-value/key-value.ts';
 import {
   keyText,
@@ -23,10 +23,10 @@ import {
   textTagKey,
   typeKey,
 } from '../state/keys.ts';
-import { INLINE_PAGE_BYTES } from '../record/page.ts';
-import { StoredRecord } from '../record/record.ts';
-import { RemovedRange, stubOf } from '../record/removed-records.ts';
-import type { PageItem, RecordStub } from '../record/removed-records.ts';
+import { INLINE_PAGE_BYTES } from '../../record/page.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { RemovedRange, stubOf } from '../../record/removed-records.ts';
+import type { PageItem, RecordStub } from '../../record/removed-records.ts';
 import { remainsOf } from './remains.ts';
 import type { StreamState } from './remains.ts';
 

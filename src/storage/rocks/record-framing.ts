@@ -8,7 +8,7 @@
  * damage itself.
  */
 import { open } from 'node:fs/promises';
-import { corruption } from '../corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;

@@ -15,7 +15,7 @@ import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
-import { corruption } from '../corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
 import type { KeyRange } from '../state/keys.ts';
 import { compactRange, openRocksDatabase } from './binding.ts';

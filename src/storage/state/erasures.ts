@@ -18,7 +18,7 @@ import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import type { KeyValue, KeyValueEntry, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { erasureKey, keyAfter, kindRange, metaKeys, positionOfKey, readTextKey } from './keys.ts';
-import type { StoredAppend } from '../record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { decodePosition, decodeRanges, encodePosition, encodeRanges } from './values.ts';
 import { ErasedRevisions } from './erased-revisions.ts';
 

@@ -9,8 +9,8 @@
  *
  * Invariant: all marks start from the same position. Must not know who compares.
  */
-import { checksumOfFixedFrom } from '../record/checksum.ts';
-import { GROUP_HEADER_BYTES } from '../record/group.ts';
+import { checksumOfFixedFrom } from '../../record/checksum.ts';
+import { GROUP_HEADER_BYTES } from '../../record/group.ts';
 
 /** The checksum of the groups applied from position `from` up to, not including, position `end`. */
 export interface HistorySum {

@@ -7,9 +7,9 @@
  * text by its UTF-8 bytes). Numbers are safe integers.
  */
 import { assert } from '../../lib/assert.ts';
-import { readU64, writeU32, writeU64 } from '../record/big-endian.ts';
-import { hashText } from './event-id-index/event-id-hash.ts';
-import { asBuffer, utf8Length, writeUtf8 } from '../record/utf8.ts';
+import { readU64, writeU32, writeU64 } from '../../lib/big-endian.ts';
+import { hashText } from '../../record/event-id-hash.ts';
+import { asBuffer, utf8Length, writeUtf8 } from '../../record/utf8.ts';
 
 /**
  * The first byte of a key. 0 and 0xff stay unused, so that every kind has a neighbour below and

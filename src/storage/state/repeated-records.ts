@@ -4,13 +4,13 @@
  * worse.
  */
 import { assert } from '../../lib/assert.ts';
-import { eraseEvents } from '../record/erase-events.ts';
-import { joinGroup } from '../record/group.ts';
-import type { ItemGroup } from '../record/group.ts';
-import { StoredRecord } from '../record/record.ts';
-import { RemovedRange } from '../record/removed-records.ts';
-import type { PageItem } from '../record/removed-records.ts';
-import type { StoredAppend } from '../record/stored-append.ts';
+import { eraseEvents } from '../../record/erase-events.ts';
+import { joinGroup } from '../../record/group.ts';
+import type { ItemGroup } from '../../record/group.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { readAllForwards } from './read/read-all.ts';
 import type { StateView } from './state-view.ts';
 

@@ -3,8 +3,8 @@
  * id index. Read once when the state is opened. Refuses newer formats.
  */
 import { StoreError } from '../../domain/errors.ts';
-import { readU32, writeU32 } from '../record/big-endian.ts';
-import { corruption } from '../corruption.ts';
+import { readU32, writeU32 } from '../../lib/big-endian.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';
 import { metaKeys } from './keys.ts';
 import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';

@@ -13,8 +13,8 @@ import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { EventReads } from './read/event-reads.ts';
 import type { EventState } from './event-state.ts';
 import type { ReadDirection, StreamDocument, StreamLoad, StreamPart, StreamSummary } from '../../ports/store.ts';
-import type { PageItem } from '../record/removed-records.ts';
-import type { StoredAppend } from '../record/stored-append.ts';
+import type { PageItem } from '../../record/removed-records.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 
 /** A state that can be read. See `EventState` for the contracts. */
 export interface ReadableState {

@@ -5,9 +5,9 @@
  */
 import type { StreamHead } from '../../domain/append.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
-import { readU32, readU64, writeU32, writeU64 } from '../record/big-endian.ts';
-import { checksum } from '../record/checksum.ts';
-import { corruption } from '../corruption.ts';
+import { readU32, readU64, writeU32, writeU64 } from '../../lib/big-endian.ts';
+import { checksum } from '../../record/checksum.ts';
+import { corruption } from '../../record/corruption.ts';
 
 /** The location of a stream's record. */
 export interface RecordPlace {

@@ -7,8 +7,8 @@
 import { KiB, MiB } from '../../lib/sizes.ts';
 import { endOf, recordSource } from '../../ports/record-source.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
-import { RemovedRange } from '../../storage/record/removed-records.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import type { Archive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { itemsWithin, linkAt } from './chain.ts';

@@ -1,7 +1,7 @@
 /**
  * Reads and writes single files of one lineage. Nothing that it returns is unchecked.
  */
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { BackupError, MissingFile } from './backup-error.ts';
 import { sealOf } from './format/encryption.ts';
 import type { FileDraft } from './format/file-draft.ts';

@@ -4,7 +4,7 @@
  * Invariant: other processes may change the archive at any time. An outdated view only leads to
  * overlapping files, or to a MissingFile, after which {@link Archive.retrying} lists again.
  */
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { ArchiveFiles } from './archive-files.ts';
 import { isBackupError, MissingFile } from './backup-error.ts';
 import { chainOf, linkAt } from './chain.ts';

@@ -7,8 +7,8 @@
  */
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { endOf } from '../../ports/record-source.ts';
-import { RemovedRange } from '../../storage/record/removed-records.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import type { RecordFile } from './format/names.ts';
 
 /** The positions from <= position < to, for which a file is the highest. */

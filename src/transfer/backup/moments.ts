@@ -5,7 +5,7 @@
  */
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import { endOf } from '../../ports/record-source.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import type { Archive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { linkAt } from './chain.ts';

@@ -3,7 +3,7 @@
  * directory has run beside the original with the same target. Then neither file may be removed, and
  * a restore must not mix them.
  */
-import { recordsIn } from '../../storage/record/removed-records.ts';
+import { recordsIn } from '../../record/removed-records.ts';
 import { isSame } from '../../storage/state/repeated-records.ts';
 import type { Archive } from './archive.ts';
 import { BackupError, isBackupError, MissingFile } from './backup-error.ts';

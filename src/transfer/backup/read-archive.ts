@@ -4,10 +4,10 @@
  */
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
-import { withoutErased } from '../../storage/record/erase-events.ts';
-import type { StoredRecord } from '../../storage/record/record.ts';
-import { recordsIn, RemovedRange } from '../../storage/record/removed-records.ts';
-import type { PageItem, RecordStub } from '../../storage/record/removed-records.ts';
+import { withoutErased } from '../../record/erase-events.ts';
+import type { StoredRecord } from '../../record/record.ts';
+import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem, RecordStub } from '../../record/removed-records.ts';
 import { ErasedRevisions } from '../../storage/state/erased-revisions.ts';
 import { erasuresIn } from '../../storage/state/erasures.ts';
 import type { AppliedErasure } from '../../storage/state/erasures.ts';

@@ -4,8 +4,8 @@
  */
 import { batchesOf, endOf } from '../../ports/record-source.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
-import { joinGroup } from '../../storage/record/group.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import { joinGroup } from '../../record/group.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { itemsBehind } from '../../storage/state/repeated-records.ts';
 import type { CopyTarget } from './ports.ts';
 

@@ -6,8 +6,8 @@
  * stopped source, and all of them were read back and compared. A run may end at any moment.
  */
 import type { RecordSource } from '../../ports/record-source.ts';
-import { verifyRecord } from '../../storage/record/record.ts';
-import { recordsIn } from '../../storage/record/removed-records.ts';
+import { verifyRecord } from '../../record/record.ts';
+import { recordsIn } from '../../record/removed-records.ts';
 import { appendFork, forkedAt } from '../own-events.ts';
 import { addMissing } from './add-missing.ts';
 import { CopyRefused } from './ports.ts';

@@ -19,7 +19,7 @@ import { Journal } from '../../storage/cql/removal/journal.ts';
 import type { Ask, Retries } from '../../storage/cql/until-answered.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import { readAllForwards } from '../../storage/state/read/read-all.ts';
-import { joinGroup } from '../../storage/record/group.ts';
+import { joinGroup } from '../../record/group.ts';
 import type { CommitOutcome } from '../../ports/store.ts';
 import { SHAPE } from '../../storage/cql/node/leader-term.ts';
 import { CopyRefused, encodeNote, verifiedIn } from './ports.ts';

@@ -7,11 +7,11 @@ import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { retentionsIn } from '../../storage/state/retentions.ts';
 import { readHeads } from '../../storage/state/state-view.ts';
 import { writeGroup } from '../../storage/state/write-group.ts';
-import { joinGroup } from '../../storage/record/group.ts';
+import { joinGroup } from '../../record/group.ts';
 import type { KeyValueEntry, KeyValueReader } from '../../storage/key-value/key-value.ts';
 import { keyKinds, retentionKey } from '../../storage/state/keys.ts';
-import { recordsIn } from '../../storage/record/removed-records.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import { recordsIn } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 
 export class IndexCheck {
   readonly #entries: KeyValueEntry[] = [];

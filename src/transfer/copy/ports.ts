@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { corruption } from '../../storage/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
 import type { KeyValueReader } from '../../storage/key-value/key-value.ts';
 import type { RecordSink } from '../../ports/record-source.ts';

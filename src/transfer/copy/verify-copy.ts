@@ -6,12 +6,12 @@ import type { EventState } from '../../storage/state/event-state.ts';
 import { currentItems, pageWith } from '../../storage/state/state-view.ts';
 import { pageKey, positionOfKey } from '../../storage/state/keys.ts';
 import { endOf } from '../../ports/record-source.ts';
-import { RecordStub, recordsIn, RemovedRange, stubOf } from '../../storage/record/removed-records.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import { RecordStub, recordsIn, RemovedRange, stubOf } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { IndexCheck } from './index-check.ts';
 import { CopyRefused } from './ports.ts';
 import type { CopySource } from './ports.ts';
-import { withoutErased } from '../../storage/record/erase-events.ts';
+import { withoutErased } from '../../record/erase-events.ts';
 import { recordsOf, storedView } from './stored-items.ts';
 
 const PAGES_AT_ONCE = 128;

@@ -4,9 +4,9 @@
  */
 import { endOf } from '../../ports/record-source.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
-import { StoredRecord } from '../../storage/record/record.ts';
-import { RemovedRange } from '../../storage/record/removed-records.ts';
-import type { PageItem } from '../../storage/record/removed-records.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { isSame } from '../../storage/state/repeated-records.ts';
 
 /** The result of a comparison. */

@@ -6,7 +6,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
-import { recordsIn } from '../../storage/record/removed-records.ts';
+import { recordsIn } from '../../record/removed-records.ts';
 import type { Archive } from '../backup/archive.ts';
 import { resolveMoment } from '../backup/moments.ts';
 import type { Moment } from '../backup/moments.ts';

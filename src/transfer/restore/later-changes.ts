@@ -9,7 +9,7 @@ import { ACCESS_STREAMS, decodeChange, encodeChange, streamOf } from '../../secu
 import type { AccessChange } from '../../security/access-events.ts';
 import { Directory } from '../../security/directory.ts';
 import { ADMINISTRATOR } from '../../security/role.ts';
-import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { appendOwn, headOf, ownEvent } from '../own-events.ts';
 import type { OpenStore } from '../own-events.ts';
 import { restrictionsBetween } from './restrictions.ts';

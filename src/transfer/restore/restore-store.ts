@@ -8,8 +8,8 @@
 import { randomUUID } from 'node:crypto';
 import { forksIn, LINEAGE_STREAM } from '../../domain/store-identity.ts';
 import type { ForkPoint, StoreIdentity } from '../../domain/store-identity.ts';
-import { recordsIn } from '../../storage/record/removed-records.ts';
-import type { StoredRecord } from '../../storage/record/record.ts';
+import { recordsIn } from '../../record/removed-records.ts';
+import type { StoredRecord } from '../../record/record.ts';
 import type { Archive } from '../backup/archive.ts';
 import { resolveMoment } from '../backup/moments.ts';
 import { assertOneHistory } from '../backup/overlaps.ts';

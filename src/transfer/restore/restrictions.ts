@@ -12,7 +12,12 @@ import type { Action, Grant, Role } from '../../security/role.ts';
 /** Something that stays taken away. `--json` prints these names. */
 export interface Restriction {
   readonly kind:
-    'token-revoked' | 'user-removed' | 'password-changed' | 'roles-taken' | 'role-removed' | 'grants-taken';
+    | 'token-revoked'
+    | 'user-removed'
+    | 'password-changed'
+    | 'roles-taken'
+    | 'role-removed'
+    | 'grants-taken';
   /** Of the user or role, or the id of the token. */
   readonly name: string;
   /** The user of the token, or the roles or grants that were taken. */

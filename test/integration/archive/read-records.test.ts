@@ -11,8 +11,8 @@ import { createRecordReads, RECORD_READS_MAX } from '../../../src/pipeline/read/
 import type { Backups } from '../../../src/ports/backups.ts';
 import type { ClusterAdmin } from '../../../src/ports/cluster-admin.ts';
 import type { Store } from '../../../src/ports/store.ts';
-import { recordsIn } from '../../../src/storage/record/removed-records.ts';
-import type { PageItem } from '../../../src/storage/record/removed-records.ts';
+import { recordsIn } from '../../../src/record/removed-records.ts';
+import type { PageItem } from '../../../src/record/removed-records.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 import { ANY, append, proposed } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';

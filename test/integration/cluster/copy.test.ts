@@ -13,7 +13,7 @@ import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
 import type { Ask } from '../../../src/storage/cql/until-answered.ts';
 import { itemWith } from '../../../src/storage/state/state-view.ts';
-import { encodeGroup } from '../../../src/storage/record/group.ts';
+import { encodeGroup } from '../../../src/record/group.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { proposed } from '../../support/events.ts';

@@ -14,7 +14,7 @@ import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.t
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import { readIdentity } from '../../../src/storage/files/directory/identity-file.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import { decodeItemGroup, encodeGroup } from '../../../src/storage/record/group.ts';
+import { decodeItemGroup, encodeGroup } from '../../../src/record/group.ts';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';

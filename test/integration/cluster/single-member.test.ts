@@ -1,6 +1,6 @@
 // The store of one node on a disk that loses what was not synced: commits, restarts and crashes.
 import { describe, expect, it } from 'vitest';
-import type { OpenReplicatedStoreOptions } from '../../../src/ports/replicated-node.ts';
+import type { OpenReplicatedStoreOptions } from '../../../src/cluster/member-options.ts';
 import type { AppendResult } from '../../../src/domain/append.ts';
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
 import { append, part, proposed, transaction } from '../../support/events.ts';

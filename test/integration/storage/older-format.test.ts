@@ -13,7 +13,7 @@ import { checkState } from '../../../src/storage/check/check-state.ts';
 import { kindRange } from '../../../src/storage/state/keys.ts';
 import { openState } from '../../../src/storage/rocks/open-state.ts';
 import type { Store } from '../../../src/ports/store.ts';
-import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
+import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { filesWith } from '../../support/files-with.ts';
 import { StoreWriter } from '../../support/store/store-writer.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

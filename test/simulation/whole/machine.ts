@@ -3,7 +3,7 @@
  *
  * Invariant: with an empty disk, the machine is a new member at the same address.
  */
-import type { Beginning } from '../../../src/ports/replicated-node.ts';
+import type { Beginning } from '../../../src/cluster/member-options.ts';
 import { FEATURE_LEVEL, FIRST_LEVEL } from '../../../src/domain/feature-level.ts';
 import { newMember } from '../../../src/storage/files/directory/identity.ts';
 import type { Identity } from '../../../src/storage/files/directory/identity.ts';

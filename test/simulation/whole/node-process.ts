@@ -6,9 +6,10 @@
  * settle what it awaits, so nothing continues after it has ended. Must not know why it is crashed
  * or paused.
  */
+import type { Beginning } from '../../../src/cluster/member-options.ts';
 import { openMemberAt } from '../../../src/cluster/open-member-at.ts';
 import { decodeReason } from '../../../src/cluster/quarantine.ts';
-import type { Beginning, ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
@@ -18,8 +19,8 @@ import type { DataDirectoryPaths } from '../../../src/storage/files/directory/cr
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import type { EventState } from '../../../src/storage/state/event-state.ts';
 import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
-import { recordsIn } from '../../../src/storage/record/removed-records.ts';
-import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
+import { recordsIn } from '../../../src/record/removed-records.ts';
+import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
 import { SILENT_CLUSTER } from '../../../src/telemetry/cluster-observer.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';

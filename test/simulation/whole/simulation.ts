@@ -5,7 +5,7 @@
  * Invariant: the seed determines everything, and a run can stop at any event. Composes the parts,
  * which contain the logic.
  */
-import type { Beginning } from '../../../src/ports/replicated-node.ts';
+import type { Beginning } from '../../../src/cluster/member-options.ts';
 import type { Store } from '../../../src/ports/store.ts';
 import { checkHistory } from '../../support/history/check-history.ts';
 import type { LogEvent } from '../../support/history/history.ts';

@@ -4,6 +4,7 @@
  */
 import { rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { Beginning } from '../../../src/cluster/member-options.ts';
 import type { ArchiveSettings } from '../../../src/domain/removal/archive-checkpoint.ts';
 import { ArchiveWatch } from '../../../src/jobs/archive/archive-watch.ts';
 import { startArchiver } from '../../../src/jobs/archive/archiver.ts';
@@ -14,8 +15,8 @@ import { MiB } from '../../../src/lib/sizes.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ArchiveStatus } from '../../../src/ports/backups.ts';
-import type { Beginning, ReplicatedNode } from '../../../src/ports/replicated-node.ts';
-import { recordsIn } from '../../../src/storage/record/removed-records.ts';
+import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import { recordsIn } from '../../../src/record/removed-records.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Logger } from '../../../src/telemetry/logger.ts';
 import type { Archive } from '../../../src/transfer/backup/archive.ts';

@@ -5,9 +5,9 @@ import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src
 import { changeRetention, encodeRetention, KEEP_ALL } from '../../../src/domain/removal/retention.ts';
 import { endOf, recordSource } from '../../../src/ports/record-source.ts';
 import type { RecordSource } from '../../../src/ports/record-source.ts';
-import { encodeGroup } from '../../../src/storage/record/group.ts';
-import { recordsIn } from '../../../src/storage/record/removed-records.ts';
-import type { PageItem } from '../../../src/storage/record/removed-records.ts';
+import { encodeGroup } from '../../../src/record/group.ts';
+import { recordsIn } from '../../../src/record/removed-records.ts';
+import type { PageItem } from '../../../src/record/removed-records.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../src/transfer/backup/archive.ts';
 import type { ArchiveIdentity } from '../../../src/transfer/backup/format/manifest.ts';

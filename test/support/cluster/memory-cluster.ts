@@ -2,7 +2,8 @@
  * Several members in one process, with in-memory network and disks, and an append pipeline each.
  * The basis of the cluster tests. Ticks are short, so elections take tens of milliseconds.
  */
-import type { ReplicatedNode, Beginning } from '../../../src/ports/replicated-node.ts';
+import type { Beginning } from '../../../src/cluster/member-options.ts';
+import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import type { DriverSettings } from '../../../src/cluster/driver/settings.ts';
 import { isStoreError } from '../../../src/domain/errors.ts';
 import type { AppendResult } from '../../../src/domain/append.ts';

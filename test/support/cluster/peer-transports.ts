@@ -4,7 +4,7 @@
 import { onTestFinished } from 'vitest';
 import { createHash, randomUUID } from 'node:crypto';
 import type { ClusterCredentials } from '../../../src/cluster/membership/cluster-secrets.ts';
-import type { MemberInfo } from '../../../src/cluster/membership/member.ts';
+import type { MemberInfo } from '../../../src/ports/cluster-admin.ts';
 import { MessageType } from '../../../src/raft/messages.ts';
 import type { Message } from '../../../src/raft/messages.ts';
 import type {

@@ -1,9 +1,9 @@
 /**
  * A member's disk whose free space the test sets.
  */
-import type { DiskLevel } from '../../../src/cluster/disk/disk-limits.ts';
 import { levelAt, limitsOf } from '../../../src/cluster/disk/disk-limits.ts';
-import type { DiskReport, MemberDisk } from '../../../src/cluster/disk/member-disk.ts';
+import type { MemberDisk } from '../../../src/cluster/disk/member-disk.ts';
+import type { DiskLevel, DiskReport } from '../../../src/ports/member-health.ts';
 
 const MiB = 1024 * 1024;
 const RESERVE = 100 * MiB;

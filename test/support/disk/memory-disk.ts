@@ -2,12 +2,13 @@
  * An in-memory disk for a whole store: the log's file system, and a state that can lose unflushed
  * writes. Tests can simulate a power loss and reopen the store.
  */
+import type { OpenReplicatedStoreOptions } from '../../../src/cluster/member-options.ts';
 import { openMemberAt } from '../../../src/cluster/open-member-at.ts';
 import { newClusterKey } from '../../../src/cluster/membership/cluster-secrets.ts';
-import type { OpenReplicatedStoreOptions, ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import type { Rejoining } from '../../../src/cluster/self-repair.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { corruption } from '../../../src/storage/corruption.ts';
+import { corruption } from '../../../src/record/corruption.ts';
 import type { KeyValue, WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import type { Store } from '../../../src/ports/store.ts';

@@ -13,7 +13,7 @@ import { recordSource } from '../../../src/ports/record-source.ts';
 import { encodeChange, streamOf } from '../../../src/security/access-events.ts';
 import type { AccessChange } from '../../../src/security/access-events.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { StoredRecord } from '../../../src/storage/record/record.ts';
+import { StoredRecord } from '../../../src/record/record.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../src/transfer/backup/archive.ts';

@@ -9,9 +9,9 @@ import { ACCESS_STREAMS, decodeChange } from '../../../src/security/access-event
 import { Directory } from '../../../src/security/directory.ts';
 import { matches } from '../../../src/security/role.ts';
 import { checkState } from '../../../src/storage/check/check-state.ts';
-import { eraseEvents } from '../../../src/storage/record/erase-events.ts';
-import { joinGroup } from '../../../src/storage/record/group.ts';
-import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
+import { eraseEvents } from '../../../src/record/erase-events.ts';
+import { joinGroup } from '../../../src/record/group.ts';
+import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { resolveMoment, restorableWindows } from '../../../src/transfer/backup/moments.ts';
 import { carryOutErasures } from '../../../src/transfer/backup/upkeep/erase-content.ts';
 import { pruneArchive } from '../../../src/transfer/backup/upkeep/prune-archive.ts';

@@ -12,7 +12,7 @@ import { assert } from '../../../src/lib/assert.ts';
 import { systemClock, yieldToEventLoop } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import type { EncodedGroup } from '../../../src/storage/record/group.ts';
+import type { EncodedGroup } from '../../../src/record/group.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { StateReads } from '../../../src/storage/state/state-reads.ts';
 import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from '../../../src/ports/store.ts';

@@ -1,7 +1,7 @@
 // Damage does not end the reclaiming of a member for good.
 import { expect, it } from 'vitest';
 import { keepReclaiming, RETRY_MILLIS } from '../../../src/cluster/keep-reclaiming.ts';
-import { corruption } from '../../../src/storage/corruption.ts';
+import { corruption } from '../../../src/record/corruption.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { settle } from '../../support/store/controlled-store.ts';
 

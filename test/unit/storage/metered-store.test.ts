@@ -6,7 +6,7 @@ import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { meterReads } from '../../../src/storage/metered-store.ts';
 import type { Store } from '../../../src/ports/store.ts';
-import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
+import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { eventId } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

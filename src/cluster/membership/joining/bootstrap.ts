@@ -12,14 +12,14 @@ import { membershipRefused, StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
+import type { MemberInfo } from '../../../ports/cluster-admin.ts';
 import type { Snapshot } from '../../../raft/messages.ts';
 import type { EventState } from '../../../storage/state/event-state.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Leadership } from '../../leadership/leadership.ts';
-import type { Beginning } from '../../../ports/replicated-node.ts';
+import type { Beginning } from '../../member-options.ts';
 import { encodeSnapshotFacts } from '../configuration.ts';
-import type { MemberInfo } from '../member.ts';
 
 /** Term of the first snapshot. The first leader of any cluster has a higher one. */
 const FIRST_TERM = 1;

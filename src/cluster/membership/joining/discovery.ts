@@ -12,13 +12,14 @@ import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
+import type { MemberInfo } from '../../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
-import type { Beginning } from '../../../ports/replicated-node.ts';
+import type { Beginning } from '../../member-options.ts';
 import type { DiscoveryService, Introduced, Peer, Transport, TransportSelf } from '../../transport.ts';
 import type { Adoption } from './adoption.ts';
 import type { MemberStart } from '../../attestation/attestation.ts';
 import { memberIds } from '../configuration.ts';
-import type { Introduction, MemberInfo } from '../member.ts';
+import type { Introduction } from '../member.ts';
 
 /**
  * An introduction is quick: at an address that does not answer for this long, there is no member.

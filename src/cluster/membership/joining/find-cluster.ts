@@ -12,7 +12,7 @@ import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import type { LogFields, Logger } from '../../../telemetry/logger.ts';
-import type { Beginning } from '../../../ports/replicated-node.ts';
+import type { Beginning } from '../../member-options.ts';
 import type { Transport } from '../../transport.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import type { Discovery } from './discovery.ts';

@@ -7,10 +7,11 @@
 import { StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
+import type { MemberInfo } from '../../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { JoinService, Transport } from '../../transport.ts';
 import type { Discovery } from './discovery.ts';
-import type { Introduction, MemberInfo } from '../member.ts';
+import type { Introduction } from '../member.ts';
 import type { RaftAdmin } from '../raft-admin.ts';
 
 const ANSWER_MILLIS = 5000;

@@ -9,7 +9,7 @@ import { membershipRefused } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConfChangeType } from '../../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../../attestation/peer-records.ts';
-import type { InvitationToken } from '../../../ports/cluster-admin.ts';
+import type { InvitationToken, MemberInfo } from '../../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Leadership } from '../../leadership/leadership.ts';
 import type { Invitation } from '../cluster-secrets.ts';
@@ -19,7 +19,7 @@ import type { Configuration } from '../configuration.ts';
 import { configurationWith, memberIds } from '../configuration.ts';
 import type { Discovery } from './discovery.ts';
 import { commonLevel } from '../feature-support.ts';
-import type { Introduction, MemberInfo } from '../member.ts';
+import type { Introduction } from '../member.ts';
 import { isDescribedAs, MEMBERS_MAX } from '../member.ts';
 
 export interface JoiningParts {

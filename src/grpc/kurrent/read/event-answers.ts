@@ -4,8 +4,8 @@
 import { limits } from '../../../domain/limits.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
-import { POSITION } from '../../../storage/record/event-fields.ts';
-import { readEvent } from '../../../storage/record/read-event.ts';
+import { POSITION } from '../../../record/event-fields.ts';
+import { readEvent } from '../../../record/read-event.ts';
 import { ReadResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { MessageBuffer } from '../message-buffer.ts';
 import { EventCopier } from './event-copier.ts';

@@ -4,7 +4,7 @@
  * the result with `recorded-event.ts`, which handles the events that need more than a copy.
  */
 import { varintLength } from '../../../lib/varint.ts';
-import * as stored from '../../../storage/record/event-fields.ts';
+import * as stored from '../../../record/event-fields.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';

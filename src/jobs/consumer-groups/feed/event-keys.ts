@@ -8,8 +8,8 @@ import { hash } from 'node:crypto';
 import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
-import type { EventSummary } from '../../../storage/record/event-summaries.ts';
-import { readEvent } from '../../../storage/record/read-event.ts';
+import type { EventSummary } from '../../../record/event-summaries.ts';
+import { readEvent } from '../../../record/read-event.ts';
 
 const DECODER = new TextDecoder();
 const HASHED = /^\$#[\w-]{16}$/u;

@@ -15,8 +15,8 @@ import type {
   Visibility,
 } from '../../../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../../../pipeline/system/stream-acls.ts';
-import { readSummaries } from '../../../storage/record/event-summaries.ts';
-import type { EventSummary } from '../../../storage/record/event-summaries.ts';
+import { readSummaries } from '../../../record/event-summaries.ts';
+import type { EventSummary } from '../../../record/event-summaries.ts';
 import type { SourceEvent } from '../dispatch/entry.ts';
 import type { Postponed } from '../dispatch/postponed-keys.ts';
 import { EventKeys } from './event-keys.ts';

@@ -4,7 +4,7 @@
  * removes, so that is looked up before each delivery.
  */
 import type { Store } from '../../../ports/store.ts';
-import { affectedBy } from '../../../storage/record/stored-append.ts';
+import { affectedBy } from '../../../record/stored-append.ts';
 import type { Dispatched } from '../dispatch/delivery.ts';
 import { messageEvent } from './wire-events.ts';
 

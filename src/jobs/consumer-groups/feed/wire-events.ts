@@ -4,8 +4,8 @@
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
-import { EVENT_TAG } from '../../../storage/record/event-fields.ts';
-import { readEvent } from '../../../storage/record/read-event.ts';
+import { EVENT_TAG } from '../../../record/event-fields.ts';
+import { readEvent } from '../../../record/read-event.ts';
 
 /** One event within a message. */
 export interface WireEvent {

@@ -17,7 +17,7 @@ import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { WorkSlices } from '../../../lib/flow/work-slices.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { Store } from '../../../ports/store.ts';
-import type { StoredAppend } from '../../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { ConditionProgress } from './condition-progress.ts';
 import type { PendingAppend } from '../pending-append.ts';
 

@@ -13,7 +13,7 @@
  * stream index: they are often written at the same time. `spill-tree.ts` explains the trees.
  */
 import { assert } from '../../../lib/assert.ts';
-import { readU64, writeU32 } from '../../record/big-endian.ts';
+import { readU64, writeU32 } from '../../../lib/big-endian.ts';
 import { keyKinds } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
 import type { Layout, PartRange, RowPlace } from '../state-table.ts';

@@ -4,8 +4,8 @@
  * big-endian) and the value, in the order of the keys.
  */
 import { StoreError } from '../../../domain/errors.ts';
-import { readU32, writeU32 } from '../../record/big-endian.ts';
-import { corruption } from '../../corruption.ts';
+import { readU32, writeU32 } from '../../../lib/big-endian.ts';
+import { corruption } from '../../../record/corruption.ts';
 import { keyKinds } from '../../state/keys.ts';
 
 const VERSION = 1;

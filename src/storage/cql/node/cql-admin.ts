@@ -6,6 +6,7 @@ import { beyondEnd } from '../../../domain/beyond-end.ts';
 import { membershipRefused, notLeader } from '../../../domain/errors.ts';
 import { BUILD_VERSION } from '../../../lib/build-info.ts';
 import type { Clock } from '../../../lib/clock.ts';
+import { watchStatus } from '../../../ports/watch-status.ts';
 import type { NodeRecord } from '../control-table.ts';
 import type {
   ClusterAdmin,
@@ -14,7 +15,6 @@ import type {
   LeaderHint,
   MemberStatus,
 } from '../../../ports/cluster-admin.ts';
-import { watchStatus } from '../../../cluster/membership/cluster-status.ts';
 import type { CqlStore } from './cql-store.ts';
 import { LEFT } from './election.ts';
 import type { Election } from './election.ts';

@@ -5,10 +5,10 @@
  *
  * Must not know the driver of the database, or gRPC.
  */
-import { tooManyErasures } from '../../../cluster/checks/erasure-check.ts';
 import type { DecisionFacts, DecisionNeed } from '../../../domain/append.ts';
 import { notLeader, notServing } from '../../../domain/errors.ts';
 import type { StoreError } from '../../../domain/errors.ts';
+import { tooManyErasures } from '../../../domain/removal/erasure-limit.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { assert } from '../../../lib/assert.ts';
 import { delay } from '../../../lib/clock.ts';
@@ -20,12 +20,12 @@ import type { LogPages } from '../log/log-pages.ts';
 import { readErased } from '../removal/notes.ts';
 import type { RemovalSettings } from '../removal/remover.ts';
 import type { Ask, Retries } from '../until-answered.ts';
-import type { EncodedGroup } from '../../record/group.ts';
+import type { EncodedGroup } from '../../../record/group.ts';
 import { StateReads } from '../../state/state-reads.ts';
 import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from '../../../ports/store.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { LeaderHint } from '../../../ports/cluster-admin.ts';
-import { isDamage } from '../../corruption.ts';
+import { isDamage } from '../../../record/corruption.ts';
 import { CqlLeadership } from './cql-leadership.ts';
 import type { Election } from './election.ts';
 import { Freshness } from './freshness.ts';

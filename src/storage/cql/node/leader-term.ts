@@ -24,9 +24,9 @@ import { askWithin, giveUpAfter } from '../until-answered.ts';
 import type { Ask, Retries } from '../until-answered.ts';
 import { EventState } from '../../state/event-state.ts';
 import type { IndexShape } from '../../state/event-id-index/index-shape.ts';
-import type { EncodedGroup } from '../../record/group.ts';
+import type { EncodedGroup } from '../../../record/group.ts';
 import type { CommitOutcome, StoreTail } from '../../../ports/store.ts';
-import type { StoredRecord } from '../../record/record.ts';
+import type { StoredRecord } from '../../../record/record.ts';
 import { IndexWriter } from './index-writer.ts';
 
 /**

@@ -11,8 +11,8 @@ import { readProgress } from '../progress.ts';
 import { readErased } from '../removal/notes.ts';
 import type { Ask } from '../until-answered.ts';
 import type { AppliedListener } from '../../../ports/store.ts';
-import { isDamage } from '../../corruption.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import { isDamage } from '../../../record/corruption.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 
 export interface FollowerParts {
   readonly tables: CqlTables;

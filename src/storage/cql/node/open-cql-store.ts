@@ -2,8 +2,8 @@
  * Opens a store over the tables of a CQL database, and assembles its parts.
  */
 import { randomUUID } from 'node:crypto';
-import { DEFAULT_DRIVER_SETTINGS } from '../../../cluster/driver/settings.ts';
 import { StoreError } from '../../../domain/errors.ts';
+import { DEFAULT_ERASURE_BYTES_MAX } from '../../../domain/removal/erasure-limit.ts';
 import { assert, defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { systemClock } from '../../../lib/clock.ts';
@@ -106,7 +106,7 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
     leaseMillis,
     name: node.name,
     removal: options.removal ?? {},
-    erasureBytesMax: options.erasureBytesMax ?? DEFAULT_DRIVER_SETTINGS.erasureBytesMax,
+    erasureBytesMax: options.erasureBytesMax ?? DEFAULT_ERASURE_BYTES_MAX,
     leaderWaitMillis: 2 * leaseMillis,
     disconnect: async () => {
       closed.abort(new StoreError('NOT_SERVING', 'the store is closed', { reason: 'the store is closed' }));

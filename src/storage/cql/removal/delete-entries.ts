@@ -6,7 +6,7 @@
 import { defined } from '../../../lib/assert.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import { writeU64 } from '../../record/big-endian.ts';
+import { writeU64 } from '../../../lib/big-endian.ts';
 import { keyKinds, keyText, positionOfKey } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
 import type { KeyWriter } from '../keys/key-writer.ts';

@@ -10,8 +10,8 @@
  */
 import { z } from 'zod';
 import { parseObject } from '../../../lib/text/raw-members.ts';
-import { corruption } from '../../corruption.ts';
-import { writeU64 } from '../../record/big-endian.ts';
+import { corruption } from '../../../record/corruption.ts';
+import { writeU64 } from '../../../lib/big-endian.ts';
 import type { FencedLog, RowGroup } from '../log/fenced-log.ts';
 import type { PartRange, StateTable } from '../state-table.ts';
 import type { Ask } from '../until-answered.ts';

@@ -10,7 +10,7 @@ import { reclaimableBelow } from '../../../domain/removal/archive-checkpoint.ts'
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
-import { isDamage } from '../../corruption.ts';
+import { isDamage } from '../../../record/corruption.ts';
 import { Pace } from '../../reclaim/pace.ts';
 import { readArchiveCheckpoint } from '../../reclaim/read-archive-checkpoint.ts';
 import { CHECK_MILLIS, DEFAULT_RECLAIM_RATE, Reclaimer } from '../../reclaim/reclaimer.ts';

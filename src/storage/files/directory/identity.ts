@@ -7,7 +7,7 @@
 import { z } from 'zod';
 
 import { StoreError } from '../../../domain/errors.ts';
-import { checksum } from '../../record/checksum.ts';
+import { checksum } from '../../../record/checksum.ts';
 
 /** Format version of the whole data directory that this code writes. Newer versions are refused. */
 const DIRECTORY_FORMAT_VERSION = 3;

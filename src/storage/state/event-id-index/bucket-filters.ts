@@ -7,7 +7,7 @@
  * chunk is evicted for a written bucket. A fetched one evicts nothing: in a store with more buckets
  * than filters, each fetch would replace 256 filters by one.
  */
-import { readU32 } from '../../record/big-endian.ts';
+import { readU32 } from '../../../lib/big-endian.ts';
 import { ENTRY_BYTES } from './id-bucket.ts';
 
 const CHUNK_BITS = 8;

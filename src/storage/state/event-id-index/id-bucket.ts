@@ -3,8 +3,8 @@
  * halves) and its place in the run. Entries are in ascending order of places. Layout:
  * docs/internals/FORMAT.md, "Event id index".
  */
-import { readU32, writeU32 } from '../../record/big-endian.ts';
-import { corruption } from '../../corruption.ts';
+import { readU32, writeU32 } from '../../../lib/big-endian.ts';
+import { corruption } from '../../../record/corruption.ts';
 
 export const ENTRY_BYTES = 12;
 

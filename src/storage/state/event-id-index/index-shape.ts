@@ -8,8 +8,8 @@
  * further level. A bucket of a merged run therefore comes from one bucket of each of its parts.
  */
 import { assert } from '../../../lib/assert.ts';
-import { readU64, writeU64 } from '../../record/big-endian.ts';
-import { corruption } from '../../corruption.ts';
+import { readU64, writeU64 } from '../../../lib/big-endian.ts';
+import { corruption } from '../../../record/corruption.ts';
 import type { RunRange } from './run-ranges.ts';
 
 export interface IndexShape {

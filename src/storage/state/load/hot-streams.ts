@@ -8,8 +8,8 @@
  */
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store.ts';
-import { StoredRecord } from '../../record/record.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { StoredRecord } from '../../../record/record.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { Revisions } from './load-records.ts';
 
 /** The memory of an entry besides its id and records, and of a record besides its bytes. */

@@ -8,9 +8,9 @@
 import type { StreamHead } from '../../../domain/append.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import { itemOfPage } from '../../record/page.ts';
-import { StoredRecord } from '../../record/record.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
+import { itemOfPage } from '../../../record/page.ts';
+import { StoredRecord } from '../../../record/record.ts';
+import { RemovedRange } from '../../../record/removed-records.ts';
 import { pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
 import { PACK_ENTRIES_MAX, PLACE_BYTES } from '../stream-runs/pack.ts';
 import { decodePlace } from '../values.ts';

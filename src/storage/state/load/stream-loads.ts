@@ -15,7 +15,7 @@ import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import { fitsIntoLoad, LOAD_EVENTS_MAX } from '../../../ports/store.ts';
 import type { StreamLoad, StreamPart } from '../../../ports/store.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { Erasures } from '../erasures.ts';
 import type { RecentHeads } from '../recent-heads.ts';
 import type { Retentions } from '../retentions.ts';

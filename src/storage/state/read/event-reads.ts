@@ -20,10 +20,10 @@ import {
 import { defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import { recordsIn } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import { recordsIn } from '../../../record/removed-records.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
 import { findInherited, inheritedBackwards, isInheritedAt } from '../inherited.ts';
 import { loadQuery } from '../load/load-query.ts';

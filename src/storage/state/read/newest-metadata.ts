@@ -1,8 +1,8 @@
 /**
  * Finds the newest event of a metadata stream. Reclaiming removes all others.
  */
-import { corruption } from '../../corruption.ts';
-import { StoredRecord } from '../../record/record.ts';
+import { corruption } from '../../../record/corruption.ts';
+import { StoredRecord } from '../../../record/record.ts';
 import { loadRecords } from '../load/load-records.ts';
 import { readHeads, itemWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';

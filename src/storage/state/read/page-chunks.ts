@@ -6,7 +6,7 @@
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, pageKey, positionOfKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import type { ReadDirection } from '../../../ports/store.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { itemsInPages } from '../state-view.ts';

@@ -6,9 +6,9 @@
  * the index between two chunks. Once it has all pages, it reads only those.
  */
 import { keyAfter, streamIndexKey } from '../keys.ts';
-import { recordsIn } from '../../record/removed-records.ts';
+import { recordsIn } from '../../../record/removed-records.ts';
 import type { ReadDirection, StreamSummary } from '../../../ports/store.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 import { decodePlace } from '../values.ts';
 import { listStreams } from './list-streams.ts';
 import { rankOf } from './page-source.ts';

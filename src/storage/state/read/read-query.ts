@@ -5,9 +5,9 @@
  */
 import type { Query } from '../../../domain/query/query.ts';
 import { pageKey } from '../keys.ts';
-import { recordsIn } from '../../record/removed-records.ts';
+import { recordsIn } from '../../../record/removed-records.ts';
 import type { ReadDirection } from '../../../ports/store.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { itemSource } from './item-source.ts';
 import { rankOf, UnionSource } from './page-source.ts';

@@ -1,9 +1,9 @@
 /**
  * Reads what the state has for each position, for backups. Contract: `Store.records`.
  */
-import { eraseEvents } from '../../record/erase-events.ts';
-import { StoredRecord } from '../../record/record.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import { eraseEvents } from '../../../record/erase-events.ts';
+import { StoredRecord } from '../../../record/record.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import type { ErasedForRead } from '../erasures.ts';
 import type { StateView } from '../state-view.ts';
 import { readAllForwards } from './read-all.ts';

@@ -6,13 +6,13 @@
  * ones by snapshot.
  */
 import type { StreamHead } from '../../../domain/append.ts';
-import { corruption } from '../../corruption.ts';
+import { corruption } from '../../../record/corruption.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
-import { StoredRecord } from '../../record/record.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem, RecordStub } from '../../record/removed-records.ts';
+import { StoredRecord } from '../../../record/record.ts';
+import { RemovedRange } from '../../../record/removed-records.ts';
+import type { PageItem, RecordStub } from '../../../record/removed-records.ts';
 import { decodePlace } from '../values.ts';
 import type { RecordPlace } from '../values.ts';
 import { ChunkSize } from './chunk-size.ts';

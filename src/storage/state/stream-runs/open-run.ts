@@ -8,8 +8,8 @@
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '../../../lib/assert.ts';
-import { readU16, readU32, readU64, writeU16 } from '../../record/big-endian.ts';
-import { corruption } from '../../corruption.ts';
+import { readU16, readU32, readU64, writeU16 } from '../../../lib/big-endian.ts';
+import { corruption } from '../../../record/corruption.ts';
 import type { KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
 import { keyKinds, keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';

@@ -4,7 +4,7 @@
  * docs/internals/FORMAT.md, "Runs of the stream index". Pure.
  */
 import { Buffer } from 'node:buffer';
-import { readU32, readU64 } from '../../record/big-endian.ts';
+import { readU32, readU64 } from '../../../lib/big-endian.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { streamIndexKey } from '../keys.ts';
 

@@ -7,7 +7,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { defined } from '../../../lib/assert.ts';
-import { readU64 } from '../../record/big-endian.ts';
+import { readU64 } from '../../../lib/big-endian.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
 import { keyAfter, keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';

@@ -10,7 +10,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '../../../lib/assert.ts';
-import { corruption } from '../../corruption.ts';
+import { corruption } from '../../../record/corruption.ts';
 import { readMeta, STATE_FORMAT, writeFormat } from '../state-meta.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
 import { mergeEntries } from '../../key-value/merge-entries.ts';

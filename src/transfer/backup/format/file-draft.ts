@@ -4,11 +4,11 @@
  */
 import { assert, defined } from '../../../lib/assert.ts';
 import { endOf } from '../../../ports/record-source.ts';
-import { readU16, writeU32 } from '../../../storage/record/big-endian.ts';
-import { RECORD_LENGTH_SIZE } from '../../../storage/record/group.ts';
-import { RECORD_HEADER_BYTES, StoredRecord } from '../../../storage/record/record.ts';
-import { RemovedRange } from '../../../storage/record/removed-records.ts';
-import type { PageItem } from '../../../storage/record/removed-records.ts';
+import { readU16, writeU32 } from '../../../lib/big-endian.ts';
+import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
+import { RECORD_HEADER_BYTES, StoredRecord } from '../../../record/record.ts';
+import { RemovedRange } from '../../../record/removed-records.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import { erasuresIn } from '../../../storage/state/erasures.ts';
 import type { FileFacts } from './names.ts';
 import { endsTransaction, streamHash } from './record-file.ts';

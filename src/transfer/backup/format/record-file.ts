@@ -5,10 +5,10 @@
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 import { endOf } from '../../../ports/record-source.ts';
-import { readU32, writeU32 } from '../../../storage/record/big-endian.ts';
-import { RECORD_LENGTH_SIZE, splitItems } from '../../../storage/record/group.ts';
-import { StoredRecord } from '../../../storage/record/record.ts';
-import type { PageItem } from '../../../storage/record/removed-records.ts';
+import { readU32, writeU32 } from '../../../lib/big-endian.ts';
+import { RECORD_LENGTH_SIZE, splitItems } from '../../../record/group.ts';
+import { StoredRecord } from '../../../record/record.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import type { Seal } from './encryption.ts';
 import { ARCHIVE_FORMAT, tooNew } from './manifest.ts';
 import { isIntact, nameOf, stemOf } from './names.ts';

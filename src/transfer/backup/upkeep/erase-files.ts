@@ -1,8 +1,8 @@
 /**
  * Replaces the files of one archive that have erased content.
  */
-import { withoutErased } from '../../../storage/record/erase-events.ts';
-import { recordsIn } from '../../../storage/record/removed-records.ts';
+import { withoutErased } from '../../../record/erase-events.ts';
+import { recordsIn } from '../../../record/removed-records.ts';
 import type { ErasedRevisions } from '../../../storage/state/erased-revisions.ts';
 import type { Archive } from '../archive.ts';
 import type { RecordFile } from '../format/names.ts';

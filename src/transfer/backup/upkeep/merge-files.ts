@@ -5,7 +5,7 @@
  * Invariant: a merge loses no restorable moment.
  */
 import { partitionPoint } from '../../../lib/collections/partition-point.ts';
-import type { PageItem } from '../../../storage/record/removed-records.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import { FILE_BYTES } from '../append-records.ts';
 import type { Archive } from '../archive.ts';
 import { itemsWithin } from '../chain.ts';

@@ -2,7 +2,7 @@
  * The steps that merging, erasing and pruning share. Each writes a higher file first, and removes
  * what it covers afterwards, so it may be interrupted at any moment.
  */
-import type { PageItem } from '../../../storage/record/removed-records.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import type { Archive } from '../archive.ts';
 import { linkAt } from '../chain.ts';
 import type { RecordFile } from '../format/names.ts';

@@ -3,9 +3,9 @@
  * beside writers.
  */
 import { errorMessage } from '../../../lib/error-message.ts';
-import { findingOf, isDamage } from '../../../storage/corruption.ts';
-import { verifyRecord } from '../../../storage/record/record.ts';
-import { recordsIn } from '../../../storage/record/removed-records.ts';
+import { findingOf, isDamage } from '../../../record/corruption.ts';
+import { verifyRecord } from '../../../record/record.ts';
+import { recordsIn } from '../../../record/removed-records.ts';
 import type { Archive } from '../archive.ts';
 import { isBackupError, MissingFile } from '../backup-error.ts';
 import { MARKS, parseMark, parseRecordFile, RECORDS } from '../format/names.ts';

@@ -1,8 +1,8 @@
 // How much of a disk is reserved, and what each amount of free space allows: both sides of each
 // limit.
 import { describe, expect, it } from 'vitest';
-import type { DiskLevel } from '../../../../src/cluster/disk/disk-limits.ts';
 import { defaultReserve, levelAt, limitsOf, writeBufferFor } from '../../../../src/cluster/disk/disk-limits.ts';
+import type { DiskLevel } from '../../../../src/ports/member-health.ts';
 
 const MiB = 1024 * 1024;
 const GiB = 1024 * MiB;

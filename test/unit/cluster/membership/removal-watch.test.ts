@@ -2,8 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import type { Discovery } from '../../../../src/cluster/membership/joining/discovery.ts';
-import type { Introduction, MemberInfo } from '../../../../src/cluster/membership/member.ts';
+import type { Introduction } from '../../../../src/cluster/membership/member.ts';
 import { RemovalWatch } from '../../../../src/cluster/membership/removal-watch.ts';
+import type { MemberInfo } from '../../../../src/ports/cluster-admin.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { stubDriver } from '../../../support/cluster/stub-driver.ts';

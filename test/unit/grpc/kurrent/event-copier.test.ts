@@ -5,7 +5,7 @@ import { MessageBuffer } from '../../../../src/grpc/kurrent/message-buffer.ts';
 import { EventCopier } from '../../../../src/grpc/kurrent/read/event-copier.ts';
 import { Positions } from '../../../../src/grpc/kurrent/values/position.ts';
 import { eventMessage } from '../../../../src/grpc/kurrent/read/recorded-event.ts';
-import { eventLength, writeEvent } from '../../../../src/storage/record/write-event.ts';
+import { eventLength, writeEvent } from '../../../../src/record/write-event.ts';
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 
 const name = fc

@@ -6,7 +6,7 @@ import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
-import { joinGroup } from '../../../../src/storage/record/group.ts';
+import { joinGroup } from '../../../../src/record/group.ts';
 import { keyKinds, pageKey } from '../../../../src/storage/state/keys.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { eraseContent } from '../../../../src/storage/reclaim/erase-content.ts';

@@ -1,6 +1,6 @@
 // Opening an archive, appending to it, its moments, and what verify finds.
 import { describe, expect, it } from 'vitest';
-import { RemovedRange } from '../../../../src/storage/record/removed-records.ts';
+import { RemovedRange } from '../../../../src/record/removed-records.ts';
 import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';
 import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';

@@ -1,7 +1,7 @@
 // A keyspace as the source of a backup.
 import { expect, it } from 'vitest';
 import type { Ask } from '../../../../src/storage/cql/until-answered.ts';
-import { joinGroup } from '../../../../src/storage/record/group.ts';
+import { joinGroup } from '../../../../src/record/group.ts';
 import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
 import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';
 import { openArchive, openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';

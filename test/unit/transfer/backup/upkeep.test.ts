@@ -1,8 +1,8 @@
 // Merging, erasing and pruning an archive.
 import { describe, expect, it } from 'vitest';
 import { ArchiveUpkeep } from '../../../../src/jobs/archive/archive-upkeep.ts';
-import type { StoredRecord } from '../../../../src/storage/record/record.ts';
-import { stubOf } from '../../../../src/storage/record/removed-records.ts';
+import type { StoredRecord } from '../../../../src/record/record.ts';
+import { stubOf } from '../../../../src/record/removed-records.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';

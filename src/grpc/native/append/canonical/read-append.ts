@@ -3,8 +3,8 @@
  * leaves the fields of events in the message.
  */
 import type { Append, ExpectedVersion } from '../../../../domain/append.ts';
-import { CanonicalEvent } from '../../../../storage/record/canonical-event.ts';
-import type { FieldOffsets } from '../../../../storage/record/canonical-event.ts';
+import { CanonicalEvent } from '../../../../record/canonical-event.ts';
+import type { FieldOffsets } from '../../../../record/canonical-event.ts';
 import { readRepeatedText } from '../../../../lib/text/repeated-text.ts';
 import { fieldEnd, readVarint, varintEnd } from '../../../../lib/varint.ts';
 import { EVENT, REQUEST, VERSION } from './check-append.ts';

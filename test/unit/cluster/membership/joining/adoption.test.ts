@@ -1,11 +1,11 @@
 // Which clusters may adopt a process.
 import { describe, expect, it } from 'vitest';
+import type { Beginning } from '../../../../../src/cluster/member-options.ts';
 import { Adoption } from '../../../../../src/cluster/membership/joining/adoption.ts';
 import type { ClusterCredentials } from '../../../../../src/cluster/membership/cluster-secrets.ts';
 import { isSameCluster } from '../../../../../src/cluster/membership/cluster-secrets.ts';
 import { NO_CONFIGURATION } from '../../../../../src/cluster/membership/configuration.ts';
 import type { Configuration } from '../../../../../src/cluster/membership/configuration.ts';
-import type { Beginning } from '../../../../../src/ports/replicated-node.ts';
 import type { Introduced, Transport } from '../../../../../src/cluster/transport.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { stubDriver } from '../../../../support/cluster/stub-driver.ts';

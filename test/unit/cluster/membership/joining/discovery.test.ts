@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import type { Adoption } from '../../../../../src/cluster/membership/joining/adoption.ts';
 import { NO_CONFIGURATION } from '../../../../../src/cluster/membership/configuration.ts';
 import { Discovery } from '../../../../../src/cluster/membership/joining/discovery.ts';
-import type { MemberInfo } from '../../../../../src/cluster/membership/member.ts';
 import type { Peer, Transport } from '../../../../../src/cluster/transport.ts';
+import type { MemberInfo } from '../../../../../src/ports/cluster-admin.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { stubDriver } from '../../../../support/cluster/stub-driver.ts';
 

@@ -1,8 +1,9 @@
 // How a process without a cluster joins or creates one.
 import { describe, expect, it } from 'vitest';
+import type { Beginning } from '../../../../../src/cluster/member-options.ts';
 import { findCluster } from '../../../../../src/cluster/membership/joining/find-cluster.ts';
-import type { Introduction, MemberInfo } from '../../../../../src/cluster/membership/member.ts';
-import type { Beginning } from '../../../../../src/ports/replicated-node.ts';
+import type { Introduction } from '../../../../../src/cluster/membership/member.ts';
+import type { MemberInfo } from '../../../../../src/ports/cluster-admin.ts';
 import type { Introduced, Transport } from '../../../../../src/cluster/transport.ts';
 import { silentLogger } from '../../../../../src/telemetry/logger.ts';
 import { eventually } from '../../../../support/eventually.ts';

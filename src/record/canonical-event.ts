@@ -7,10 +7,10 @@
  * data, content type, metadata, tags. Each is a tag byte, a varint length in its shortest form, and
  * the value. Empty values are left out. Text is ASCII, and the id is in lower case.
  */
-import { readRepeatedText } from '../../lib/text/repeated-text.ts';
-import { fieldEnd, readVarint, varintEnd } from '../../lib/varint.ts';
-import type { EventId, ProposedEvent } from '../../domain/event.ts';
-import { UUID_LENGTH } from '../../domain/validate/validate-text.ts';
+import { readRepeatedText } from '../lib/text/repeated-text.ts';
+import { fieldEnd, readVarint, varintEnd } from '../lib/varint.ts';
+import type { EventId, ProposedEvent } from '../domain/event.ts';
+import { UUID_LENGTH } from '../domain/validate/validate-text.ts';
 
 /** The id's tag byte and length. */
 const ID_PREFIX_BYTES = 2;

@@ -5,7 +5,7 @@
  * entry for a page of small records instead of one for each record, and the type and tag indexes
  * refer to pages. Layout: docs/internals/FORMAT.md, "Keys". Knows nothing of engines.
  */
-import { readU32, readU64 } from './big-endian.ts';
+import { readU32, readU64 } from '../lib/big-endian.ts';
 import type { EncodedGroup, ItemGroup } from './group.ts';
 import { RECORD_LENGTH_SIZE, splitItems } from './group.ts';
 import { decodeItem } from './removed-records.ts';

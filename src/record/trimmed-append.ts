@@ -2,7 +2,7 @@
  * An append whose oldest events are removed, presented as an append of the remaining ones. Shares
  * the record's bytes.
  */
-import type { EventFacts, EventId, RecordedEvent } from '../../domain/event.ts';
+import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
 import type { StoredAppend } from './stored-append.ts';
 
 export class TrimmedAppend implements StoredAppend {

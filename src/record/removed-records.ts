@@ -6,10 +6,10 @@
  * must recognize them. A {@link RemovedRange} keeps only how many positions there were, so that
  * millions of removed events cost a few bytes.
  */
-import type { EventId } from '../../domain/event.ts';
-import { assert } from '../../lib/assert.ts';
-import { readU16, readU32, readU64, writeU64 } from './big-endian.ts';
-import { corruption } from '../corruption.ts';
+import type { EventId } from '../domain/event.ts';
+import { assert } from '../lib/assert.ts';
+import { readU16, readU32, readU64, writeU64 } from '../lib/big-endian.ts';
+import { corruption } from './corruption.ts';
 import { EVENT_ID_LENGTH } from './event-fields.ts';
 import { RECORD_HEADER_BYTES, RECORD_VERSION, StoredRecord } from './record.ts';
 import { readUtf8 } from './utf8.ts';

@@ -5,8 +5,8 @@
  * against an adversary: a client that may append could craft colliding ids, which would slow down
  * lookups of its own ids. Every hit is verified against the record.
  */
-import { CanonicalEvent } from '../../record/canonical-event.ts';
-import type { EventId, ProposedEvent } from '../../../domain/event.ts';
+import { CanonicalEvent } from './canonical-event.ts';
+import type { EventId, ProposedEvent } from '../domain/event.ts';
 
 /** The two halves. `high` selects the bucket. */
 export interface EventIdHash {

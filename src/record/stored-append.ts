@@ -3,9 +3,9 @@
  * use the same bytes; readers receive the events within them. Layout: docs/internals/FORMAT.md,
  * "Append record".
  */
-import type { EventFacts, EventId, RecordedEvent } from '../../domain/event.ts';
-import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
-import { subjectOf } from '../../domain/removal/stream-metadata.ts';
+import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
+import { decodeErasure, ERASURES_STREAM } from '../domain/removal/erasure.ts';
+import { subjectOf } from '../domain/removal/stream-metadata.ts';
 
 /**
  * Read-only and shared: its bytes must not change. Events are addressed by their ordinal in the

@@ -2,12 +2,12 @@
  * A group: appends that are decided together and become durable together, as one log entry. Layout:
  * docs/internals/FORMAT.md, "Group".
  */
-import type { DecidedAppend } from '../../domain/append.ts';
-import { assert } from '../../lib/assert.ts';
-import { readU32, writeU32 } from './big-endian.ts';
-import { corruption } from '../corruption.ts';
-import { hashIdOf } from '../state/event-id-index/event-id-hash.ts';
-import type { EventIdHash } from '../state/event-id-index/event-id-hash.ts';
+import type { DecidedAppend } from '../domain/append.ts';
+import { assert } from '../lib/assert.ts';
+import { readU32, writeU32 } from '../lib/big-endian.ts';
+import { corruption } from './corruption.ts';
+import { hashIdOf } from './event-id-hash.ts';
+import type { EventIdHash } from './event-id-hash.ts';
 import { planRecord, RECORD_VERSION, StoredRecord, verifyRecord, writeRecord } from './record.ts';
 import type { RecordHints } from './record.ts';
 import { decodeItem, recordsIn } from './removed-records.ts';

@@ -7,14 +7,14 @@
  * only then. {@link verifyRecord} checks everything.
  */
 import { isUtf8 } from 'node:buffer';
-import type { DecidedAppend } from '../../domain/append.ts';
-import type { EventFacts, EventId, RecordedEvent } from '../../domain/event.ts';
-import { limits } from '../../domain/limits.ts';
-import { isSystemEvent } from '../../domain/system-events.ts';
-import { assert } from '../../lib/assert.ts';
-import { varintLength, writeVarint } from '../../lib/varint.ts';
-import { readU16, readU32, readU64, writeU16, writeU32, writeU64 } from './big-endian.ts';
-import { corruption } from '../corruption.ts';
+import type { DecidedAppend } from '../domain/append.ts';
+import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
+import { limits } from '../domain/limits.ts';
+import { isSystemEvent } from '../domain/system-events.ts';
+import { assert } from '../lib/assert.ts';
+import { varintLength, writeVarint } from '../lib/varint.ts';
+import { readU16, readU32, readU64, writeU16, writeU32, writeU64 } from '../lib/big-endian.ts';
+import { corruption } from './corruption.ts';
 import { EVENT_TAG } from './event-fields.ts';
 import {
   erasedMessage,

@@ -6,7 +6,7 @@
  * into native code.
  */
 import { Buffer } from 'node:buffer';
-import { readRepeatedText } from '../../lib/text/repeated-text.ts';
+import { readRepeatedText } from '../lib/text/repeated-text.ts';
 
 const SHORT = 64;
 

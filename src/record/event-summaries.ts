@@ -2,9 +2,9 @@
  * Decodes the fields by which events are filtered and ordered, and skips the others. Neighbouring
  * events with the same stream or type share one string, which is then also hashed only once.
  */
-import type { EventFacts } from '../../domain/event.ts';
+import type { EventFacts } from '../domain/event.ts';
 import { CREATED_AT, ERASED, EVENT_TAG, POSITION, REVISION, STREAM_ID, TAGS, TYPE } from './event-fields.ts';
-import { FieldCursor } from '../../lib/field-cursor.ts';
+import { FieldCursor } from '../lib/field-cursor.ts';
 import { asBuffer } from './utf8.ts';
 
 /** An event without its id and content. */

@@ -2,9 +2,9 @@
  * Rewrites a record without the content of erased events. The events keep their ids, types, places
  * and times. Used to answer reads until the record is rewritten on disk, and then to rewrite it.
  */
-import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { varintLength, writeVarint } from '../lib/varint.ts';
 import { RECORD_HEADER_BYTES, StoredRecord } from './record.ts';
-import { writeU32 } from './big-endian.ts';
+import { writeU32 } from '../lib/big-endian.ts';
 import { EVENT_TAG } from './event-fields.ts';
 import type { PageItem } from './removed-records.ts';
 

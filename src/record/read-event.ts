@@ -1,9 +1,9 @@
 /**
  * Decodes one event; see `event-fields.ts`. Fields that are not asked for are skipped.
  */
-import type { EventFacts, EventId, RecordedEvent } from '../../domain/event.ts';
-import { FieldCursor } from '../../lib/field-cursor.ts';
-import { readVarint, varintEnd } from '../../lib/varint.ts';
+import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
+import { FieldCursor } from '../lib/field-cursor.ts';
+import { readVarint, varintEnd } from '../lib/varint.ts';
 import { asBuffer, readUtf8 } from './utf8.ts';
 import {
   CONTENT_TYPE,

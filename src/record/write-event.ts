@@ -2,8 +2,8 @@
  * Encodes one event; see `event-fields.ts`.
  */
 import { CanonicalEvent } from './canonical-event.ts';
-import type { ProposedEvent } from '../../domain/event.ts';
-import { varintLength, writeVarint } from '../../lib/varint.ts';
+import type { ProposedEvent } from '../domain/event.ts';
+import { varintLength, writeVarint } from '../lib/varint.ts';
 import { utf8Length, writeUtf8 } from './utf8.ts';
 import {
   CONTENT_TYPE,

@@ -42,7 +42,7 @@ const graveyarCluster = z.object({
   metadata,
   spec: clusterSpec.refine(({ storage }) => (storage.size === undefined) !== (storage.cql === undefined), {
     path: ['storage'],
-    message: 'must have either size or cql',
+    error: 'must have either size or cql',
   }),
   status: clusterStatus.exactOptional(),
 });

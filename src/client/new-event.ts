@@ -23,7 +23,12 @@ import type { StreamAppendMessage } from './append/encode-append.ts';
 
 /** A value that JSON can represent. */
 export type JsonValue =
-  string | number | boolean | null | readonly JsonValue[] | { readonly [key: string]: JsonValue | undefined };
+  | string
+  | number
+  | boolean
+  | null
+  | readonly JsonValue[]
+  | { readonly [key: string]: JsonValue | undefined };
 
 /** A value to send as JSON: a {@link JsonValue}, whose objects may be declared with `interface`. */
 export type JsonInput =

@@ -3,7 +3,7 @@
  * of values, and their tables in the READMEs. Returns their content without writing it.
  */
 import { readFileSync } from 'node:fs';
-import { format } from 'prettier';
+import { format } from 'oxfmt';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { customResourceDefinition } from '../../../operator/api/custom-resource-definition.ts';
@@ -33,13 +33,20 @@ export async function chartFiles(root: string): Promise<Map<string, string>> {
     const defaults = parse(readFileSync(`${root}${folder}/values.yaml`, 'utf8')) as Record<string, unknown>;
     const readme = readFileSync(`${root}${folder}/README.md`, 'utf8');
     const table = valuesTable(schema, defaults);
-    files.set(`${folder}/README.md`, await format(withTable(readme, table), { ...STYLE, parser: 'markdown' }));
+    files.set(`${folder}/README.md`, await formatted('README.md', withTable(readme, table)));
   }
   return files;
 }
 
 function json(text: string): Promise<string> {
-  return format(text, { ...STYLE, parser: 'json' });
+  return formatted('file.json', text);
+}
+
+/** The extension of `name` selects the language. */
+async function formatted(name: string, text: string): Promise<string> {
+  const { code, errors } = await format(name, text, STYLE);
+  if (errors.length > 0) throw new Error(`cannot format ${name}: ${errors.map(({ message }) => message).join('; ')}`);
+  return code;
 }
 
 /**

@@ -10,7 +10,8 @@ import { CommandFailure } from '../../exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
 
 export type StorePlace =
-  { readonly kind: 'directory'; readonly path: string } | { readonly kind: 'cql'; readonly settings: Settings };
+  | { readonly kind: 'directory'; readonly path: string }
+  | { readonly kind: 'cql'; readonly settings: Settings };
 
 const CQL_KEYS = SETTING_KEYS.filter((key) => key.startsWith('cql'));
 const PARAMETERS = new Map(

@@ -11,7 +11,12 @@ export interface DomainEvent {
 }
 
 type NoJson =
-  bigint | symbol | Date | RegExp | { readonly [Symbol.toStringTag]: string } | ((...all: never) => unknown);
+  | bigint
+  | symbol
+  | Date
+  | RegExp
+  | { readonly [Symbol.toStringTag]: string }
+  | ((...all: never) => unknown);
 
 type Json<T> = T extends string | number | boolean | null | undefined
   ? T
@@ -70,7 +75,8 @@ export interface Schema<Output = unknown> {
 }
 
 type SchemaResult<Output> =
-  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
 
 /** One reason why a schema refuses a value. */
 export interface SchemaIssue {

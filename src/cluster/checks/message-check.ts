@@ -46,7 +46,15 @@ export interface ReceivingMember {
  * step by step, because two members that refuse each other's terms would never elect a leader.
  */
 export type RefusalKind =
-  'stale' | 'misaddressed' | 'kind' | 'malformed' | 'term' | 'ahead' | 'index' | 'leadership' | 'restless';
+  | 'stale'
+  | 'misaddressed'
+  | 'kind'
+  | 'malformed'
+  | 'term'
+  | 'ahead'
+  | 'index'
+  | 'leadership'
+  | 'restless';
 
 export interface Refusal {
   readonly kind: RefusalKind;

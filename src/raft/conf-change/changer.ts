@@ -24,7 +24,8 @@ export interface Membership {
 
 /** The next configuration, or the reason why the change is invalid for the current one. */
 export type ChangeOutcome =
-  { readonly ok: true; readonly membership: Membership } | { readonly ok: false; readonly reason: string };
+  | { readonly ok: true; readonly membership: Membership }
+  | { readonly ok: false; readonly reason: string };
 
 /** Initial values for the progress of a new member. */
 export interface NewMemberDefaults {

@@ -28,7 +28,8 @@ export interface SeedReport extends Omit<RunResult, 'violation'> {
 }
 
 export type WorkerMessage =
-  { readonly kind: 'begins'; readonly seed: number } | { readonly kind: 'ended'; readonly report: SeedReport };
+  | { readonly kind: 'begins'; readonly seed: number }
+  | { readonly kind: 'ended'; readonly report: SeedReport };
 
 function send(message: WorkerMessage): Promise<void> {
   return new Promise((resolve, reject) => {

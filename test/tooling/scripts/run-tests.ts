@@ -19,14 +19,10 @@ They mount small file systems, create network namespaces and run pods. A whole r
 async function runQuick(scratch: string, filter: readonly string[]): Promise<Counts[]> {
   if (filter.length > 0) return [await test(scratch, ['unit', 'quick', 'long'], filter)];
   process.env['THOROUGH'] = '1';
-  // Linting takes longer than the other checks together, so it runs beside them.
-  const lint = check('lint', 'eslint', ['--config', 'test/eslint.config.js', 'src', 'test', 'operator']);
   return [
-    await check('format', 'prettier', ['--check', '--log-level', 'warn', '.']),
-    await check('types', 'tsc', []),
-    await check('types of the page', 'tsc', ['-p', 'src/web/page']),
+    await check('format', 'oxfmt', ['--check']),
+    await check('lint and types', 'oxlint', ['--type-check', '--report-unused-disable-directives']),
     await check('generated code', 'node', ['src/build/generate-code.ts', '--check']),
-    await lint,
     await test(scratch, ['unit', 'quick'], []),
   ];
 }

@@ -23,7 +23,8 @@ export interface GroupTarget {
 
 /** The target that a request names. */
 export type TargetOption =
-  { readonly $case: 'streamIdentifier'; readonly streamIdentifier: StreamIdentifier } | { readonly $case: 'all' };
+  | { readonly $case: 'streamIdentifier'; readonly streamIdentifier: StreamIdentifier }
+  | { readonly $case: 'all' };
 
 /** Throws INVALID_ARGUMENT. */
 export function readTarget(option: TargetOption | undefined, group: string): GroupTarget {

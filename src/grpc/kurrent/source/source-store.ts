@@ -175,6 +175,7 @@ function request(streamOption: Options['streamOption'], which: 'all' | 'oldest' 
       countOption: { $case: 'count', count: which === 'all' ? ALL_EVENTS : 1n },
       filterOption: { $case: 'noFilter', noFilter: {} },
       uuidOption: { content: { $case: 'string', string: {} } },
+      // eslint-disable-next-line @typescript-eslint/no-deprecated -- older servers still read it
       controlOption: undefined,
     },
   };

@@ -14,7 +14,6 @@ import { cleanEnvironment } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS } from '../../src/build/client-package/entry-points.ts';
-import { projectWith } from '../tooling/kurrent/node-packages.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 
 const PROFILE = `shopt -s expand_aliases
@@ -41,19 +40,16 @@ function linkSdk(folder: string): void {
   );
 }
 
-async function prepare(checkout: string, application: string): Promise<void> {
+function prepare(checkout: string, application: string): void {
   mkdirSync(checkout);
   for (const name of ['src', 'node_modules']) symlinkSync(join(ROOT, name), join(checkout, name));
   for (const name of ['package.json', '.gitignore']) cpSync(join(ROOT, name), join(checkout, name));
   execFileSync('git', ['init', '--quiet'], { cwd: checkout });
   execFileSync('git', ['add', '.'], { cwd: checkout });
   for (const name of ['graveyar_db', CLIENT_PACKAGE]) linkSdk(join(application, 'node_modules', name));
-  for (const name of ['zod', '@event-driven-io']) {
+  for (const name of ['zod', '@event-driven-io', '@kurrent', '@opentelemetry']) {
     symlinkSync(join(ROOT, 'node_modules', name), join(application, 'node_modules', name));
   }
-  const kurrent = join(await projectWith('@kurrent/kurrentdb-client'), 'node_modules/@kurrent');
-  symlinkSync(kurrent, join(application, 'node_modules/@kurrent'));
-  symlinkSync(join(ROOT, 'node_modules/@opentelemetry'), join(application, 'node_modules/@opentelemetry'));
 }
 
 export class Reader {
@@ -65,7 +61,7 @@ export class Reader {
 
   static async start(): Promise<Reader> {
     const directory = await temporaryDirectory();
-    await prepare(join(directory.path, 'checkout'), join(directory.path, 'application'));
+    prepare(join(directory.path, 'checkout'), join(directory.path, 'application'));
     const [port = 0, metricsPort = 0] = await freePorts(2);
     return new Reader(directory, port, metricsPort);
   }

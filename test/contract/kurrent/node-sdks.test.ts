@@ -6,11 +6,8 @@ import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { eventsOf, expecting, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
 import type { Sdk, SdkClient, SdkEvent, SdkSubscription } from '../../support/kurrent/node-sdk.ts';
 import { NODE_PACKAGES } from '../../tooling/kurrent/node-packages.ts';
-import type { NodePackage } from '../../tooling/kurrent/node-packages.ts';
 
-const packages = Object.keys(NODE_PACKAGES) as NodePackage[];
-
-describe.each(packages)('%s', (name) => {
+describe.each(NODE_PACKAGES)('%s', (name) => {
   let sdk: Sdk;
   beforeAll(async () => {
     sdk = await loadSdk(name);

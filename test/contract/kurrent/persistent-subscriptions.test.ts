@@ -7,9 +7,6 @@ import type { SdkConsumer, SdkDelivery, SdkGroups } from '../../support/kurrent/
 import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
 import type { Sdk } from '../../support/kurrent/node-sdk.ts';
 import { NODE_PACKAGES } from '../../tooling/kurrent/node-packages.ts';
-import type { NodePackage } from '../../tooling/kurrent/node-packages.ts';
-
-const packages = Object.keys(NODE_PACKAGES) as NodePackage[];
 
 /** What a consumer gets: calls `handle` for each delivery. */
 interface Consumed {
@@ -31,7 +28,7 @@ function consume(consumer: SdkConsumer, handle: (delivery: SdkDelivery) => unkno
 
 const revisions = ({ deliveries }: Consumed): number[] => deliveries.map(({ event }) => Number(event?.revision));
 
-describe.each(packages)('%s', (name) => {
+describe.each(NODE_PACKAGES)('%s', (name) => {
   let sdk: Sdk;
   beforeAll(async () => {
     sdk = await loadSdk(name);

@@ -33,7 +33,7 @@ describe('comments', () => {
     const wide = sources.flatMap(({ path, text }) =>
       text.split('\n').flatMap((line, at) => {
         const comment = line.length > COLUMNS_MAX ? /^\s*(?:\/\/|\/?\*+ )\s*(.*)/.exec(line)?.[1] : undefined;
-        // A single word, such as a URL, cannot be wrapped. Neither can an instruction to the linter.
+        // A single word, such as a URL, cannot be wrapped. Neither can a lint directive.
         const isWide = comment !== undefined && /\S \S/.test(comment) && !comment.startsWith('eslint-');
         return isWide ? [`${path}:${at + 1}`] : [];
       }),

@@ -142,6 +142,11 @@ function checkRelations(settings: Settings, problems: string[]): void {
   if (settings.port !== 0 && settings.port === settings.metricsPort && settings.host === settings.metricsHost) {
     problems.push(`--port and --metrics-port: both are ${settings.port} on ${settings.host}; they must differ`);
   }
+  for (const other of ['port', 'metricsPort', 'kurrentPort', 'peerPort'] as const) {
+    if (settings.webPort !== null && settings.webPort !== 0 && settings.webPort === settings[other]) {
+      problems.push(`--web-port and ${flagOf(other)}: both are ${settings.webPort}; they must differ`);
+    }
+  }
   if (settings.kubernetesPodIp !== null && settings.advertiseClient === null) {
     problems.push('--kubernetes-pod-ip: needs --advertise-client with the name of a headless Service');
   }

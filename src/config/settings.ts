@@ -116,13 +116,9 @@ export const settings = {
     { min: SECOND, max: 366 * 24 * 3600 * SECOND },
     '720h',
   ),
-  metricsHost: textSetting(
-    'address to listen on for the page, the HTTP API, /metrics, /livez and /readyz',
-    '<address>',
-    '127.0.0.1',
-  ),
+  metricsHost: textSetting('address to listen on for --metrics-port', '<address>', '127.0.0.1'),
   metricsPort: integerSetting(
-    'port to listen on for the page, the HTTP API, /metrics, /livez and /readyz; 0 picks a free one',
+    'port to listen on for /metrics, /livez and /readyz, and without --web-port for the page and the HTTP API; 0 picks a free one',
     PORTS,
     4001,
   ),
@@ -130,6 +126,10 @@ export const settings = {
     'who gets the page and the HTTP API: on, other machines too, at the address of --host; loopback, only this machine and port forwarding; off, nobody; auto is loopback in a pod of the operator, else on',
     ['auto', 'on', 'loopback', 'off'],
     'auto',
+  ),
+  webPort: optionalIntegerSetting(
+    'port of --host to which the page and the HTTP API move, so that the metrics port serves no events; 0 picks a free one',
+    PORTS,
   ),
   webHosts: hostListSetting(
     'further host names under which browsers may open the page, behind a proxy or without authentication: name,name,…',

@@ -1,8 +1,10 @@
 /**
- * What the metrics port of a server serves: metrics and probes, the page and the HTTP API.
+ * The HTTP ports of a server. The metrics port serves metrics and probes. It also serves the page
+ * and the HTTP API, unless `--web-port` gives them a port of their own.
  */
 import { clientAddressOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
+import { listenFailure } from '../exit/failure.ts';
 import type { CallHandlers } from '../grpc/calls/start-call.ts';
 import { BUILD } from '../lib/build-info.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -11,7 +13,7 @@ import { optionalTls } from '../net/tls/optional-tls.ts';
 import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import { createHttpServer } from '../telemetry/http-server.ts';
-import type { HttpServer } from '../telemetry/http-server.ts';
+import type { HttpServer, HttpServerOptions } from '../telemetry/http-server.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { createMemberMetrics } from '../telemetry/metrics/member-metrics.ts';
 import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
@@ -20,7 +22,7 @@ import { WebHandler } from '../web/web-handler.ts';
 import type { ServerTls } from './access/open-tls.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { Readiness } from './readiness.ts';
-import { pageAddress, webPolicy, webWarning } from './web-policy.ts';
+import { pageAddress, webHostOf, webPolicy, webWarning } from './web-policy.ts';
 
 interface MonitoringParts {
   readonly logger: Logger;
@@ -37,20 +39,21 @@ interface OpenMember {
   readonly admin: ClusterAdmin;
   readonly access: AccessControl;
   readonly memory: { readonly requestBytesMax: number };
-  /** Where gRPC listens, and where this server does. */
+  /** Where gRPC listens. */
   readonly bound: BoundAddress;
-  readonly metrics: BoundAddress;
 }
 
-export interface MonitoringServer extends HttpServer {
+export interface MonitoringServer {
+  /** Closes the ports. */
+  stop(): Promise<void>;
   /** Begins to serve the HTTP API. Returns the addresses of the page and the port, for the log. */
   serveApi(member: OpenMember): LogFields;
   /** Refuses new requests of the HTTP API, and resolves when the others have ended. */
   stopApi(graceMillis: number): Promise<void>;
 }
 
-/** Creates the server, which does not listen yet. */
-export function monitoringServer(settings: Settings, parts: MonitoringParts): MonitoringServer {
+/** Opens all HTTP ports, or rejects and leaves none open. */
+export async function startMonitoring(settings: Settings, parts: MonitoringParts): Promise<MonitoringServer> {
   const { logger, clock, registry, readiness, descriptors, tls } = parts;
   const build = registry.fastNumber('gauge', 'build_info', 'Always 1. The labels are the version and the commit.');
   build.add({ ...BUILD }).value = 1;
@@ -69,9 +72,7 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
     });
   };
   const upgrade = tls.clients === null ? {} : { upgrade: optionalTls(tls.clients.forClients, clock, refused) };
-  const server = createHttpServer({
-    host: settings.metricsHost,
-    port: settings.metricsPort,
+  const { metrics, page, stop } = await openPorts(settings, {
     metrics: { contentType: registry.contentType, print: () => registry.print() },
     notReady,
     limitation: () => readiness.limitation,
@@ -84,8 +85,8 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
     return files === null ? [] : [() => ({ for: name, expiresAt: files.expiresAt * 1e6, usable: files.usable })];
   });
   return {
-    ...server,
-    serveApi: ({ admin, bound, metrics, memory: { requestBytesMax }, ...member }) => {
+    stop,
+    serveApi: ({ admin, bound, memory: { requestBytesMax }, ...member }) => {
       createMemberMetrics(registry, () => admin.status());
       open = { access: member.access, history: new History(registry, () => admin.status(), clock) };
       const { name, storage, auditRetention: auditRetentionMillis } = settings;
@@ -103,11 +104,49 @@ export function monitoringServer(settings: Settings, parts: MonitoringParts): Mo
       });
       const warning = webWarning(listening, metrics);
       if (warning !== null) logger.warn(warning);
-      return { page: pageAddress(listening, metrics), metricsHost: metrics.host, metricsPort: metrics.port };
+      return { page: pageAddress(listening, page), metricsHost: metrics.host, metricsPort: metrics.port };
     },
     stopApi: (graceMillis) => {
       open?.history.stop();
       return web.stop(graceMillis);
     },
   };
+}
+
+interface OpenPorts {
+  readonly metrics: BoundAddress;
+  readonly page: BoundAddress;
+  readonly stop: () => Promise<void>;
+}
+
+/** Serves everything on the metrics port, or divides it between two ports. Both have the probes. */
+async function openPorts(settings: Settings, served: Omit<HttpServerOptions, 'host' | 'port'>): Promise<OpenPorts> {
+  const servers: HttpServer[] = [];
+  const stop = async (): Promise<void> => {
+    await Promise.all(servers.map((server) => server.stop()));
+  };
+  const open = async (what: string, options: HttpServerOptions): Promise<BoundAddress> => {
+    const server = createHttpServer(options);
+    servers.push(server);
+    try {
+      return await server.start();
+    } catch (error) {
+      await stop();
+      throw listenFailure(error, what, options.host, options.port);
+    }
+  };
+  const { others, ...monitoring } = served;
+  const address = { host: settings.metricsHost, port: settings.metricsPort };
+  if (others === undefined || settings.webPort === null) {
+    const both = await open('metrics', { ...served, ...address });
+    return { metrics: both, page: both, stop };
+  }
+  const metrics = await open('metrics', { ...monitoring, ...address });
+  const page = await open('--web-port', {
+    ...served,
+    metrics: null,
+    host: webHostOf(settings),
+    port: settings.webPort,
+  });
+  return { metrics, page, stop };
 }

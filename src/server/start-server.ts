@@ -44,7 +44,7 @@ import { openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import { availableMemory, planMemory } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
-import { monitoringServer } from './monitoring-server.ts';
+import { startMonitoring } from './monitoring-server.ts';
 import type { MonitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './access/admin-password.ts';
 import { openOperatorToken } from './access/operator-token-file.ts';
@@ -104,8 +104,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const stopCollecting = collectBuffers(memory.garbage, clock);
   const started: (() => Promise<void> | void)[] = [stopCollecting];
   try {
-    const http = monitoringServer(settings, { logger, clock, registry, readiness, descriptors, tls });
-    const metrics = await listen(http, 'metrics', settings.metricsHost, settings.metricsPort);
+    const http = await startMonitoring(settings, { logger, clock, registry, readiness, descriptors, tls });
     started.push(() => http.stop());
 
     const audit = new MemberAudit();
@@ -129,7 +128,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
-    const web = http.serveApi({ bound, metrics, memory, handlers: grpc.handlers, admin: node.admin, access });
+    const web = http.serveApi({ bound, memory, handlers: grpc.handlers, admin: node.admin, access });
     void readiness.follow(node);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
@@ -347,7 +346,9 @@ async function stopServer(
 
 /** Opens all ports for clients, or none. Resolves to the address of the first. */
 async function listenForClients(grpc: GrpcServer, { host, port, kurrentPort }: Settings): Promise<BoundAddress> {
-  const bound = await listen(grpc, 'clients', host, port);
+  const bound = await grpc.start().catch((error: unknown) => {
+    throw listenFailure(error, 'clients', host, port);
+  });
   if (kurrentPort === null) return bound;
   try {
     await grpc.addPort(kurrentPort);
@@ -356,16 +357,4 @@ async function listenForClients(grpc: GrpcServer, { host, port, kurrentPort }: S
     throw listenFailure(error, '--kurrent-port', host, kurrentPort);
   }
   return bound;
-}
-
-interface Listener<B> {
-  start(): Promise<B>;
-}
-
-async function listen<B>(server: Listener<B>, what: string, host: string, port: number): Promise<B> {
-  try {
-    return await server.start();
-  } catch (error) {
-    throw listenFailure(error, what, host, port);
-  }
 }

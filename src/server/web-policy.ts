@@ -28,6 +28,11 @@ export function webPolicy(settings: Settings): WebPolicy {
   };
 }
 
+/** The address on which `--web-port` listens: that of gRPC, unless only loopback is served. */
+export function webHostOf(settings: Settings): string {
+  return isLoopback(settings.host) || whyOnlyLoopback(settings) === null ? settings.host : '127.0.0.1';
+}
+
 /** The address of the page, for the log. Undefined: nobody gets the page. */
 export function pageAddress(settings: Settings, bound: BoundAddress): string | undefined {
   const host = isEverywhere(bound.host) ? '127.0.0.1' : bound.host;
@@ -35,15 +40,16 @@ export function pageAddress(settings: Settings, bound: BoundAddress): string | u
   return `${settings.tlsCertificate === null ? 'http' : 'https'}://${printHostPort({ ...bound, host })}/`;
 }
 
-/** What to log if other machines get the API without protection. Null: they do not. */
+/** What to log if the metrics port gives other machines the API without protection, else null. */
 export function webWarning(settings: Settings, { host }: BoundAddress): string | null {
   const risks = risksOf(settings).filter((risk) => risk !== 'no-member-tls');
-  if (settings.web === 'off' || risks.length === 0 || !isOpenToOthers(settings, host)) return null;
-  return `the metrics port serves all events to other machines too, with ${describeRisks(risks)} (--insecure); if it is meant for scrapers alone, set --web loopback`;
+  if (settings.web === 'off' || settings.webPort !== null) return null;
+  if (risks.length === 0 || !isOpenToOthers(settings, host)) return null;
+  return `the metrics port serves all events to other machines too, with ${describeRisks(risks)} (--insecure); if it is meant for scrapers alone, set --web loopback or --web-port`;
 }
 
-function isOpenToOthers(settings: Settings, metricsHost: string): boolean {
-  const address = isEverywhere(metricsHost) ? settings.host : metricsHost;
+function isOpenToOthers(settings: Settings, boundHost: string): boolean {
+  const address = isEverywhere(boundHost) ? settings.host : boundHost;
   return !isLoopback(address) && whyClosedAt(address, webPolicy(settings)) === null;
 }
 

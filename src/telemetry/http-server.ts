@@ -26,8 +26,8 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 chooses a free port. */
   readonly port: number;
-  /** The response of /metrics. */
-  readonly metrics: { readonly contentType: string; readonly print: () => Promise<string> };
+  /** The response of /metrics. Null: the port has only the probes and the other paths. */
+  readonly metrics: { readonly contentType: string; readonly print: () => Promise<string> } | null;
   /** Returns null when the store serves, else a short reason why it does not. */
   readonly notReady: () => string | null;
   /** A short remark for the answer of a store that serves, such as a full disk. Default: none. */
@@ -59,7 +59,6 @@ interface HttpConnection {
 }
 
 const DEFAULT_CONNECTIONS = 256;
-const OWN_PATHS = new Set(['/metrics', '/livez', '/readyz']);
 const KEEP_ALIVE_MILLIS = 10_000;
 /** How long a connection may take to send the headers of its next request. */
 const IDLE_MILLIS = KEEP_ALIVE_MILLIS + 1_000;
@@ -70,7 +69,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   const upgrade: Upgrade = options.upgrade ?? ((socket, serve) => serve(socket));
   const slots = new ConnectionSlots(options.connectionsMax ?? DEFAULT_CONNECTIONS);
   const connections = new WeakMap<Socket, HttpConnection>();
-  const metrics = { ...options.metrics, print: shared(options.metrics.print) };
+  const metrics = options.metrics && { ...options.metrics, print: shared(options.metrics.print) };
   const wait = (connection: HttpConnection): void => {
     if (connection.accepted.destroyed) return;
     slots.idle(connection.accepted);
@@ -117,7 +116,9 @@ function shared(print: () => Promise<string>): () => Promise<string> {
 
 async function answer(request: IncomingMessage, response: ServerResponse, options: HttpServerOptions): Promise<void> {
   const path = (request.url ?? '/').split('?', 1)[0] ?? '';
-  if (options.others !== undefined && !OWN_PATHS.has(path)) return options.others(request, response);
+  const metrics = path === '/metrics' ? options.metrics : null;
+  const isOwn = metrics !== null || path === '/livez' || path === '/readyz';
+  if (options.others !== undefined && !isOwn) return options.others(request, response);
   // Closing the connection avoids reading the body.
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     respond(response.setHeader('allow', 'GET, HEAD').setHeader('connection', 'close'), 405, 'only GET and HEAD\n');
@@ -130,9 +131,8 @@ async function answer(request: IncomingMessage, response: ServerResponse, option
     const limitation = options.limitation?.() ?? null;
     const ready = limitation === null ? 'ok\n' : `ok; ${limitation}\n`;
     respond(response, reason === null ? 200 : 503, reason === null ? ready : `${reason}\n`);
-  } else if (path === '/metrics') {
-    const text = await options.metrics.print();
-    respond(response, 200, text, options.metrics.contentType);
+  } else if (metrics !== null) {
+    respond(response, 200, await metrics.print(), metrics.contentType);
   } else {
     respond(response, 404, 'not found: use /metrics, /livez or /readyz\n');
   }

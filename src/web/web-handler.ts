@@ -109,7 +109,8 @@ async function answerFile({ method, headers }: IncomingMessage, response: Server
   }
   try {
     const file = await pageFile(path, headers);
-    if (file === null) say(404, 'not found: use /, /api/v1/openapi.json, /metrics, /livez or /readyz');
+    if (file === null)
+      say(404, 'not found: use /, /api/v1/openapi.json, /livez, /readyz, or /metrics on the metrics port');
     else response.writeHead(file.status, file.headers).end(file.body);
   } catch (error) {
     say(500, errorMessage(error));

@@ -1,7 +1,8 @@
 // Listening on `::`: every port accepts IPv4 and IPv6, or IPv4 alone if the kernel has no IPv6.
+// Also which port serves what.
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../src/exit/exit-code.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';
@@ -10,7 +11,7 @@ import { parseHostPort, printHostPort } from '../../src/net/host-port.ts';
 import { dialTcp } from '../../src/net/dial.ts';
 import { waitingNodes } from '../support/processes/cluster-processes.ts';
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
-import { runGraveyar } from '../support/processes/server-process.ts';
+import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../support/temporary-directory.ts';
@@ -99,4 +100,14 @@ describe('a server that listens on an IPv6 address', () => {
     expect(code).toBe(EXIT.address);
     expect(stderr).toContain('clients: [::1]:4000 needs IPv6, which is not available on this machine');
   });
+});
+
+it('--web-port takes the page and the API away from the metrics port, and both answer probes', async () => {
+  const server = await startServerProcess({ dataDirectory: directory.path, flags: ['--web-port', '0'] });
+  onTestFinished(() => server.kill('SIGKILL'));
+  const statuses = (base: string): Promise<number[]> =>
+    Promise.all(['', 'api/v1/me', 'metrics', 'livez'].map(async (path) => (await fetch(base + path)).status));
+  expect(await statuses(`${server.metricsUrl}/`)).toEqual([404, 404, 200, 200]);
+  expect(await statuses(String((await server.serving)['page']))).toEqual([200, 200, 404, 200]);
+  expect(await server.stop()).toMatchObject({ code: 0 });
 });

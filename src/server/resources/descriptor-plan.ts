@@ -12,6 +12,8 @@ export interface DescriptorNeeds {
   readonly segmentSize: number;
   /** Whether the member port is open. */
   readonly hasPeers: boolean;
+  /** The port of the page, if it has its own. It takes as many connections as the metrics port. */
+  readonly webPort?: number | null;
   /** The number of worker threads. Default 0. */
   readonly workers?: number;
 }
@@ -50,7 +52,8 @@ export function planDescriptors(limit: number, needs: DescriptorNeeds): Descript
   const segments = 2 * Math.ceil(needs.logSize / needs.segmentSize) + SEGMENTS_AHEAD;
   const metrics = clamp(Math.floor(limit / 32), 8, 256);
   const peers = needs.hasPeers ? clamp(Math.floor(limit / 16), 16, 1_000) : 0;
-  const fixed = RUNTIME + WORKER * (needs.workers ?? 0) + segments + metrics + peers;
+  const web = typeof needs.webPort === 'number' ? metrics : 0;
+  const fixed = RUNTIME + WORKER * (needs.workers ?? 0) + segments + metrics + web + peers;
   const left = limit - fixed;
   if (left < TABLES_MIN + CLIENTS_MIN) return { needed: fixed + TABLES_MIN + CLIENTS_MIN };
   const tables = Math.max(TABLES_MIN, Math.floor(left / 4));

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { loadSettings } from '../../../src/config/load-settings.ts';
 import type { Settings } from '../../../src/config/settings.ts';
-import { pageAddress, webPolicy, webWarning } from '../../../src/server/web-policy.ts';
+import { pageAddress, webHostOf, webPolicy, webWarning } from '../../../src/server/web-policy.ts';
 import { guardRequest } from '../../../src/web/request-guard.ts';
 
 const LOCAL = { localAddress: '::ffff:127.0.0.1', remoteAddress: '::ffff:127.0.0.1' };
@@ -75,6 +75,23 @@ describe('the start-up log', () => {
   ])('with %j and metrics at %s names the page %s, and warns: %s', (flags, host, page, warns) => {
     const [settings, bound] = [settingsOf(flags), { host, port: 4001 }];
     expect([pageAddress(settings, bound), webWarning(settings, bound) !== null]).toEqual([page, warns]);
+  });
+});
+
+describe('--web-port', () => {
+  it.each([
+    [{}, '127.0.0.1'],
+    [{ host: '::1' }, '::1'],
+    [SECURE, '::'],
+    [{ ...SECURE, host: '192.0.2.1', web: 'loopback' }, '127.0.0.1'],
+    [{ ...SECURE, kubernetesPod: 'store-1-0' }, '127.0.0.1'],
+  ])('with %j listens at %s, wherever the metrics are', (flags, host) => {
+    expect(webHostOf(settingsOf(flags))).toBe(host);
+  });
+
+  it('differs from the other ports', () => {
+    const problems = ['--web-port and --metrics-port: both are 4001; they must differ'];
+    expect(() => settingsOf({ webPort: '4001' })).toThrow(expect.objectContaining({ problems }));
   });
 });
 

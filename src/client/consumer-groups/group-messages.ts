@@ -84,6 +84,13 @@ export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessa
   };
 }
 
+/** Whether both are the same stream or the same filter, in whatever order a query lists things. */
+export function isSameSource(one: GroupSource, other: GroupSource): boolean {
+  const textOf = (value: unknown): string =>
+    JSON.stringify(value, (_, member: unknown) => (Array.isArray(member) ? member.map(textOf).sort() : member));
+  return textOf(sourceMessage(one)) === textOf(sourceMessage(other));
+}
+
 /** Decodes a consumer group. */
 export function groupOf(message: GroupMessage): ConsumerGroup {
   const { source, settings, settledUntil, consumers, stall, ...rest } = message;

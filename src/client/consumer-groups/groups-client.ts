@@ -1,6 +1,7 @@
 /**
  * Creates, changes and observes consumer groups.
  */
+import { DEFAULT_GROUP_SETTINGS } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import {
   ConsumerGroupsService,
@@ -18,9 +19,9 @@ import {
 import { checkText } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
-import { GraveyarError } from '../errors.ts';
+import { GraveyarError, GroupExistsError, GroupNotFoundError } from '../errors.ts';
 import { timeLeft } from '../connection/time-left.ts';
-import { encodeCreateGroup, groupOf, settingsMessage } from './group-messages.ts';
+import { encodeCreateGroup, groupOf, isSameSource, settingsMessage } from './group-messages.ts';
 import type { ConsumerGroup, NewGroup } from './group-messages.ts';
 import { parkedEventOf, selectionMessage } from './parked-events.ts';
 import type { ParkedEvent, ParkedSelection } from './parked-events.ts';
@@ -38,6 +39,26 @@ export class GroupsClient {
   create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const request = (): Uint8Array => encodeCreateGroup(name, group);
     return this.#caller.unary(ConsumerGroupsService.createGroup.path, request, nothing, options, 'append');
+  }
+
+  /**
+   * Creates a consumer group, or gives the existing one these settings, and the defaults for all
+   * others. An existing group keeps its progress, so `after` counts only for a new one. Rejects
+   * with GroupExistsError if the existing group has another source, which cannot be changed.
+   */
+  async ensure(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
+    const left = timeLeft(this.#caller.settings.clock, options, 'the set-up of the consumer group');
+    const nextCall = (): CallOptions => ({ ...options, ...left() });
+    // Invalid arguments are refused whether or not the group exists.
+    encodeCreateGroup(name, group);
+    const existing = await this.#getOrCreate(name, group, nextCall);
+    if (existing === null) return;
+    if (!isSameSource(existing.source, group)) {
+      const found = `consumer group "${name}" exists with the source ${JSON.stringify(existing.source)}`;
+      throw new GroupExistsError(`${found}, which cannot be changed: use another name, or delete the group`, name);
+    }
+    const given = Object.entries<unknown>(group.settings ?? {}).filter(([, value]) => value !== undefined);
+    await this.update(name, { ...DEFAULT_GROUP_SETTINGS, ...Object.fromEntries(given) }, nextCall());
   }
 
   /** Changes the given settings. If any of them changes, consumers connect again by themselves. */
@@ -104,6 +125,22 @@ export class GroupsClient {
   /** Discards parked events: they count as handled. Resolves to their number. */
   discard(group: string, selection: ParkedSelection = {}, options: CallOptions = {}): Promise<number> {
     return this.#unpark(ConsumerGroupsService.discardParked.path, group, selection, options);
+  }
+
+  /** Null: it was created. Looks first, because an existing group's start may be invalid by now. */
+  async #getOrCreate(name: string, group: NewGroup, nextCall: () => CallOptions): Promise<ConsumerGroup | null> {
+    try {
+      return await this.get(name, nextCall());
+    } catch (error) {
+      if (!(error instanceof GroupNotFoundError)) throw error;
+    }
+    try {
+      await this.create(name, group, nextCall());
+      return null;
+    } catch (error) {
+      if (!(error instanceof GroupExistsError)) throw error;
+      return this.get(name, nextCall());
+    }
   }
 
   /** The requests to replay and to discard are alike. */

@@ -32,16 +32,17 @@ export function isConnectionString(text: string): boolean {
 
 /** Reads the arguments of a client. Throws InvalidArgumentError. */
 export function readDestination(target: string | readonly string[], options: ClientOptions): Destination {
-  if (typeof target !== 'string' || !isConnectionString(target)) return { addresses: readAddresses(target), options };
-  const { addresses, options: own } = parseConnectionString(target);
+  const isPlain = typeof target !== 'string' || !(isConnectionString(target) || /[,\n]/u.test(target));
+  if (isPlain) return { addresses: readAddresses(target), options };
+  const { addresses, options: own } = parseDestination(target);
   return { addresses, options: overrideOptions(own, options) };
 }
 
 /** Reads a connection string, or addresses on lines or with commas. Throws InvalidArgumentError. */
 export function parseDestination(text: string): Destination {
   if (isConnectionString(text)) return parseConnectionString(text);
-  // A password may contain commas, and its pieces must not be quoted as addresses.
-  return { addresses: readAddresses(text.includes('@') ? [text] : text.trim().split(/[,\n]/u)), options: {} };
+  // A password or a token may contain commas, and its pieces must not be quoted as addresses.
+  return { addresses: readAddresses(/[@?]/u.test(text) ? [text] : text.trim().split(/[,\n]/u)), options: {} };
 }
 
 /** Each of `options`, and each key of its `tls`, overrides the connection string's `own`. */

@@ -18,6 +18,7 @@ const USER = `${ADMIN.username}:${encodeURIComponent(ADMIN.password)}`;
 
 describe('a connection string', () => {
   it.each([
+    ['a, b:1,[::1]:2', ['a:4000', 'b:1', '[::1]:2'], {}],
     ['graveyar://a', ['a:4000'], {}],
     ['GRAVEYAR://a:1,[::1],[fe80::1%25eth0]:2/?\n', ['a:1', '[::1]:4000', '[fe80::1%eth0]:2'], {}],
     ['graveyar://%C3%A4:p%2F%3F%25@:,+@a', ['a:4000'], { credentials: { username: 'ä', password: 'p/?%@:,+' } }],
@@ -53,6 +54,7 @@ describe('a connection string', () => {
     ['graveyar://ann:SECRET', 'host 1 is not an address'],
     ['graveyar://ann:SECRET@a,::1', 'host 2 is not an address'],
     ['graveyar://', 'host 1 is not an address'],
+    ['ann:SECRET,SECRET@a,b', 'is not an address'],
     ['esdb://ann:SECRET@a?token=SECRET', '"…@a?…" is not an address'],
   ])('%j is refused without showing a secret', async (text, message) => {
     const error = await Promise.resolve(text)

@@ -40,7 +40,7 @@ import type { ConsumeOptions, Handler } from './consumer-groups/worker.ts';
 import { encodeAppend } from './append/encode-append.ts';
 import { appendMessage } from './new-event.ts';
 import type { NewEvent } from './new-event.ts';
-import { consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
+import { checkStore, consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
 import { decodeMetadataState, encodeDeleteStream, encodeSetMetadata } from './stream-metadata.ts';
 import type { StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
@@ -108,9 +108,9 @@ export class GraveyarClient {
   readonly #warn: (message: string) => void;
 
   /**
-   * `addresses`: `host:port` of one or more members, a connection string such as
-   * `graveyar://user:password@a,b,c?tls=true`, or `{ connectionDirectory }`. `overrides` take
-   * precedence over the last two.
+   * `addresses`: `host:port` of one or more members, in an array or separated by commas; a
+   * connection string such as `graveyar://user:password@a,b,c?tls=true`; or
+   * `{ connectionDirectory }`. `overrides` take precedence over the last two.
    */
   constructor(addresses: string | readonly string[] | ConnectionDirectory, overrides: ClientOptions = {}) {
     const { addresses: list, options } = isConnectionDirectory(addresses)
@@ -164,7 +164,8 @@ export class GraveyarClient {
       const message = appendMessage(streamId, events, options.expectedVersion);
       span?.stamp([message], [{ events }]);
       const missedEvents = checkBoolean(options.missedEvents ?? false, 'missedEvents');
-      return encodeAppend(missedEvents ? { ...message, missedEvents } : message);
+      const store = checkStore(options.store);
+      return encodeAppend(missedEvents || store !== undefined ? { ...message, missedEvents, store } : message);
     };
     const result = this.#caller.append(APPEND, request, options);
     return span?.endWith(result) ?? result;

@@ -5,6 +5,7 @@ import type { ErasureRequest } from './removal/erasure.ts';
 import type { EventId, ProposedEvent } from './event.ts';
 import type { Query } from './query/query.ts';
 import type { Retention } from './removal/retention.ts';
+import type { StoreIdentity } from './store-identity.ts';
 
 /** The state that a stream must be in. */
 export type ExpectedVersion =
@@ -25,6 +26,8 @@ export interface StreamAppend {
   readonly createdAt?: number | undefined;
   /** Whether the caller asks that a conflict bring the events after the expected version. */
   readonly missedEvents?: boolean;
+  /** The store that the expected version was read from. Default: any. */
+  readonly store?: StoreIdentity | undefined;
   /** Set for a metadata stream (`$$<stream>`): what its single event does. */
   readonly change?: MetadataChange;
   /** For `set`: the caller's API shows a deletion in the document, so it may be an outdated one. */
@@ -74,6 +77,8 @@ export interface Append {
   readonly condition: AppendCondition | null;
   /** Default: none. */
   readonly checks?: readonly StreamCheck[];
+  /** The store that all expected versions and the condition were read from. Default: any. */
+  readonly store?: StoreIdentity | undefined;
 }
 
 /** The place of one stream's part of an append. Revisions and positions are inclusive. */

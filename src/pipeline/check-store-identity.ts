@@ -2,7 +2,9 @@
  * Rejects requests whose positions belong to another store. Those of an ancestor are valid up to
  * the fork.
  */
+import type { Append, StreamAppend } from '../domain/append.ts';
 import { StoreError } from '../domain/errors.ts';
+import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { forksIn, isSameStore, LINEAGE_STREAM, sharedWith } from '../domain/store-identity.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import type { Store } from '../ports/store.ts';
@@ -32,6 +34,32 @@ export function seenBySubscriber(target: SubscriptionTarget): SeenPlace | null {
     : null;
 }
 
+/** What a caller has seen in a store that it names. */
+export interface Origin {
+  readonly expected: StoreIdentity;
+  readonly seen: SeenPlace | null;
+}
+
+/** What an append relies on from other stores than `actual`. Nearly always nothing. */
+export function foreignOrigins({ streams, condition, store }: Append, actual: StoreIdentity): Origin[] {
+  const origins: Origin[] = [];
+  for (const part of streams) {
+    if (part.store !== undefined && !isSameStore(part.store, actual)) {
+      origins.push({ expected: part.store, seen: seenByPart(part) });
+    }
+  }
+  if (store === undefined || isSameStore(store, actual)) return origins;
+  const places = [...streams.map(seenByPart), { streamId: null, place: condition?.afterPosition ?? -1 }];
+  return [...origins, ...places.map((seen) => ({ expected: store, seen }))];
+}
+
+function seenByPart(part: StreamAppend): SeenPlace | null {
+  const { expectedVersion } = part;
+  return expectedVersion.kind === 'revision'
+    ? { streamId: subjectOfPart(part), place: expectedVersion.revision }
+    : null;
+}
+
 /**
  * Rejects with STORE_CHANGED unless this store is `expected`, or descends from it and has what the
  * caller has seen there. Rejects with NOT_SERVING when this member has no store yet.
@@ -50,16 +78,31 @@ export async function checkOrigin(
   }
   if (isSameStore(expected, actual)) return;
   if (!store.caughtUp) await awaitCatchUp(parts, signal);
-  const shared = sharedWith(await readForks(store), expected);
-  if (shared !== null && (await positionOf(store, seen)) < shared) return;
+  const refusal = await refusalOfOrigin(store, actual, await readForks(store), { expected, seen });
+  if (refusal !== null) throw refusal;
+}
+
+/**
+ * STORE_CHANGED, or null if this store has kept what was seen in the other one. The store must have
+ * caught up; `actual` and `forks` are its own.
+ */
+export async function refusalOfOrigin(
+  store: Store,
+  actual: StoreIdentity,
+  forks: readonly ForkPoint[],
+  { expected, seen }: Origin,
+): Promise<StoreError | null> {
+  const shared = sharedWith(forks, expected);
+  if (shared !== null && (await positionOf(store, seen)) < shared) return null;
+  const what = typeof seen?.streamId === 'string' ? 'revision' : 'position';
   const changed =
     shared === null && expected.clusterId !== actual.clusterId
-      ? 'this position was recorded from another store'
-      : 'the store was restored or forked after this position was recorded';
+      ? `this ${what} was recorded from another store`
+      : `the store was restored or forked after this ${what} was recorded`;
   const found = `this is cluster ${actual.clusterId}, lineage ${actual.lineage}`;
   const kept = shared === null ? '' : `, which has the earlier events only below position ${shared}`;
-  const message = `${changed}: ${found}${kept}; the position is not valid here`;
-  throw new StoreError('STORE_CHANGED', message, { expected, actual });
+  const message = `${changed}: ${found}${kept}; the ${what} is not valid here`;
+  return new StoreError('STORE_CHANGED', message, { expected, actual });
 }
 
 /** The forks in the applied state, oldest first. */

@@ -26,6 +26,8 @@ import type { Expected, NewEvent } from '../new-event.ts';
 import { pause } from '../connection/pause.ts';
 import { RequestWindow } from '../connection/request-window.ts';
 import { isRedirect } from '../connection/retries.ts';
+import { checkStore } from '../read/read-requests.ts';
+import type { AppendOptions } from './append-options.ts';
 
 /** Options of a session. */
 export interface SessionOptions {
@@ -39,7 +41,7 @@ export interface SessionOptions {
 }
 
 /** Options of one append in a session. */
-export interface SessionAppendOptions {
+export interface SessionAppendOptions extends Pick<AppendOptions, 'store'> {
   readonly expectedVersion?: Expected;
   /**
    * For imports: when the events were created, in microseconds since the epoch. The store takes
@@ -117,7 +119,7 @@ export class AppendSession {
       if (createdAt !== undefined) checkWhole(createdAt, 'createdAt');
       const message = appendMessage(streamId, events, expectedVersion);
       span?.stamp([message], [{ events }]);
-      const request = encodeAppend({ ...message, createdAt });
+      const request = encodeAppend({ ...message, createdAt, store: checkStore(options.store) });
       const expiresAt = this.#now() + this.#caller.settings.deadlineMillis;
       this.#queue.add({ correlationId: this.#queue.nextId, request, expiresAt, resolve, reject, expired: false });
       this.#cancelSweep ??= this.#sweepLater();

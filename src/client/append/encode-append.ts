@@ -4,6 +4,7 @@
  * everything else a client does for an append of many events. Knows the field numbers of
  * event_store.proto; a test compares the result with the generated code.
  */
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { varintLength, writeVarint } from '../../lib/varint.ts';
 import type { Event, ExpectedVersion } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { ExpectedVersion as ExpectedVersionMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -16,12 +17,16 @@ export interface StreamAppendMessage {
   /** Microseconds since the epoch. Undefined: the store uses the current time. */
   readonly createdAt?: number | undefined;
   readonly missedEvents?: boolean;
+  readonly store?: StoreIdentity | undefined;
 }
 
 /** Tag bytes: field number << 3 | 2. */
 const STREAM_ID = 0x0a;
 const EVENTS = 0x12;
 const EXPECTED_VERSION = 0x1a;
+const STORE = 0x32;
+const CLUSTER_ID = 0x0a;
+const LINEAGE = 0x12;
 /** Field numbers 4 and 5, as varints. */
 const CREATED_AT = 0x20;
 const MISSED_EVENTS = 0x28;
@@ -38,13 +43,15 @@ const nothing = new Uint8Array(0);
 
 /** The serialized AppendEventRequest, in a buffer of its own. */
 export function encodeAppend(append: StreamAppendMessage): Uint8Array {
-  const { streamId, events, expectedVersion, createdAt, missedEvents = false } = append;
+  const { streamId, events, expectedVersion, createdAt, missedEvents = false, store } = append;
   const expected = expectedVersion === undefined ? null : ExpectedVersionMessage.encode(expectedVersion).finish();
   const lengths = events.map(eventLength);
   let length = textLength(streamId) + (expected === null ? 0 : fieldLength(expected.length));
   for (const eventBytes of lengths) length += fieldLength(eventBytes);
   if (createdAt !== undefined) length += 1 + varintLength(createdAt);
   if (missedEvents) length += 2;
+  const storeLength = store === undefined ? 0 : textLength(store.clusterId) + textLength(store.lineage);
+  if (store !== undefined) length += fieldLength(storeLength);
   const target = Buffer.allocUnsafe(length);
   let at = writeText(target, 0, STREAM_ID, streamId);
   for (const [i, event] of events.entries()) {
@@ -53,7 +60,11 @@ export function encodeAppend(append: StreamAppendMessage): Uint8Array {
   }
   if (expected !== null) at = writeBytes(target, writeHead(target, at, EXPECTED_VERSION, expected.length), expected);
   if (createdAt !== undefined) at = writeHead(target, at, CREATED_AT, createdAt);
-  if (missedEvents) writeHead(target, at, MISSED_EVENTS, 1);
+  if (missedEvents) at = writeHead(target, at, MISSED_EVENTS, 1);
+  if (store !== undefined) {
+    at = writeText(target, writeHead(target, at, STORE, storeLength), CLUSTER_ID, store.clusterId);
+    writeText(target, at, LINEAGE, store.lineage);
+  }
   return target;
 }
 

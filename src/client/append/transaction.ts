@@ -2,12 +2,13 @@
  * Transactions: appends to several streams that take effect together, and their messages.
  */
 import type { Query } from '../../domain/query/query.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { AppendTransactionRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { asNumber, checkList, checkOptions, checkOptionalWhole } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
-import { queryMessage } from '../read/read-requests.ts';
+import { checkStore, queryMessage } from '../read/read-requests.ts';
 import { deletionMessage } from '../stream-metadata.ts';
 import type { StreamDeletion } from '../stream-metadata.ts';
 
@@ -27,12 +28,14 @@ export interface TransactionOptions extends CallOptions {
   readonly condition?: { readonly query: Query; readonly afterPosition?: number | null | undefined };
   /** Streams to delete in the same transaction, other than those of the parts. */
   readonly deletions?: readonly StreamDeletion[];
+  /** Like the `store` of an append, for all expected versions and the condition's position. */
+  readonly store?: StoreIdentity | null | undefined;
 }
 
 /** Throws {@link InvalidArgumentError}. */
 export function transactionMessage(
   parts: readonly TransactionPart[],
-  { condition, deletions = [] }: TransactionOptions,
+  { condition, deletions = [], store }: TransactionOptions,
 ): AppendTransactionRequest {
   return {
     appends: checkList(parts, 'parts', (part, field) => {
@@ -44,6 +47,7 @@ export function transactionMessage(
       query: queryMessage(condition.query, 'condition.query'),
       afterPosition: checkOptionalWhole(asNumber(condition.afterPosition ?? undefined), 'condition.afterPosition'),
     },
+    store: checkStore(store),
     deletions: checkList(deletions, 'deletions', (deletion, field) => {
       checkOptions(deletion, field);
       return deletionMessage(deletion as StreamDeletion, `${field}.`);

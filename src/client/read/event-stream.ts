@@ -1,11 +1,12 @@
 /**
  * A read as a stream: yields events one by one or in batches, and resumes after the last event when
- * a member fails.
+ * a member fails. It never resumes in a store that has lost what it has read.
  */
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import { checkMillis, checkOptions } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
-import { decodeEvents } from './recorded-event.ts';
+import { decodeEvents, decodeStore } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
 import { ReadTimer } from './read-limits.ts';
@@ -17,6 +18,8 @@ export interface ReadProgress {
   /** The last event that was read; null before the first. */
   readonly last: RecordedEvent | null;
   readonly count: number;
+  /** The store that the events came from; null: unknown. */
+  readonly store: StoreIdentity | null;
 }
 
 /** Builds the request that continues a read from `progress`; null when the read is complete. */
@@ -36,6 +39,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   readonly #method: ReadMethod;
   readonly #limits: ReadLimits;
   readonly #streamId: string | undefined;
+  #store: StoreIdentity | null = null;
 
   /** `streamId` is for the span; a read of the whole store has none. */
   constructor(caller: Caller, method: ReadMethod, limits: ReadLimits, streamId?: string) {
@@ -43,6 +47,14 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     this.#method = method;
     this.#limits = limits;
     this.#streamId = streamId;
+  }
+
+  /**
+   * The store that the events belong to. Pass it to an append that expects one of their revisions.
+   * Null before the first event, and with a server before 0.3.0.
+   */
+  get store(): StoreIdentity | null {
+    return this.#store;
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<RecordedEvent, void, undefined> {
@@ -66,9 +78,10 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     const backoff = new Backoff(settings.backoff);
     let last: RecordedEvent | null = null;
     let count = 0;
+    this.#store = null;
     try {
       for (;;) {
-        const request = this.#method.request({ last, count });
+        const request = this.#method.request({ last, count, store: this.#store });
         if (request === null) return;
         try {
           signal?.throwIfAborted();
@@ -77,13 +90,19 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
           const loaded = tag === null ? null : await this.#caller.load(reader, { request, tag, signal });
           if (loaded !== null) {
             time.answered();
+            this.#store = decodeStore(loaded);
             if (loaded.length > 0) yield decodeEvents(loaded);
             return;
           }
           const options = signal === undefined ? {} : { signal };
+          let isFirst = true;
           for await (const message of this.#caller.stream(this.#method.path, request, options, reader)) {
             time.answered();
             const events = decodeEvents(message);
+            // The newest event counts: a backwards read may resume in a store that has lost it.
+            const isNewer = (events[0]?.position ?? -1) > (last?.position ?? -1);
+            if (isFirst && isNewer) this.#store = decodeStore(message) ?? this.#store;
+            isFirst = false;
             last = events.at(-1) ?? last;
             count += events.length;
             backoff.reset();

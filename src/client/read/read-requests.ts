@@ -1,6 +1,7 @@
 /**
  * The options of reads, and their request messages. A request can continue an interrupted read.
  */
+import { isDate } from 'node:util/types';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { LIST } from '../../wire/lists/requests.ts';
@@ -104,7 +105,7 @@ function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadR
       fromRevision,
       limit,
       consistency: consistencyMessage(options.consistency),
-      store: options.store ?? undefined,
+      store: progress.store ?? options.store ?? undefined,
     }).finish();
   };
 }
@@ -125,7 +126,7 @@ function readAllRequests(options: ReadAllOptions): ReadRequest {
       limit,
       filter: filterMessage(options.filter),
       consistency: consistencyMessage(options.consistency),
-      store: options.store ?? undefined,
+      store: progress.store ?? options.store ?? undefined,
       includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
     }).finish();
   };
@@ -143,7 +144,7 @@ function checkFrom(from: number | undefined, { direction }: ReadOptions): void {
 }
 
 function checkTime(time: ReadTime, field: string): void {
-  if (!(time instanceof Date)) {
+  if (!isDate(time)) {
     checkObject(time, field);
     checkWhole(time.createdAt, `${field}.createdAt`);
   } else if (Number.isNaN(time.getTime())) {
@@ -154,17 +155,18 @@ function checkTime(time: ReadTime, field: string): void {
 /** Converts a time to its message. Throws InvalidArgumentError. */
 export function timeMessage(time: ReadTime, field: string): { seconds: number; nanos: number } {
   checkTime(time, field);
-  const micros = time instanceof Date ? time.getTime() * 1000 : time.createdAt;
+  const micros = isDate(time) ? time.getTime() * 1000 : time.createdAt;
   const seconds = Math.floor(micros / 1_000_000);
   return { seconds, nanos: (micros - seconds * 1_000_000) * 1000 };
 }
 
 /** Validates a store identity, if there is one. Throws InvalidArgumentError. */
-export function checkStore(store: StoreIdentity | null | undefined): void {
-  if (store === undefined || store === null) return;
+export function checkStore(store: StoreIdentity | null | undefined): StoreIdentity | undefined {
+  if (store === undefined || store === null) return undefined;
   checkObject(store, 'store');
   checkText(store.clusterId, 'store.clusterId');
   checkText(store.lineage, 'store.lineage');
+  return store;
 }
 
 /** A backwards read is complete after the first event. */

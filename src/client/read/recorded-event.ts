@@ -4,7 +4,9 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { RecordedEvent as RecordedEventFields } from '../../domain/event.ts';
-import { RequestReader } from '../../wire/request-reader.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { StoreIdentity as StoreMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { RequestReader, skip } from '../../wire/request-reader.ts';
 
 const noBytes = new Uint8Array(0);
 const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -91,7 +93,18 @@ export function decodeEvents(message: Uint8Array): RecordedEvent[] {
   return readEvents(reader, reader.len);
 }
 
-/** Likewise for a nested message that ends at `end`. */
+/** The store that a serialized ReadResponse names (field 2); null: none. */
+export function decodeStore(message: Uint8Array): StoreIdentity | null {
+  const reader = new RequestReader(message);
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag === 18) return StoreMessage.decode(reader, reader.uint32());
+    skip(reader, tag);
+  }
+  return null;
+}
+
+/** Decodes the events of a nested ReadResponse that ends at `end`. */
 export function readEvents(reader: RequestReader, end: number): RecordedEvent[] {
   const events: RecordedEvent[] = [];
   while (reader.pos < end) {

@@ -18,6 +18,11 @@ export class TypedEventStream<E extends DomainEvent> implements AsyncIterable<Ty
     this.#codec = codec;
   }
 
+  /** The store that the events belong to; null before the first event. */
+  get store(): StoreIdentity | null {
+    return this.#events.store;
+  }
+
   async *[Symbol.asyncIterator](): AsyncGenerator<TypedEvent<E>, void, undefined> {
     for await (const batch of this.#events.batches()) for (const event of batch) yield this.#codec.decode(event);
   }

@@ -92,7 +92,7 @@ export function validateTransaction(append: Append, checked = NONE_CHECKED): App
     return validated;
   });
   if (append.condition !== null) validateCondition(append.condition);
-  return { streams, condition: append.condition };
+  return { ...append, streams };
 }
 
 /** The appends of a transaction come before its deletions. */

@@ -20,6 +20,7 @@ import type { ServedCall } from '../calls/identified-call.ts';
 import { RequestStreamCall } from '../calls/request-stream-call.ts';
 import { readAllRequest, readLoads, readStreamRequest } from './read-request.ts';
 import type { ListedLoad } from './read-request.ts';
+import { withStore } from './store-identity.ts';
 
 const LOADS_MAX = LIST_ITEMS_MAX;
 /**
@@ -91,7 +92,9 @@ export class LoadCall extends RequestStreamCall {
       if (stream !== null) loaded = await pipeline.loadStream(readStreamRequest(stream), this.signal);
       else if (all !== null) loaded = await pipeline.loadAll(readAllRequest(all), this.signal);
       else throw invalidArgument('read', 'has no field set', 'stream or all');
-      const events = loaded === null ? null : (loaded.batch?.wire ?? NO_EVENTS);
+      const batch = loaded?.batch ?? null;
+      const response = batch === null ? NO_EVENTS : withStore(batch.wire, pipeline.identity);
+      const events = loaded === null ? null : response;
       const fits = events !== null && this.#unsentBytes + events.length <= UNSENT_BYTES_MAX;
       if (fits) observer.sharedLoadFinished(0, clock.monotonicMillis() - startedAt);
       answer = loadedAnswer(correlationId, fits ? events : null);

@@ -56,6 +56,7 @@ import type { StreamingMethod } from '../calls/streaming-call.ts';
 import { encodeSubscriptionMessage, readSubscribeRequest } from './subscribe-request.ts';
 import { unary } from '../calls/unary-call.ts';
 import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+import { readResponses } from './store-identity.ts';
 
 /** How much one session may have in flight. Beyond that, flow control holds its client back. */
 const sessionBounds: SessionBounds = { appends: 1024, bytes: limits.appendBytes };
@@ -165,15 +166,15 @@ function eventStore(
     ...appends(pipelineOf, forwarder),
     readStream: streaming({
       read: readStreamRequest,
-      run: (request, signal, call) => pipelineOf(call).readStream(request, signal),
-      encode: (batch) => batch.wire,
+      run: (request, signal, call) => readResponses(pipelineOf(call).readStream(request, signal), pipeline),
+      encode: (message) => message,
       endless: false,
     }),
     readAll: streaming({
       read: readAllRequest,
       filter: ({ filter }) => filter,
-      run: (request, signal, call) => pipelineOf(call).readAll(request, signal),
-      encode: (batch) => batch.wire,
+      run: (request, signal, call) => readResponses(pipelineOf(call).readAll(request, signal), pipeline),
+      encode: (message) => message,
       endless: false,
     }),
     loadUnordered: (base, context, name) => new LoadCall(base, context, name, pipelineOf),

@@ -1,12 +1,16 @@
 /**
- * Decodes the identity of the store that a request's positions belong to.
+ * Decodes the identity of the store that a request's positions belong to, and names the store in
+ * the answers to reads.
  */
+import { isSameStore } from '../../domain/store-identity.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { validateText } from '../../domain/validate/validate-text.ts';
+import type { CallerPipeline, EventBatch } from '../../pipeline/event-pipeline.ts';
+import { ReadResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import type { StoreIdentity as StoreIdentityMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 
 /** No store has longer ids. */
-const ID_BYTES = 128;
+export const STORE_ID_BYTES_MAX = 128;
 
 /**
  * Undefined when the message is not set, which means any store. Throws INVALID_ARGUMENT with a
@@ -15,7 +19,31 @@ const ID_BYTES = 128;
 export function toStoreIdentity(message: StoreIdentityMessage | undefined, path: string): StoreIdentity | undefined {
   if (message === undefined) return undefined;
   const { clusterId, lineage } = message;
-  validateText(clusterId, 1, ID_BYTES, () => `${path}.cluster_id`);
-  validateText(lineage, 1, ID_BYTES, () => `${path}.lineage`);
+  validateText(clusterId, 1, STORE_ID_BYTES_MAX, () => `${path}.cluster_id`);
+  validateText(lineage, 1, STORE_ID_BYTES_MAX, () => `${path}.lineage`);
   return { clusterId, lineage };
+}
+
+/** Encoding the same identity for each short read would cost more than copying its events. */
+let encoded: { readonly store: StoreIdentity; readonly field: Uint8Array } | null = null;
+
+/** A copy of a ReadResponse message that also names the store. */
+export function withStore(response: Uint8Array, store: StoreIdentity | null): Uint8Array {
+  if (store === null) return response;
+  if (encoded === null || !isSameStore(encoded.store, store)) {
+    encoded = { store, field: ReadResponse.encode({ events: [], store }).finish() };
+  }
+  return Buffer.concat([response, encoded.field]);
+}
+
+/** The ReadResponse messages of a read. The first one names the store. */
+export async function* readResponses(
+  batches: AsyncIterable<EventBatch>,
+  pipeline: Pick<CallerPipeline, 'identity'>,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  let isFirst = true;
+  for await (const { wire } of batches) {
+    yield isFirst ? withStore(wire, pipeline.identity) : wire;
+    isFirst = false;
+  }
 }

@@ -24,6 +24,7 @@ import { takeGroup } from './group-appends.ts';
 import { EventClock } from './event-clock.ts';
 import { GroupsInFlight } from './groups-in-flight.ts';
 import { InFlightState } from './in-flight-state.ts';
+import { refuseLostRevisions } from './lost-revisions.ts';
 import { PendingAppend } from './pending-append.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
@@ -160,6 +161,8 @@ export class AppendPipeline {
     const need = needOf(group);
     try {
       const inFlight = await this.#makeRoom();
+      const refusing = refuseLostRevisions(group, this.#store);
+      if (refusing !== null) await refusing;
       inFlight.dropApplied(this.#store.appliedEnd);
       const facts = await this.#store.loadForDecision(need);
       if (this.#groups.broken) {

@@ -36,6 +36,10 @@ function requestsWith(unit: 'grapheme' | 'grapheme-ascii', eventsMax: number) {
     events: fc.uniqueArray(event, { minLength: 1, maxLength: eventsMax, size: 'max', selector: ({ id }) => id }),
     expectedVersion: version,
     missedEvents: fc.constantFrom(undefined, undefined, true),
+    store: fc.option(fc.record({ clusterId: clean.filter((id) => Buffer.byteLength(id) <= 128), lineage: fc.uuid() }), {
+      nil: undefined,
+      freq: 2,
+    }),
   });
 }
 
@@ -56,6 +60,7 @@ export function expectedAppend(message: AppendEventRequest): object {
     events: message.events.map((each) => ({ ...each, data: hex(each.data), metadata: hex(each.metadata) })),
     expectedVersion,
     ...(message.missedEvents === true ? { missedEvents: true } : {}),
+    ...(message.store === undefined ? {} : { store: message.store }),
   };
 }
 

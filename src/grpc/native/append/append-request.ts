@@ -9,9 +9,14 @@
  */
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
+import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { validateStreamAppend, validateTransaction } from '../../../domain/validate/validate-append.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
-import { AppendCondition as ConditionMessage, DeleteStreamRequest } from '../../../wire/gen/graveyar/v1/event_store.ts';
+import {
+  AppendCondition as ConditionMessage,
+  DeleteStreamRequest,
+  StoreIdentity as StoreMessage,
+} from '../../../wire/gen/graveyar/v1/event_store.ts';
 import { toQuery } from '../filter-request.ts';
 import { isCanonicalAppend } from './canonical/check-append.ts';
 import { isChecked } from './canonical/checked-messages.ts';
@@ -22,6 +27,7 @@ import { deletionPart } from '../metadata-request.ts';
 import { readEvent } from './event-reader.ts';
 import { EVENT_PATHS, NOTHING_PREPARED, prepareEvents } from './prepared-events.ts';
 import type { PreparedEvents } from './prepared-events.ts';
+import { toStoreIdentity } from '../store-identity.ts';
 
 const { any, noStream, streamExists } = VERSIONS;
 
@@ -66,6 +72,7 @@ export function readStreamAppend(
   let expectedVersion: ExpectedVersion = any;
   let createdAt: number | undefined;
   let missedEvents = false;
+  let store: StoreIdentity | undefined;
   const events: ProposedEvent[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
@@ -74,10 +81,17 @@ export function readStreamAppend(
     else if (tag === 26) expectedVersion = readExpectedVersion(reader, reader.nestedEnd(end), prefix);
     else if (tag === 32) createdAt = reader.safeInteger();
     else if (tag === 40) missedEvents = reader.bool();
+    else if (tag === 50) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), `${prefix}store`);
     else skip(reader, tag);
   }
   reader.expectEnd(end);
-  const append = { streamId, events, expectedVersion, ...(createdAt === undefined ? {} : { createdAt }) };
+  const append = {
+    streamId,
+    events,
+    expectedVersion,
+    ...(createdAt === undefined ? {} : { createdAt }),
+    ...(store === undefined ? {} : { store }),
+  };
   return missedEvents ? { ...append, missedEvents } : append;
 }
 
@@ -107,17 +121,19 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
   const streams: StreamAppend[] = [];
   const deletions: StreamAppend[] = [];
   let condition: AppendCondition | null = null;
+  let store: StoreIdentity | undefined;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
     if (tag === 10) {
       streams.push(readStreamAppend(reader, reader.nestedEnd(reader.len), `appends[${streams.length}].`, prepared));
     } else if (tag === 18) condition = toCondition(ConditionMessage.decode(reader, reader.uint32()));
+    else if (tag === 26) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), 'store');
     else if (tag === 162) {
       const message = DeleteStreamRequest.decode(reader, reader.uint32());
       deletions.push(deletionPart(message, `deletions[${deletions.length}].`));
     } else skip(reader, tag);
   }
-  return { streams: [...streams, ...deletions], condition };
+  return { streams: [...streams, ...deletions], condition, ...(store === undefined ? {} : { store }) };
 }
 
 function toCondition(message: ConditionMessage): AppendCondition {

@@ -10,14 +10,22 @@ import { limits } from '../../../../domain/limits.ts';
 import { UUID_LENGTH } from '../../../../domain/validate/validate-text.ts';
 import { assert } from '../../../../lib/assert.ts';
 import { readVarint } from '../../../../lib/varint.ts';
+import { STORE_ID_BYTES_MAX } from '../../store-identity.ts';
 
 /** Checking a larger request would block the event loop for too long. */
 export const CANONICAL_BYTES_MAX = 256 * 1024;
 
-/** Tag bytes of AppendEventRequest, of ExpectedVersion and of Event. */
-export const REQUEST = { streamId: 0x0a, events: 0x12, expectedVersion: 0x1a, missedEvents: 0x28 } as const;
+/** Tag bytes of AppendEventRequest, ExpectedVersion, Event and StoreIdentity. */
+export const REQUEST = {
+  streamId: 0x0a,
+  events: 0x12,
+  expectedVersion: 0x1a,
+  missedEvents: 0x28,
+  store: 0x32,
+} as const;
 export const VERSION = { any: 0x0a, noStream: 0x12, streamExists: 0x1a, revision: 0x20 } as const;
 export const EVENT = { id: 0x0a, type: 0x12, data: 0x1a, contentType: 0x22, metadata: 0x2a, tag: 0x32 } as const;
+const STORE = { clusterId: 0x0a, lineage: 0x12 } as const;
 
 /** The tag and length of the event and of its id, the id, and a type of one character. */
 const EVENT_BYTES_MIN = 4 + UUID_LENGTH + 3;
@@ -60,6 +68,7 @@ export function isCanonicalAppend(bytes: Uint8Array, start: number, end: number)
     passVersion(bytes, enter(bytes, REQUEST.expectedVersion, 1 + NUMBER_BYTES_MAX, end));
   }
   if (has(bytes, REQUEST.missedEvents, end) && bytes[at + 1] === 1) at += 2;
+  if (has(bytes, REQUEST.store, end)) passStore(bytes, enter(bytes, REQUEST.store, CANONICAL_BYTES_MAX, end));
   return at === end && count > 0 && areDistinct(idHashes, count);
 }
 
@@ -86,6 +95,12 @@ function passVersion(bytes: Uint8Array, end: number): void {
   let last = at + 1;
   while (tag === VERSION.revision && last < end && (bytes[last] ?? 0) >= 0x80) last += 1;
   at = last === end - 1 && (tag === VERSION.revision || (isEmpty && bytes[last] === 0)) ? end : FAILED;
+}
+
+function passStore(bytes: Uint8Array, end: number): void {
+  passText(bytes, enter(bytes, STORE.clusterId, STORE_ID_BYTES_MAX, end));
+  passText(bytes, enter(bytes, STORE.lineage, STORE_ID_BYTES_MAX, end));
+  if (at !== end) at = FAILED;
 }
 
 function has(bytes: Uint8Array, tag: number, end: number): boolean {

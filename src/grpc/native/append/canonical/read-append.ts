@@ -2,7 +2,7 @@
  * Reads an AppendEventRequest that `check-append.ts` has accepted. It checks nothing again, and
  * leaves the fields of events in the message.
  */
-import type { Append, ExpectedVersion } from '../../../../domain/append.ts';
+import type { Append, ExpectedVersion, StreamAppend } from '../../../../domain/append.ts';
 import { CanonicalEvent } from '../../../../record/canonical-event.ts';
 import type { FieldOffsets } from '../../../../record/canonical-event.ts';
 import { readRepeatedText } from '../../../../lib/text/repeated-text.ts';
@@ -20,9 +20,8 @@ const offsets: FieldOffsets = { start: 0, dataAt: 0, contentTypeAt: 0, metadataA
 
 /** The append in the bytes from `start` to `end`. Its events keep `message` in memory. */
 export function readCanonicalAppend(message: Buffer, start: number, end: number): Append {
-  const streamIdAt = varintEnd(message, start + 1);
+  const streamId = readText(message, start);
   let at = fieldEnd(message, start);
-  const streamId = readRepeatedText(message, streamIdAt, at) ?? message.toString('latin1', streamIdAt, at);
   const events: CanonicalEvent[] = [];
   while (at < end && message[at] === REQUEST.events) {
     offsets.start = varintEnd(message, at + 1);
@@ -35,9 +34,25 @@ export function readCanonicalAppend(message: Buffer, start: number, end: number)
   }
   const versionEnd = after(message, at, end, REQUEST.expectedVersion);
   const expectedVersion = at < versionEnd ? readVersion(message, varintEnd(message, at + 1)) : VERSIONS.any;
-  if (versionEnd < end)
-    return { streams: [{ streamId, events, expectedVersion, missedEvents: true }], condition: null };
-  return { streams: [{ streamId, events, expectedVersion }], condition: null };
+  let part: StreamAppend = { streamId, events, expectedVersion };
+  at = versionEnd;
+  if (at < end && message[at] === REQUEST.missedEvents) {
+    part = { streamId, events, expectedVersion, missedEvents: true };
+    at += 2;
+  }
+  if (at < end) {
+    const clusterIdAt = varintEnd(message, at + 1);
+    const lineage = readText(message, fieldEnd(message, clusterIdAt));
+    part = { ...part, store: { clusterId: readText(message, clusterIdAt), lineage } };
+  }
+  return { streams: [part], condition: null };
+}
+
+/** The ASCII text of the field whose tag is at `at`. */
+function readText(message: Buffer, at: number): string {
+  const start = varintEnd(message, at + 1);
+  const end = fieldEnd(message, at);
+  return readRepeatedText(message, start, end) ?? message.toString('latin1', start, end);
 }
 
 function readVersion(message: Buffer, at: number): ExpectedVersion {

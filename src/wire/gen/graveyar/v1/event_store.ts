@@ -157,7 +157,15 @@ export interface AppendEventRequest {
    * Asks that a conflict bring the events that the caller has missed: see WrongExpectedVersion. A
    * deleted stream then no longer matches its last revision. Not possible in a transaction.
    */
-  missedEvents?: boolean | undefined;
+  missedEvents?:
+    | boolean
+    | undefined;
+  /**
+   * The store that expected_version was read from. Another store answers STORE_CHANGED, unless it
+   * was restored or forked from that store and has kept the revision. Not set: any. Servers before
+   * 0.3.0 ignore it.
+   */
+  store?: StoreIdentity | undefined;
 }
 
 /** The place of the appended events. */
@@ -268,6 +276,13 @@ export interface AppendTransactionRequest {
   /** If set, the transaction requires this condition. */
   condition:
     | AppendCondition
+    | undefined;
+  /**
+   * The store that all expected versions and the condition's position were read from. See
+   * AppendEventRequest.
+   */
+  store?:
+    | StoreIdentity
     | undefined;
   /**
    * Streams to delete in the same transaction, different from those of the appends. With deletions,
@@ -447,6 +462,8 @@ export interface ReadAllRequest {
 export interface ReadResponse {
   /** At least one event. */
   events: RecordedEvent[];
+  /** The store that answers. Only in the first message of a read, and not from servers before 0.3.0. */
+  store?: StoreIdentity | undefined;
 }
 
 /** Reads that begin together. */
@@ -1320,7 +1337,14 @@ export const ExpectedVersion_StreamExists: MessageFns<ExpectedVersion_StreamExis
 };
 
 function createBaseAppendEventRequest(): AppendEventRequest {
-  return { streamId: "", events: [], expectedVersion: undefined, createdAt: undefined, missedEvents: undefined };
+  return {
+    streamId: "",
+    events: [],
+    expectedVersion: undefined,
+    createdAt: undefined,
+    missedEvents: undefined,
+    store: undefined,
+  };
 }
 
 export const AppendEventRequest: MessageFns<AppendEventRequest> = {
@@ -1339,6 +1363,9 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
     }
     if (message.missedEvents !== undefined) {
       writer.uint32(40).bool(message.missedEvents);
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1394,6 +1421,14 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
             }
 
             message.missedEvents = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1880,7 +1915,7 @@ export const AppendFailure: MessageFns<AppendFailure> = {
 };
 
 function createBaseAppendTransactionRequest(): AppendTransactionRequest {
-  return { appends: [], condition: undefined, deletions: [] };
+  return { appends: [], condition: undefined, store: undefined, deletions: [] };
 }
 
 export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
@@ -1890,6 +1925,9 @@ export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
     }
     if (message.condition !== undefined) {
       AppendCondition.encode(message.condition, writer.uint32(18).fork()).join();
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(26).fork()).join();
     }
     for (const v of message.deletions) {
       DeleteStreamRequest.encode(v!, writer.uint32(162).fork()).join();
@@ -1924,6 +1962,14 @@ export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
             }
 
             message.condition = AppendCondition.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
             continue;
           }
           case 20: {
@@ -2691,13 +2737,16 @@ export const ReadAllRequest: MessageFns<ReadAllRequest> = {
 };
 
 function createBaseReadResponse(): ReadResponse {
-  return { events: [] };
+  return { events: [], store: undefined };
 }
 
 export const ReadResponse: MessageFns<ReadResponse> = {
   encode(message: ReadResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.events) {
       RecordedEvent.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2721,6 +2770,14 @@ export const ReadResponse: MessageFns<ReadResponse> = {
             }
 
             message.events.push(RecordedEvent.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
             continue;
           }
         }

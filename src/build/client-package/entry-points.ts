@@ -16,4 +16,4 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
  * Packages that the application brings if it uses the subpath that imports them, with the versions
  * that work. All other packages are bundled.
  */
-export const OPTIONAL_PEERS: Readonly<Record<string, string>> = { '@event-driven-io/emmett': '>=0.42.0' };
+export const OPTIONAL_PEERS: Readonly<Record<string, string>> = { '@event-driven-io/emmett': '~0.42.0' };

@@ -2,7 +2,6 @@
  * Converts between Emmett's events and stored ones. JSON is written as Emmett's own stores write
  * it: a Date or a bigint becomes text.
  */
-import { JSONParser } from '@event-driven-io/emmett';
 import type { Event, ReadEvent, ReadEventMetadataWithGlobalPosition } from '@event-driven-io/emmett';
 import type { JsonInput, NewEvent } from '../new-event.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
@@ -46,5 +45,8 @@ function metadataOf(event: Event): object | undefined {
 }
 
 function jsonOf(value: object | undefined): JsonInput {
-  return JSON.parse(JSONParser.stringify(value ?? {})) as JsonInput;
+  const text = JSON.stringify(value ?? {}, (_, member: unknown) =>
+    typeof member === 'bigint' ? String(member) : member,
+  );
+  return JSON.parse(text) as JsonInput;
 }

@@ -24,8 +24,9 @@ import type {
   ReadStreamOptions,
   ReadStreamResult,
 } from '@event-driven-io/emmett';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { checkBoolean, checkKeys } from '../arguments.ts';
-import { WrongExpectedVersionError } from '../errors.ts';
+import { StoreChangedError, WrongExpectedVersionError } from '../errors.ts';
 import type { GraveyarClient } from '../graveyar-client.ts';
 import type { Expected } from '../new-event.ts';
 import { fromEmmett, toEmmett } from './emmett-events.ts';
@@ -41,12 +42,30 @@ export interface EmmettOptions {
 /** An event store for Emmett's command handlers. The caller closes the client. */
 export function emmettEventStore(client: GraveyarClient, options: EmmettOptions = {}): EventStore<EmmettMetadata> {
   checkKeys(options, ['skipErased'], 'options');
-  return new EmmettStore(client, checkBoolean(options.skipErased ?? false, 'options.skipErased'));
+  const store = new EmmettStore(client, checkBoolean(options.skipErased ?? false, 'options.skipErased'));
+  // Emmett's own stores are plain objects, which applications spread and wrap in proxies.
+  return {
+    aggregateStream: store.aggregateStream.bind(store),
+    readStream: store.readStream.bind(store),
+    appendToStream: store.appendToStream.bind(store),
+    streamExists: store.streamExists.bind(store),
+  };
+}
+
+/** More streams than an application has commands under way. */
+const READS_MAX = 10_000;
+
+/** The last event of a read. */
+interface ReadEnd {
+  readonly revision: number;
+  readonly store: StoreIdentity | null;
 }
 
 class EmmettStore implements EventStore<EmmettMetadata> {
   readonly #client: GraveyarClient;
   readonly #skipErased: boolean;
+  /** The last read of each stream, oldest first. Emmett's versions cannot carry their store. */
+  readonly #reads = new Map<string, ReadEnd>();
 
   constructor(client: GraveyarClient, skipErased: boolean) {
     this.#client = client;
@@ -86,16 +105,20 @@ class EmmettStore implements EventStore<EmmettMetadata> {
     }
     const encoded = events.map((event) => fromEmmett(event, schema?.versioning?.downcast));
     const expectedVersion = expectedOf(expected);
+    const read = this.#reads.get(streamName);
+    const store = read?.revision === expectedVersion ? read.store : null;
     try {
       // With `missedEvents`, a deleted stream does not match its last revision.
-      const options = { expectedVersion, missedEvents: typeof expectedVersion === 'number' };
+      const options = { expectedVersion, store, missedEvents: typeof expectedVersion === 'number' };
       const { firstRevision, lastRevision } = await this.#client.append(streamName, encoded, options);
       const createdNewStream = firstRevision === 0 || expectedVersion === 'no-stream';
       return { nextExpectedStreamVersion: BigInt(lastRevision + 1), createdNewStream };
     } catch (error) {
-      if (!(error instanceof WrongExpectedVersionError)) throw error;
-      const conflict = new ExpectedVersionConflictError(BigInt((error.actualRevision ?? -1) + 1), expected);
-      throw Object.assign(conflict, { cause: error });
+      let actual;
+      if (error instanceof WrongExpectedVersionError) actual = BigInt((error.actualRevision ?? -1) + 1);
+      else if (error instanceof StoreChangedError) actual = await versionOf(this.#client, streamName);
+      else throw error;
+      throw Object.assign(new ExpectedVersionConflictError(actual, expected), { cause: error });
     }
   }
 
@@ -108,9 +131,14 @@ class EmmettStore implements EventStore<EmmettMetadata> {
     options: ReadStreamOptions<bigint, E, Stored>,
     each: (event: ReadEvent<E, EmmettMetadata>) => unknown,
   ): Promise<{ version: bigint; reached: bigint }> {
-    const versions = await readRange(this.#client, streamName, options, (event) => {
+    let end: ReadEnd = { revision: -1, store: null };
+    const versions = await readRange(this.#client, streamName, options, (event, store) => {
+      end = { revision: event.revision, store };
       if (!event.erased || !this.#skipErased) each(toEmmett(event, options.schema?.versioning?.upcast));
     });
+    this.#reads.delete(streamName);
+    this.#reads.set(streamName, end);
+    if (this.#reads.size > READS_MAX) this.#reads.delete(this.#reads.keys().next().value ?? '');
     assertExpectedVersionMatchesCurrent(versions.version, options.expectedStreamVersion, 0n);
     return versions;
   }

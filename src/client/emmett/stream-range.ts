@@ -3,6 +3,7 @@
  *
  * Invariant: the returned version never includes an event that was appended after the read.
  */
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { StreamNotFoundError } from '../errors.ts';
 import type { GraveyarClient } from '../graveyar-client.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
@@ -33,16 +34,17 @@ export async function readRange(
   client: GraveyarClient,
   streamId: string,
   { from = 0n, to, maxCount }: Range,
-  each: (event: RecordedEvent) => void,
+  each: (event: RecordedEvent, store: StoreIdentity | null) => void,
 ): Promise<{ version: bigint; reached: bigint }> {
   const ends = [to, maxCount === undefined ? undefined : from + maxCount].filter((end) => end !== undefined);
   /** Resolves with the version of the last event; null: none; 0: no stream. */
   const readUntil = async (end: bigint | null): Promise<bigint | null> => {
     let last: number | null = null;
     try {
-      for await (const event of client.readStream(streamId, { from: Number(from) })) {
+      const read = client.readStream(streamId, { from: Number(from) });
+      for await (const event of read) {
         if (end !== null && event.revision >= end) break;
-        each(event);
+        each(event, read.store);
         last = event.revision;
       }
     } catch (error) {

@@ -1,6 +1,8 @@
 // Positions of an ancestor are valid up to the fork, and refused after it.
+import { ExpectedVersionConflictError } from '@event-driven-io/emmett';
 import { expect, it } from 'vitest';
-import { StoreChangedError } from '../../../src/client/index.ts';
+import { emmettEventStore } from '../../../src/client/emmett/index.ts';
+import { StoreChangedError, WrongExpectedVersionError } from '../../../src/client/index.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { forkedService } from '../../support/store/forked-service.ts';
 
@@ -96,4 +98,64 @@ it.each([
     for await (const message of messages) if (message.kind === 'events') yield* message.events;
   };
   expect(await first(events())).toBe(next);
+});
+
+it('refuses every kind of append that relies on a lost event, and keeps the order of a session', async () => {
+  const parent = await forkedService();
+  await write(parent.client(), 'kept', 'a');
+  await write(parent.client(), 's', 'a', 'lost');
+  const read = parent.client().readStream('s');
+  await read.toArray();
+  const { store } = read;
+  expect(store).toEqual(parent.store.identity);
+  const client = (await forkedService(parent, 2)).client();
+  await write(client, 's', 'new');
+  const events = [{ type: 'x' }];
+  const lost = { streamId: 's', expectedVersion: 1 };
+  const query = { items: [{ types: ['none'], tags: [] }] };
+  const after = (afterPosition: number): Promise<unknown> =>
+    client.transaction([{ streamId: 't', events }], { condition: { query, afterPosition }, store });
+  await using session = client.session();
+  for (const append of [
+    () => client.append('s', events, { expectedVersion: 1, store }),
+    () => session.append('s', events, { expectedVersion: 1, store }),
+    () => client.transaction([{ ...lost, events }], { store }),
+    () => client.transaction([], { deletions: [lost], store }),
+    () => client.append('kept', events, { store: { ...parent.store.identity, lineage: 'unrelated' } }),
+    () => after(2),
+  ]) {
+    await expect(append()).rejects.toThrow(StoreChangedError);
+  }
+  await after(1);
+  await expect(client.append('s', events, { expectedVersion: 0, store })).rejects.toThrow(WrongExpectedVersionError);
+  await expect(client.append('s', events, { store: { clusterId: '', lineage: '' } })).rejects.toThrow('store.cluster');
+  const both = [session.append('kept', events, { expectedVersion: 0, store }), session.append('kept', events)];
+  expect(await Promise.all(both)).toMatchObject([{ lastRevision: 1 }, { lastRevision: 2 }]);
+});
+
+it('does not resume a read in a store that has lost its first events', async () => {
+  const parent = await forkedService();
+  // More than the transport buffers, so that the read is still open when its server stops.
+  const large = [{ type: 'lost', data: new Uint8Array(1_000_000) }];
+  const client = parent.client({ discover: false });
+  await write(client, 'other', 'a');
+  for (let n = 0; n < 48; n += 1) await client.append('s', large);
+  const batches = client.readStream('s').batches();
+  await batches.next();
+  await parent.server.stop(0);
+  await write((await forkedService(parent, 1, parent.port)).client(), 's', 'new');
+  await expect(Array.fromAsync(batches)).rejects.toThrow(StoreChangedError);
+});
+
+it('gives Emmett a conflict for a version that was lost since its read', async () => {
+  const parent = await forkedService();
+  await write(parent.client(), 's', 'a', 'lost');
+  const emmett = emmettEventStore(parent.client({ discover: false }));
+  const options = { expectedStreamVersion: (await emmett.readStream('s')).currentStreamVersion };
+  const append = (): Promise<unknown> => emmett.appendToStream('s', [{ type: 'x', data: {} }], options);
+  await parent.server.stop(0);
+  await write((await forkedService(parent, 1, parent.port)).client(), 's', 'new');
+  await expect(append()).rejects.toThrow(ExpectedVersionConflictError);
+  await emmett.readStream('s');
+  expect(await append()).toMatchObject({ nextExpectedStreamVersion: 3n });
 });

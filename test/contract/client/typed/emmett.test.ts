@@ -27,6 +27,7 @@ afterEach(() => server.stop());
 
 describe.each<[string, () => EventStore]>([
   ['the adapter', () => emmettEventStore(server.client)],
+  ['the adapter, spread and in a proxy', () => new Proxy({ ...emmettEventStore(server.client) }, {})],
   ["Emmett's store", () => getInMemoryEventStore()],
 ])('%s', (_, open) => {
   let store: EventStore;

@@ -3,6 +3,7 @@
  * (memory, CPU, event loop lag, GC). The store's own gauges are read at each scrape.
  */
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
+import { taskFailures } from '../keep-trying.ts';
 import { FastMetric, HistogramSeries, NumberSeries } from './fast-metrics.ts';
 import type { Labels } from './fast-metrics.ts';
 
@@ -30,6 +31,16 @@ export class MetricsRegistry {
 
   constructor() {
     collectDefaultMetrics({ register: this.registry });
+    const failures = new Counter({
+      name: `${METRIC_PREFIX}background_failures_total`,
+      help: 'Failed attempts of background tasks, by task. The log has the reasons.',
+      labelNames: ['task'],
+      registers: [this.registry],
+      collect: (): void => {
+        failures.reset();
+        for (const [task, count] of taskFailures()) failures.inc({ task }, count);
+      },
+    });
   }
 
   get contentType(): string {

@@ -100,7 +100,18 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const discovery = new Discovery({ self, start, featureLevel, beginning, transport, driver, clock, adoption });
   const addresses = addressesOf(beginning);
   const removal = new RemovalWatch({ driver, clock, logger, discovery, addresses, signal });
-  const bootstrap = new Bootstrap({ self, beginning, driver, state, newClusterKey, clock, logger, leadership, signal });
+  const bootstrap = new Bootstrap({
+    self,
+    beginning,
+    driver,
+    state,
+    newClusterId: parts.newClusterId,
+    newClusterKey,
+    clock,
+    logger,
+    leadership,
+    signal,
+  });
   const discarded = Promise.withResolvers<undefined>();
   const discard = (rejoining: Rejoining | null): void => {
     // A learner is removed before its successor joins, so no erasure would wait for its data.

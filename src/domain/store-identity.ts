@@ -10,15 +10,15 @@ import type { RecordedEvent } from './event.ts';
 
 /**
  * Identifies one history of events. In stores with equal identities, a position refers to the same
- * event, or one of the stores has not reached it yet. A wiped store gets a new cluster id. A store
- * that was restored from a backup, or forked from a copy, gets a new lineage.
+ * event, or one of the stores has not reached it yet. A store gets a new lineage when it is
+ * created, restored from a backup, or forked from a copy.
  */
 export interface StoreIdentity {
-  /** The cluster id, readable for people. A restore from a backup may keep it. */
+  /** The cluster id, readable for people. Several stores may have the same one. */
   readonly clusterId: string;
   /**
-   * Random text, equal on all members. Changes whenever the history may differ, that is, after a
-   * fork or a restore.
+   * Random text, equal on all members. In a cluster that was bootstrapped by name before 0.3.0, it
+   * is that name.
    */
   readonly lineage: string;
 }

@@ -9,6 +9,7 @@
  * record which one before it asks.
  */
 import { membershipRefused, StoreError } from '../../../domain/errors.ts';
+import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
@@ -32,6 +33,8 @@ export interface BootstrapParts {
   readonly driver: RaftDriver;
   readonly leadership: Leadership;
   readonly state: EventState;
+  /** Returns an id that no cluster has. */
+  readonly newClusterId: () => string;
   /** Returns a key that no cluster has. */
   readonly newClusterKey: () => string;
   readonly clock: Clock;
@@ -50,14 +53,14 @@ export class Bootstrap {
 
   /**
    * Creates the cluster with these members, all voters. Resolves when that is durable here. Only
-   * one of the members may do this.
+   * one of the members may do this. No other store may have the lineage.
    */
-  async create(clusterId: string, members: readonly MemberInfo[]): Promise<void> {
+  async create(clusterId: string, members: readonly MemberInfo[], lineage = clusterId): Promise<void> {
     const { driver, leadership, state, newClusterKey, logger, signal } = this.#parts;
     const byId = members.toSorted((a, b) => a.id - b.id);
-    driver.bootstrap(firstSnapshot(clusterId, newClusterKey(), byId, state.tail().nextPosition));
+    driver.bootstrap(firstSnapshot({ clusterId, lineage }, newClusterKey(), byId, state.tail().nextPosition));
     await leadership.until(() => (driver.configuration.clusterId === null ? null : true), signal);
-    logger.info('cluster created', { clusterId, members: byId.map(({ name }) => name) });
+    logger.info('cluster created', { clusterId, lineage, members: byId.map(({ name }) => name) });
   }
 
   /**
@@ -75,7 +78,7 @@ export class Bootstrap {
   }
 
   async #createOnce(clusterId: string, memberId: number): Promise<void> {
-    const { self, beginning, driver } = this.#parts;
+    const { self, beginning, driver, newClusterId } = this.#parts;
     if (memberId !== self.id) throw membershipRefused(`this is member ${self.id}, not ${memberId}`);
     const own = driver.configuration.clusterId ?? this.#demanded?.clusterId ?? null;
     if (own !== null && own !== clusterId) throw membershipRefused(`this member belongs to another cluster, ${own}`);
@@ -85,22 +88,27 @@ export class Bootstrap {
       // A leader has contacted this member, and is about to send its configuration.
       const isBeingAdded = driver.leaderId !== 0 || driver.term > FIRST_TERM;
       if (isBeingAdded) throw membershipRefused('a cluster is about to add this member');
-      this.#demanded = { clusterId, done: this.create(clusterId, [self]) };
+      // People use a name again, so only the lineage tells this store from its namesakes.
+      this.#demanded = { clusterId, done: this.create(clusterId, [self], newClusterId()) };
     }
     await this.#demanded?.done;
   }
 }
 
 /** `members` are sorted by id; `nextPosition` is the position of the next event. */
-function firstSnapshot(clusterId: string, key: string, members: readonly MemberInfo[], nextPosition: number): Snapshot {
+function firstSnapshot(
+  identity: StoreIdentity,
+  key: string,
+  members: readonly MemberInfo[],
+  nextPosition: number,
+): Snapshot {
   const voters = members.map(({ id }) => id);
   return {
     index: 1,
     term: FIRST_TERM,
     confState: { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
     data: encodeSnapshotFacts({
-      clusterId,
-      lineage: clusterId,
+      ...identity,
       secrets: { key, invitations: [] },
       members,
       nextPosition,

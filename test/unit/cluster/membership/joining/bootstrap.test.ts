@@ -35,6 +35,7 @@ function subject(kind: 'wait' | 'alone' = 'wait'): {
     driver: stubDriver(driver),
     leadership,
     state: { tail: () => ({ nextPosition: 0, lastCreatedAt: 0 }) } as unknown as EventState,
+    newClusterId: () => crypto.randomUUID(),
     newClusterKey,
     clock,
     logger: silentLogger,
@@ -49,6 +50,17 @@ function subject(kind: 'wait' | 'alone' = 'wait'): {
 }
 
 describe('a member that waits for a cluster', () => {
+  it('gives clusters of one name different lineages', async () => {
+    const lineages = new Set<string | null>();
+    for (const { bootstrap, snapshots, install } of [subject(), subject()]) {
+      const created = bootstrap.createOnDemand('red', 7, SIGNAL);
+      install();
+      await created;
+      lineages.add(decodeSnapshotFacts(snapshots[0]?.data ?? new Uint8Array(0)).lineage);
+    }
+    expect(lineages.size).toBe(2);
+  });
+
   it('creates the requested cluster once', async () => {
     const { bootstrap, snapshots, install } = subject();
     const first = bootstrap.createOnDemand('red', 7, SIGNAL);

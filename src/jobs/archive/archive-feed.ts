@@ -8,11 +8,13 @@
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { liveSource } from '../../pipeline/read/read-records.ts';
+import type { RecordSource } from '../../ports/record-source.ts';
 import type { Store } from '../../ports/store.ts';
-import { appendRecords, assertSameEnd, rolledBack } from '../../transfer/backup/append-records.ts';
+import { appendRecords } from '../../transfer/backup/append-records.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
-import { BackupError } from '../../transfer/backup/backup-error.ts';
+import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
 import { gapsOf } from '../../transfer/backup/moments.ts';
+import { proveSameHistory, rolledBack } from '../../transfer/backup/same-history.ts';
 import { Unarchived } from './unarchived.ts';
 
 /** New events wait this long for company, because each file costs a request. */
@@ -59,9 +61,9 @@ export class ArchiveFeed {
     const archive = this.#archive;
     const now = clock.monotonicMillis();
     if (now < this.#nextAt && !atOnce) return;
-    if (archive.end < this.#end) throw new BackupError('STORAGE_IO', `${archive.target.url} has lost files`);
+    if (archive.end < this.#end) throw new ArchiveDamage(`${archive.target.url} has lost files`);
     await this.#assertNotAhead();
-    if (!this.#isCompared || archive.end > this.#end) await this.#compare();
+    if (!this.#isCompared || archive.reach > this.#end) await this.#compare();
     if (!this.#isCatchingUp && !(await this.#lacksEvents())) return;
     this.#nextAt = now + APPEND_MILLIS;
     const live = liveSource(store, store.appliedEnd);
@@ -75,7 +77,7 @@ export class ArchiveFeed {
       this.hasWritten = true;
       this.#end = Math.max(this.#end, end);
     };
-    await appendRecords(archive, source, { fileBytes, onProgress });
+    await appendRecords(archive, source, { fileBytes, onProgress, isProven: true });
     this.#isCatchingUp = false;
   }
 
@@ -89,20 +91,20 @@ export class ArchiveFeed {
 
   async #assertNotAhead(): Promise<void> {
     const { store } = this.#parts;
-    const { end, target } = this.#archive;
+    const { reach: end, target } = this.#archive;
     if (end <= store.appliedEnd) return;
     // A new leader may have written them.
     await store.awaitLinearizable(target.signal);
     if (end > store.appliedEnd) throw rolledBack(`the archive in ${target.url} has more events than the store`);
   }
 
-  /** Accepts what others have written, if it ends with an event of this store. */
+  /** Accepts what others have written, if it is the history of this store. */
   async #compare(): Promise<void> {
     const { end } = this.#archive;
-    for await (const [item] of end === 0 ? [] : this.#parts.store.records(end - 1)) {
-      if (item !== undefined) assertSameEnd(this.#archive, end, item);
-      break;
-    }
-    [this.#isCompared, this.#end] = [true, end];
+    const { store } = this.#parts;
+    const renewed = (): RecordSource => liveSource(store, store.appliedEnd);
+    await proveSameHistory(this.#archive, { ...renewed(), renewed });
+    this.#isCompared = true;
+    this.#end = end;
   }
 }

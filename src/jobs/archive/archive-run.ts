@@ -16,12 +16,14 @@ import { randomFraction } from '../../lib/random.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { StoredCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
+import { ArchiveDamage, isBackupError } from '../../transfer/backup/backup-error.ts';
 import { FencedCheckpoint } from '../fenced-checkpoint.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
 import type { JobRun } from '../leader-job.ts';
 import { ArchiveFeed } from './archive-feed.ts';
 import type { FeedParts } from './archive-feed.ts';
 import { ArchiveMoments } from './archive-moments.ts';
+import { ArchiveScrub } from './archive-scrub.ts';
 import { ArchiveUpkeep } from './archive-upkeep.ts';
 import type { UpkeepParts } from './archive-upkeep.ts';
 import { Trouble } from './trouble.ts';
@@ -39,6 +41,8 @@ interface Opened {
   readonly feed: ArchiveFeed;
   readonly upkeep: ArchiveUpkeep;
   readonly moments: ArchiveMoments;
+  /** What the upkeep has found. It ends the feed, and opening the archive again repairs it. */
+  damage?: ArchiveDamage;
 }
 
 const STEP_MILLIS = 250;
@@ -55,6 +59,9 @@ export class ArchiveRun implements JobRun {
   readonly #feeding: Promise<void>;
   readonly #appends: Trouble;
   readonly #upkeep: Trouble;
+  readonly #scrub: ArchiveScrub;
+  /** The altered files, while the archive has damage of any kind. Null: it has none. */
+  #damaged: Set<string | null> | null = null;
   #stored: StoredCheckpoint;
   #checkpoint: ArchiveCheckpoint;
   #opened: Opened | null = null;
@@ -68,6 +75,7 @@ export class ArchiveRun implements JobRun {
     this.#fence = new FencedCheckpoint({ ...parts, random: randomFraction }, ARCHIVE_STREAM, stored.revision);
     this.#appends = new Trouble('cannot archive', parts, first.error);
     this.#upkeep = new Trouble('cannot erase, merge or prune in the archive', parts, null);
+    this.#scrub = new ArchiveScrub(parts.clock);
     this.#feeding = this.#keepFeeding();
     this.recording = this.#keepRecording();
   }
@@ -92,6 +100,9 @@ export class ArchiveRun implements JobRun {
       } catch (error) {
         const step = this.#opened === null ? 'open' : 'append';
         this.#opened = null;
+        if (isBackupError(error, 'STORAGE_CORRUPT') || isBackupError(error, 'IDENTITY_CONFLICT'))
+          this.#damaged ??= new Set();
+        if (error instanceof ArchiveDamage) this.#damaged?.add(error.file);
         closed.abort(error);
         forget();
         if (!this.#signal.aborted) this.#appends.failed(error, step);
@@ -104,7 +115,9 @@ export class ArchiveRun implements JobRun {
     const { archived, caveat } = this.#checkpoint;
     // A second archive in the place of one that is away would let members reclaim what that lacks.
     const archive = await parts.open(archived === 0, signal);
+    for (const name of this.#damaged ?? []) archive.setAside(name);
     if (archive.end < archived) {
+      this.#damaged ??= new Set();
       const message = 'the archive has lost files, so their events are archived again: nothing else may remove them';
       parts.logger.warn(message, { target: parts.own.target, has: archive.end, had: archived });
     }
@@ -118,8 +131,10 @@ export class ArchiveRun implements JobRun {
   async #feed(opened: Opened, backoff: Backoff): Promise<void> {
     // Not before the archive is known to be that of this store.
     await opened.feed.step(true);
+    this.#damaged = null;
     void this.#keepUp(opened);
     do {
+      if (opened.damage !== undefined) throw opened.damage;
       await opened.feed.step(false);
       this.#appends.succeeded();
       backoff.reset();
@@ -128,16 +143,22 @@ export class ArchiveRun implements JobRun {
   }
 
   /** Never rejects. */
-  async #keepUp({ archive, upkeep }: Opened): Promise<void> {
+  async #keepUp(opened: Opened): Promise<void> {
+    const { archive, upkeep } = opened;
     const { signal } = archive.target;
     const backoff = new Backoff(UPKEEP_BACKOFF);
     for (let millis = STEP_MILLIS; (await this.#pause(millis)) && !signal.aborted;) {
       try {
+        await this.#scrub.step(archive);
         await upkeep.step(this.#checkpoint);
         this.#upkeep.succeeded();
         backoff.reset();
         millis = STEP_MILLIS;
       } catch (error) {
+        if (error instanceof ArchiveDamage) {
+          opened.damage = error;
+          return;
+        }
         if (this.#opened?.archive === archive) this.#upkeep.failed(error);
         millis = backoff.next();
       }
@@ -159,8 +180,10 @@ export class ArchiveRun implements JobRun {
     // Catching up after a failure may take hours.
     if (opened?.feed.hasWritten === true) this.#appends.succeeded();
     const progress = opened === null ? {} : await progressOf(opened, before).catch(() => ({}));
-    const checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text };
-    this.#checkpoint = checkpoint;
+    this.#checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text };
+    // The run remembers the window, to tell after the repair which of its moments are lost.
+    const isSound = this.#damaged === null && !isBackupError(this.#upkeep.error, 'IDENTITY_CONFLICT');
+    const checkpoint = isSound ? this.#checkpoint : { ...this.#checkpoint, restorable: null };
     for (const { from, to } of checkpoint.lost.filter((one) => !before.lost.some(({ from }) => from === one.from))) {
       const moments = { from: new Date(from / 1000).toISOString(), to: new Date(to / 1000).toISOString() };
       this.#parts.logger.warn(

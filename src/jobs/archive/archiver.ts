@@ -10,9 +10,9 @@ import { onAbort } from '../../lib/flow/abort.ts';
 import { readArchiveCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
 import { FILE_BYTES } from '../../transfer/backup/append-records.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
-import { BackupError } from '../../transfer/backup/backup-error.ts';
+import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
 import { folderOf } from '../../transfer/backup/format/names.ts';
-import { openOrCreateArchive } from '../../transfer/backup/open-archive.ts';
+import { openOrCreateArchive, recordFilesIn } from '../../transfer/backup/open-archive.ts';
 import type { BackupTarget } from '../../transfer/backup/target/target.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
@@ -83,11 +83,16 @@ async function openArchiveOf(parts: ArchiverParts, mayCreate: boolean, signal: A
   const key = await readKey();
   const target = await openTarget(signal);
   onAbort(signal, () => target.close());
-  if (!mayCreate && (await target.list(folderOf(identity.lineage))).files.length === 0) {
-    throw new BackupError(
-      'STORAGE_IO',
+  if (!mayCreate && (await isMissing(target, folderOf(identity.lineage)))) {
+    throw new ArchiveDamage(
       `the archive of this store is missing in ${target.url}: make it available to every member; if it is gone for good, begin a new one there with "graveyar backup create"`,
     );
   }
   return openOrCreateArchive(target, { ...identity, ancestors }, key);
+}
+
+/** Later files do not count, because a leader writes on for a moment after a bucket was emptied. */
+async function isMissing(target: BackupTarget, folder: string): Promise<boolean> {
+  if ((await target.list(folder)).files.length > 0) return false;
+  return !(await recordFilesIn(target, folder)).some(({ from }) => from === 0);
 }

@@ -19,6 +19,8 @@ export class Trouble {
    * requests, and each new one would cost a checkpoint.
    */
   text: string | null;
+  /** The last failure, while it lasts. */
+  error: unknown = null;
 
   /** `what` begins each message. `text`: what an earlier leader has said. */
   constructor(what: string, parts: { readonly clock: Clock; readonly logger: Logger }, text: string | null) {
@@ -30,6 +32,7 @@ export class Trouble {
   /** `step` names what has failed, if the task has several steps. */
   failed(error: unknown, step = ''): void {
     const { clock, logger } = this.#parts;
+    this.error = error;
     const kind = `${step} ${error instanceof BackupError ? error.code : 'store'}`;
     const text = `${this.#what}: ${errorMessage(error)}`.slice(0, TEXT_LENGTH_MAX);
     const isNew = kind !== this.#kind;
@@ -40,6 +43,7 @@ export class Trouble {
   }
 
   succeeded(): void {
+    this.error = null;
     if (this.#kind !== null) this.#parts.logger.info('the archive works again');
     [this.#kind, this.text] = [null, null];
   }

@@ -5,16 +5,15 @@
  * may end at any moment; the next one fills what its parallel writes have left out.
  */
 import { KiB, MiB } from '../../lib/sizes.ts';
-import { endOf, recordSource } from '../../ports/record-source.ts';
-import type { RecordSource } from '../../ports/record-source.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
+import { recordSource } from '../../ports/record-source.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { Archive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
-import { itemsWithin, linkAt } from './chain.ts';
+import { linkAt } from './chain.ts';
 import { FileDraft } from './format/file-draft.ts';
-import type { RecordFile } from './format/names.ts';
 import { endsTransaction } from './format/record-file.ts';
+import { proveSameHistory } from './same-history.ts';
+import type { ReclaimingSource } from './same-history.ts';
 
 /** A file ends with the first transaction that makes its records this large. */
 export const FILE_BYTES = 8 * MiB;
@@ -23,7 +22,7 @@ const WRITES_MAX = 3;
 const SPARE_BYTES = 256 * KiB;
 
 /** The records of a store, and what only the store knows about them. */
-export interface ArchiveSource extends RecordSource {
+export interface ArchiveSource extends ReclaimingSource {
   /**
    * The end of the store now: it explains every removed record that was read so far. Default:
    * `end`, as in a stopped store.
@@ -39,6 +38,8 @@ export interface AppendOptions {
   /** Gets the end of the archive after each file. */
   readonly onProgress?: (end: number) => void;
   readonly fileBytes?: number;
+  /** The caller has proved that the archive has the source's history. */
+  readonly isProven?: boolean;
 }
 
 /** What was added. `bytes`: as stored. */
@@ -59,8 +60,9 @@ export async function appendRecords(
 ): Promise<Appended> {
   const appended = { events: 0, files: 0, bytes: 0 };
   if (source.end < archive.end) return appended;
-  do await fill(archive, source, options, appended);
-  while (archive.end < source.end);
+  if (options.isProven !== true) await proveSameHistory(archive, source);
+  while (archive.end < source.end) await fill(archive, source, options, appended);
+  await archive.removeDamaged();
   const [mark, time] = [archive.mark('end'), source.currentAt ?? 0];
   const isNews = mark === undefined || (source.end - mark.position || time - mark.time) > 0;
   if (isNews) await archive.setMark({ kind: 'end', position: source.end, time });
@@ -87,7 +89,8 @@ async function fill(archive: Archive, source: ArchiveSource, options: AppendOpti
   const missing = recordSource((at) => source.records(at), to);
   const writes: Promise<void>[] = [];
   try {
-    for await (const draft of draftsOf(continuation(archive, missing, from), fileBytes, spent)) {
+    for await (const draft of draftsOf(missing.records(from), fileBytes, spent)) {
+      archive.target.signal.throwIfAborted();
       const written = write(draft);
       // It is awaited later.
       written.catch(() => undefined);
@@ -119,46 +122,4 @@ async function* draftsOf(
     }
   }
   if (draft.length > 0) yield draft;
-}
-
-/** The items from `from` on, if the item before them is the last one of the archive. */
-async function* continuation(
-  archive: Archive,
-  source: RecordSource,
-  from: number,
-): AsyncGenerator<readonly PageItem[]> {
-  let isCompared = from === 0;
-  for await (const items of source.records(Math.max(0, from - 1))) {
-    archive.target.signal.throwIfAborted();
-    const [first] = items;
-    if (isCompared || first === undefined) {
-      yield items;
-      continue;
-    }
-    isCompared = true;
-    assertSameEnd(archive, from, first);
-    yield itemsWithin(items, from, source.end);
-  }
-}
-
-/** Throws IDENTITY_CONFLICT unless the store's item before `end` is the archive's last one. */
-export function assertSameEnd({ links, target }: Archive, end: number, item: PageItem): void {
-  const last = links[linkAt(links, end - 1)]?.file;
-  // A merge may have joined the last file with what another process has appended.
-  if (last?.to !== end || couldEnd(item, last)) return;
-  throw rolledBack(`the store and its archive in ${target.url} have different events at position ${end - 1}`);
-}
-
-/** The error for a store that lacks events of its archive. */
-export function rolledBack(finding: string): BackupError {
-  const advice = 'give it a new lineage with "graveyar cluster fork", or use a new target';
-  return new BackupError('IDENTITY_CONFLICT', `${finding}: the store was rolled back; ${advice}`);
-}
-
-/** Whether the item of a store can be the last one of the file. */
-function couldEnd(item: PageItem, { to, lastTime, gapTo }: RecordFile): boolean {
-  // The time of a removed range is only a lower bound. A file that is restorable ends with none.
-  const isExact = gapTo <= to;
-  if (item instanceof RemovedRange) return !isExact || item.createdAt <= lastTime;
-  return endOf(item) === to && (isExact ? item.createdAt === lastTime : item.createdAt >= lastTime);
 }

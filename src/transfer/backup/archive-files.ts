@@ -2,7 +2,7 @@
  * Reads and writes single files of one lineage. Nothing that it returns is unchecked.
  */
 import type { PageItem } from '../../record/removed-records.ts';
-import { BackupError, MissingFile } from './backup-error.ts';
+import { ArchiveDamage, MissingFile } from './backup-error.ts';
 import { sealOf } from './format/encryption.ts';
 import type { FileDraft } from './format/file-draft.ts';
 import { folderOf, isIntact, MARKS, markStemOf, nameOf, RECORDS } from './format/names.ts';
@@ -15,7 +15,7 @@ import type { BackupTarget } from './target/target.ts';
 const READS_MAX = 3;
 
 /**
- * Reads a file until `decode` accepts it. Rejects with MissingFile, and with STORAGE_CORRUPT if
+ * Reads a file until `decode` accepts it. Rejects with MissingFile, and with ArchiveDamage if
  * `decode` returns null each time.
  */
 export async function readChecked<T>(
@@ -33,8 +33,8 @@ export async function readChecked<T>(
   throw damaged(target, path);
 }
 
-function damaged({ url }: BackupTarget, path: string): BackupError {
-  return new BackupError('STORAGE_CORRUPT', `${url}/${path} is damaged: it was cut, altered or renamed`);
+function damaged({ url }: BackupTarget, path: string): ArchiveDamage {
+  return new ArchiveDamage(`${url}/${path} is damaged: it was cut, altered or renamed`, path.split('/').at(-1));
 }
 
 export class ArchiveFiles {
@@ -59,6 +59,18 @@ export class ArchiveFiles {
   /** Removes half-written files of records. */
   sweep(): Promise<void> {
     return this.#target.sweep(`${this.#folder}/${RECORDS}`);
+  }
+
+  /** Compares a file with the digest in its name. Needs no key. A missing file is not altered. */
+  async findAlteration(kind: typeof RECORDS | typeof MARKS, { name }: Named): Promise<ArchiveDamage | null> {
+    const accept = (content: Buffer): true | null => isIntact(this.#sealing.lineage, name, content) || null;
+    try {
+      await readChecked(this.#target, `${this.#folder}/${kind}/${name}`, accept);
+    } catch (error) {
+      if (error instanceof ArchiveDamage) return error;
+      if (!(error instanceof MissingFile)) throw error;
+    }
+    return null;
   }
 
   /** All items of a file. Rejects as {@link readChecked} does. */

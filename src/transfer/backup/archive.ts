@@ -24,6 +24,8 @@ export class Archive {
   readonly key: Uint8Array | null;
   readonly io: ArchiveFiles;
   #files = new Map<string, RecordFile>();
+  /** Damaged files. Their positions count as missing. */
+  readonly #setAside = new Map<string, RecordFile>();
   #links: Link[] | null = null;
   /** See {@link erasedBelow}; Infinity: none is pending. Null: to be computed. */
   #pendingFrom: number | null = null;
@@ -83,6 +85,36 @@ export class Archive {
     return this.#marks.findLast((mark) => mark.kind === kind);
   }
 
+  /** Whether the last listing lacks a mark that the archive must have. */
+  get lacksMark(): boolean {
+    return this.mark('end') === undefined || this.#erased.position > (this.mark('erased')?.position ?? 0);
+  }
+
+  /** From now on, this process treats a damaged file as missing. False: it has no such file. */
+  setAside(name: string | null): boolean {
+    const file = this.#files.get(name ?? '');
+    if (file === undefined) return false;
+    this.#setAside.set(file.name, file);
+    this.#files.delete(file.name);
+    this.#links = null;
+    this.#pendingFrom = null;
+    return true;
+  }
+
+  /** Removes the files that were set aside, if their positions have been written again. */
+  async removeDamaged(): Promise<void> {
+    const replaced = [...this.#setAside.values()].filter(({ to }) => to <= this.end);
+    for (const file of replaced) {
+      // Somebody may have put the intact file back, and it may have events that the store has not.
+      await this.io.items(file).catch((error: unknown) => {
+        if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
+        return this.io.remove(RECORDS, file);
+      });
+      this.#setAside.delete(file.name);
+    }
+    if (replaced.length > 0) await this.refresh();
+  }
+
   /** Lists the archive. */
   async refresh(): Promise<void> {
     let lacking = '';
@@ -112,6 +144,7 @@ export class Archive {
   async write(items: readonly PageItem[] | FileDraft, provenance: Provenance): Promise<RecordFile> {
     const file = await this.io.writeRecords(items instanceof FileDraft ? items : FileDraft.of(items), provenance);
     this.#files.set(file.name, file);
+    this.#setAside.delete(file.name);
     this.#pendingFrom = null;
     for (const written of this.#written) written.push(file);
     if (this.#links?.at(-1)?.to === file.from) this.#links.push({ file, from: file.from, to: file.to });
@@ -165,6 +198,7 @@ export class Archive {
       const files = (await this.io.list(RECORDS)).flatMap((one) => parseRecordFile(one) ?? []);
       this.#marks = marks;
       this.#files = new Map([...files, ...written].map((file) => [file.name, file]));
+      for (const name of this.#setAside.keys()) this.#files.delete(name);
       [this.#links, this.#pendingFrom] = [null, null];
     } finally {
       this.#written.delete(written);

@@ -35,6 +35,28 @@ export class MissingFile extends BackupError {
   }
 }
 
+/** An object of an archive is lost or altered. A writer may be able to write it again. */
+export class ArchiveDamage extends BackupError {
+  /** The name of the altered object, if it is about one. */
+  readonly file: string | null;
+
+  constructor(message: string, file: string | null = null) {
+    super('STORAGE_CORRUPT', message);
+    this.file = file;
+  }
+}
+
+/** Two stores have written to one archive. */
+export class MixedHistories extends BackupError {
+  /** The first position at which that shows. */
+  readonly position: number;
+
+  constructor(message: string, position: number) {
+    super('IDENTITY_CONFLICT', message);
+    this.position = position;
+  }
+}
+
 /** Whether the error is a BackupError with this code. */
 export function isBackupError(error: unknown, code: BackupErrorCode): error is BackupError {
   return error instanceof BackupError && error.code === code;

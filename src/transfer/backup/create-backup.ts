@@ -6,7 +6,8 @@ import type { Clock } from '../../lib/clock.ts';
 import { TokenBucket } from '../../lib/flow/token-bucket.ts';
 import { appendRecords } from './append-records.ts';
 import type { ArchiveSource } from './append-records.ts';
-import { BackupError } from './backup-error.ts';
+import type { Archive } from './archive.ts';
+import { ArchiveDamage, BackupError } from './backup-error.ts';
 import type { ArchiveIdentity } from './format/manifest.ts';
 import { gapsOf } from './moments.ts';
 import { openOrCreateArchive } from './open-archive.ts';
@@ -16,6 +17,8 @@ import { mergeFiles } from './upkeep/merge-files.ts';
 
 /** Each round reads only what came during the one before, so few are needed. */
 const ROUNDS_MAX = 20;
+/** A target that damages every new file must not keep a backup running for ever. */
+const REPAIRS_MAX = 100;
 
 /** A store up to its end at one moment. */
 export interface BackupSource extends ArchiveSource {
@@ -53,7 +56,27 @@ export async function createBackup(
 ): Promise<BackupReport> {
   const { identity } = await current();
   const archive = await openOrCreateArchive(target, identity, options.key);
-  const start = archive.end;
+  const repaired = new Set<string>();
+  for (;;) {
+    try {
+      const report = await bringUpToDate(archive, current, options);
+      const repairs = [...repaired].map((damage) => `${damage}; its positions were written again from the store`);
+      return { ...report, warnings: [...repairs, ...report.warnings] };
+    } catch (error) {
+      const isRepairable =
+        error instanceof ArchiveDamage && repaired.size < REPAIRS_MAX && !repaired.has(error.message);
+      if (!isRepairable || !archive.setAside(error.file)) throw error;
+      repaired.add(error.message);
+    }
+  }
+}
+
+async function bringUpToDate(
+  archive: Archive,
+  current: () => Promise<BackupSource>,
+  options: BackupOptions,
+): Promise<BackupReport> {
+  const { end: start, reach, target } = archive;
   let [added, bytes] = [0, 0];
   // A running store may reclaim records because of events that came after the source's end.
   for (let round = 0; round === 0 || (gapsOf(archive).at(-1)?.to ?? 0) > archive.end; round += 1) {
@@ -61,11 +84,11 @@ export async function createBackup(
       const advice = 'back up again, from a member that is up to date and with a higher rate';
       throw new BackupError('UNAVAILABLE', `the archive lacks events that explain its removed ones: ${advice}`);
     }
-    const source = await current();
-    if (source.end < start) {
+    const source = { ...(await current()), renewed: current };
+    if (source.end < reach) {
       throw new BackupError(
         'IDENTITY_CONFLICT',
-        `the archive has ${start} events, but the store only ${source.end}: back up a member that is up to date; if the store was rolled back, give it a new lineage with "graveyar cluster fork"`,
+        `the archive has ${reach} events, but the store only ${source.end}: back up a member that is up to date; if the store was rolled back, give it a new lineage with "graveyar cluster fork"`,
       );
     }
     const appended = await appendRecords(archive, paced(source, start, target.signal, options));
@@ -75,12 +98,12 @@ export async function createBackup(
   const unmerged = await mergeFiles(archive).then(
     () => [],
     (error: unknown) => {
-      if (error instanceof BackupError)
+      if (error instanceof BackupError && !(error instanceof ArchiveDamage))
         return [`the backup is complete, but small files were not merged: ${error.message}`];
       throw error;
     },
   );
-  const { clusterId, lineage } = identity;
+  const { clusterId, lineage } = archive.manifest;
   return {
     clusterId,
     lineage,
@@ -104,7 +127,7 @@ function paced(source: ArchiveSource, start: number, signal: AbortSignal, option
         if (wait > 0) await delay(clock, wait, signal);
         bucket?.take(items.reduce((sum, { bytes }) => sum + bytes.length, 0));
         const last = items.at(-1);
-        if (last !== undefined) onProgress(last.firstPosition + last.count - start, source.end - start);
+        if (last !== undefined) onProgress(Math.max(0, last.firstPosition + last.count - start), source.end - start);
         yield items;
       }
     },

@@ -1,26 +1,60 @@
 /**
  * Finds, opens and creates the archives of a target. What is refused changes nothing.
  */
-import { readChecked } from './archive-files.ts';
+import { ArchiveFiles, readChecked } from './archive-files.ts';
 import { Archive } from './archive.ts';
-import { BackupError } from './backup-error.ts';
-import { decodeManifest, encodeManifest, keyCheckOf, MANIFEST_NAME } from './format/manifest.ts';
+import { ArchiveDamage, BackupError, isBackupError } from './backup-error.ts';
+import { decodeManifest, encodeManifest, keyCheckOf, MANIFEST_NAME, sharedEvents } from './format/manifest.ts';
 import type { ArchiveIdentity, Manifest } from './format/manifest.ts';
 import { folderOf, parseRecordFile, RECORDS } from './format/names.ts';
+import type { RecordFile } from './format/names.ts';
 import type { BackupTarget } from './target/target.ts';
 
-/** The manifests of all archives in the target. Needs no key. */
-export async function listLineages(target: BackupTarget): Promise<readonly Manifest[]> {
+/** A few files are tried, because one may be damaged. */
+const KEY_TRIALS_MAX = 4;
+
+/** A folder that does not open as an archive: a stray copy, or an archive with a bad manifest. */
+export interface UnusableFolder {
+  readonly folder: string;
+  readonly error: BackupError;
+}
+
+/** What the folders of a target hold. */
+export interface Survey {
+  readonly manifests: readonly Manifest[];
+  readonly unusable: readonly UnusableFolder[];
+}
+
+/** Looks into each folder of the target. Needs no key. */
+export async function surveyTarget(target: BackupTarget): Promise<Survey> {
   const { files, folders } = await target.list('');
   if (files.some(({ name }) => MANIFEST_NAME.test(name))) {
     throw new BackupError('INVALID_ARGUMENT', `${target.url} is the folder of one lineage: name the folder above it`);
   }
   const manifests: Manifest[] = [];
+  const unusable: UnusableFolder[] = [];
   for (const folder of folders.toSorted()) {
-    const manifest = await manifestIn(target, folder);
-    if (manifest !== null) manifests.push(manifest);
+    try {
+      const manifest = await manifestIn(target, folder);
+      if (manifest !== null) manifests.push(manifest);
+    } catch (error) {
+      if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
+      unusable.push({ folder, error });
+    }
   }
+  return { manifests, unusable };
+}
+
+/** The manifests of the archives in the target. Rejects if it has only damaged archives. */
+export async function listLineages(target: BackupTarget): Promise<readonly Manifest[]> {
+  const { manifests, unusable } = await surveyTarget(target);
+  if (manifests.length === 0 && unusable[0] !== undefined) throw unusable[0].error;
   return manifests;
+}
+
+/** The files of records in a folder, whether it has a manifest or not. */
+export async function recordFilesIn(target: BackupTarget, folder: string): Promise<readonly RecordFile[]> {
+  return (await target.list(`${folder}/${RECORDS}`)).files.flatMap((file) => parseRecordFile(file) ?? []);
 }
 
 /** Opens the archive of a lineage. Without a lineage, the target must have exactly one. */
@@ -42,23 +76,61 @@ export async function openArchive(
   );
 }
 
-/** Opens the archive of a store, or creates it if the target is new or has the store's family. */
+/**
+ * Opens the archive of a store, or creates it if the target is new or has the store's family.
+ * Writes a lost or altered manifest again.
+ */
 export async function openOrCreateArchive(
   target: BackupTarget,
   identity: ArchiveIdentity,
   key: Uint8Array | null,
 ): Promise<Archive> {
-  const manifest = (await manifestIn(target, folderOf(identity.lineage))) ?? (await create(target, identity, key));
+  const manifest = (await ownManifest(target, identity, key)) ?? (await create(target, identity, key));
   if (manifest.clusterId !== identity.clusterId) throw anotherStore(target, manifest, identity);
   const archive = await withKey(target, manifest, key);
   if (archive.mark('end') === undefined) await archive.setMark({ kind: 'end', position: archive.end, time: 0 });
   return archive;
 }
 
+/** Null: the store has no archive here yet. */
+async function ownManifest(
+  target: BackupTarget,
+  identity: ArchiveIdentity,
+  key: Uint8Array | null,
+): Promise<Manifest | null> {
+  const folder = folderOf(identity.lineage);
+  try {
+    return await manifestIn(target, folder);
+  } catch (error) {
+    const { name, content } = encodeManifest(identity, key);
+    // The name of an altered manifest still proves the identity and the key.
+    if (!(error instanceof ArchiveDamage) || (error.file ?? name) !== name) throw error;
+    if (error.file === null) await assertKeyFits(target, identity.lineage, key);
+    await target.write(`${folder}/${name}`, content);
+    return manifestIn(target, folder);
+  }
+}
+
+/** Without a manifest, only a file that opens shows that the lineage and the key are right. */
+async function assertKeyFits(target: BackupTarget, lineage: string, key: Uint8Array | null): Promise<void> {
+  const io = new ArchiveFiles(target, lineage, key);
+  for (const file of (await recordFilesIn(target, folderOf(lineage))).slice(0, KEY_TRIALS_MAX)) {
+    try {
+      await io.streams(file);
+      return;
+    } catch (error) {
+      if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
+    }
+  }
+  throw new BackupError(
+    'PERMISSION_DENIED',
+    `${target.url}/${folderOf(lineage)} has no intact manifest, and its files do not open ${key === null ? 'without a key' : 'with this key'}: use the key file that wrote them, or remove the folder`,
+  );
+}
+
 async function create(target: BackupTarget, identity: ArchiveIdentity, key: Uint8Array | null): Promise<Manifest> {
-  const all = await listLineages(target);
-  const isFamily = ({ clusterId, lineage }: Manifest): boolean =>
-    clusterId === identity.clusterId || identity.ancestors.some((one) => one.lineage === lineage);
+  const { manifests: all } = await surveyTarget(target);
+  const isFamily = (other: Manifest): boolean => sharedEvents(identity, other) >= 0;
   if (all[0] !== undefined && !all.some(isFamily)) throw anotherStore(target, all[0], identity);
   const folder = folderOf(identity.lineage);
   const { name, content } = encodeManifest(identity, key);
@@ -84,15 +156,18 @@ export async function manifestIn(target: BackupTarget, folder: string): Promise<
   for (const { name } of files.filter((file) => MANIFEST_NAME.test(file.name))) {
     found.push(await readChecked(target, `${folder}/${name}`, (content) => decodeManifest(where, name, content)));
   }
-  const damaged = (why: string): Error => new BackupError('STORAGE_CORRUPT', `${where} is damaged: ${why}`);
   const [manifest = null] = found;
-  if (found.length > 1) throw damaged('it has several manifests; remove the newer ones');
+  if (found.length > 1)
+    throw new BackupError('STORAGE_CORRUPT', `${where} is damaged: it has several manifests; remove the newer ones`);
   if (manifest !== null && folderOf(manifest.lineage) !== folder) {
-    throw damaged(`it was renamed; its name must be ${folderOf(manifest.lineage)}`);
+    throw new BackupError(
+      'STORAGE_CORRUPT',
+      `${where} was copied or renamed: as an archive, its name must be ${folderOf(manifest.lineage)}`,
+    );
   }
-  const records = manifest === null && folders.includes(RECORDS) ? await target.list(`${folder}/${RECORDS}`) : null;
-  if (records?.files.some((file) => parseRecordFile(file) !== null) === true) {
-    throw damaged('its manifest is missing; put it back, or remove the folder');
+  if (manifest === null && folders.includes(RECORDS) && (await recordFilesIn(target, folder)).length > 0) {
+    const advice = 'run "graveyar backup create", or restore with --salvage if the store is gone';
+    throw new ArchiveDamage(`${where} is damaged: its manifest is missing; ${advice}`);
   }
   return manifest;
 }
@@ -114,6 +189,6 @@ async function withKey(target: BackupTarget, manifest: Manifest, key: Uint8Array
 function anotherStore(target: BackupTarget, found: Manifest, own: ArchiveIdentity): BackupError {
   return new BackupError(
     'IDENTITY_CONFLICT',
-    `${target.url} has the archive of another store (cluster ${found.clusterId}, but this is ${own.clusterId}): give each store its own directory or prefix`,
+    `${target.url} has the archive of another store (cluster ${found.clusterId}, lineage ${found.lineage}, but this is cluster ${own.clusterId}, lineage ${own.lineage}): give each store its own directory or prefix`,
   );
 }

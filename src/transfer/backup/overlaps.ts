@@ -6,7 +6,7 @@
 import { recordsIn } from '../../record/removed-records.ts';
 import { isSame } from '../../storage/state/repeated-records.ts';
 import type { Archive } from './archive.ts';
-import { BackupError, isBackupError, MissingFile } from './backup-error.ts';
+import { isBackupError, MissingFile, MixedHistories } from './backup-error.ts';
 import { linkAt } from './chain.ts';
 import type { RecordFile } from './format/names.ts';
 
@@ -16,15 +16,15 @@ const agreeing = new WeakMap<RecordFile, Set<string>>();
 /** Rejects with IDENTITY_CONFLICT if files differ below `end`. Reads only those that overlap. */
 export async function assertOneHistory(archive: Archive, end = Infinity): Promise<void> {
   const links = [...archive.links];
-  for (const file of archive.files) {
+  for (const file of archive.files.toSorted((a, b) => a.from - b.from)) {
     for (const { file: higher, from } of links.slice(linkAt(links, file.from), linkAt(links, file.to - 1) + 1)) {
       if (higher === file || from >= end || agreeing.get(file)?.has(higher.name) === true) continue;
       const position = await firstDifference(archive, file, higher);
       if (position === null) agreeing.set(file, (agreeing.get(file) ?? new Set<string>()).add(higher.name));
       else if (position < end) {
-        throw new BackupError(
-          'IDENTITY_CONFLICT',
+        throw new MixedHistories(
           `two stores with lineage ${archive.manifest.lineage} have written to ${archive.target.url}: the files ${file.name} and ${higher.name} have different events at position ${position}; stop the copy, and move its files away, or use a new target`,
+          position,
         );
       }
     }

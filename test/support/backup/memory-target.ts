@@ -10,7 +10,10 @@ export type TargetFiles = Map<string, Buffer>;
 /** Runs before an operation takes effect. */
 export type BeforeOperation = (operation: 'list' | 'read' | 'write' | 'remove', path: string) => unknown;
 
-/** Fails the test if a file is overwritten with other bytes. A listing is not atomic. */
+/** Any other content is damage that a test has planted. */
+const written = new WeakSet<Buffer>();
+
+/** Fails the test if one path is written with different bytes. A listing is not atomic. */
 export function memoryTarget(files: TargetFiles, before: BeforeOperation = () => undefined): BackupTarget {
   const namesIn = (prefix: string): string[] =>
     [...files.keys()].filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
@@ -34,8 +37,11 @@ export function memoryTarget(files: TargetFiles, before: BeforeOperation = () =>
     },
     async write(path, bytes) {
       await before('write', path);
-      if (files.get(path)?.equals(bytes) === false) throw new Error(`${path} was overwritten`);
-      files.set(path, Buffer.from(bytes));
+      const earlier = files.get(path);
+      if (earlier?.equals(bytes) === false && written.has(earlier)) throw new Error(`${path} was overwritten`);
+      const content = Buffer.from(bytes);
+      written.add(content);
+      files.set(path, content);
     },
     async remove(path) {
       await before('remove', path);

@@ -63,3 +63,15 @@ export function tooNew(what: string, format: number): BackupError {
   const message = `${what} has format ${format}, but this release reads formats up to ${ARCHIVE_FORMAT}: upgrade graveyar`;
   return new BackupError('STORAGE_FORMAT_TOO_NEW', message);
 }
+
+/** The number of events at the start of two lineages that are the same. -1: they are unrelated. */
+export function sharedEvents(a: ArchiveIdentity, b: ArchiveIdentity): number {
+  const line = ({ lineage, ancestors }: ArchiveIdentity): ArchiveIdentity['ancestors'] => [
+    { lineage, position: Infinity },
+    ...ancestors,
+  ];
+  const common = line(a).flatMap((one) =>
+    line(b).map((other) => (one.lineage === other.lineage ? Math.min(one.position, other.position) : -1)),
+  );
+  return Math.max(...common);
+}

@@ -35,6 +35,8 @@ export interface FileFacts {
 export interface Named {
   readonly name: string;
   readonly bytes: number;
+  /** See `Listing`. It is unknown until the file has been listed. */
+  readonly modifiedAt?: number | undefined;
 }
 
 export type RecordFile = FileFacts & Named;
@@ -108,11 +110,11 @@ export function digestOf({ name }: Named): string {
 }
 
 /** Null: it is not the name of a file of records. */
-export function parseRecordFile({ name, bytes }: Named): RecordFile | null {
+export function parseRecordFile({ name, bytes, modifiedAt }: Named): RecordFile | null {
   const numbers = /^(\d+(?:-\d+){11})\.[\da-f]{32}$/.exec(name)?.[1]?.split('-').map(Number);
   if (numbers?.every(Number.isSafeInteger) !== true) return null;
   const facts = Object.fromEntries(FIELDS.map((field, i) => [field, numbers[i]])) as Record<keyof FileFacts, number>;
-  return facts.from < facts.to ? { ...facts, name, bytes } : null;
+  return facts.from < facts.to ? { ...facts, name, bytes, modifiedAt } : null;
 }
 
 /** Null: it is not the name of a mark. */

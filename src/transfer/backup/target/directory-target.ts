@@ -56,7 +56,7 @@ async function list(directory: string): Promise<Listing> {
     const stats = names.slice(at, at + STATS_AT_ONCE).map(async (name) => {
       const found = await fs.stat(join(directory, name)).catch(unless('ENOENT'));
       if (found?.isDirectory() === true) folders.push(name);
-      else if (found !== null) files.push({ name, bytes: found.size });
+      else if (found !== null) files.push({ name, bytes: found.size, modifiedAt: found.mtimeMs });
     });
     await Promise.all(stats);
   }

@@ -100,9 +100,10 @@ async function list(client: S3Client, ask: Ask, Bucket: string, Prefix: string):
         throw new Error('the listing is cut');
       return found;
     });
-    for (const { Key = '', Size = 0 } of page.Contents ?? []) {
+    for (const { Key = '', Size = 0, LastModified } of page.Contents ?? []) {
       // Consoles create an empty object for a folder.
-      if (Key !== Prefix) files.push({ name: Key.slice(Prefix.length), bytes: Size });
+      if (Key !== Prefix)
+        files.push({ name: Key.slice(Prefix.length), bytes: Size, modifiedAt: LastModified?.getTime() ?? 0 });
     }
     for (const { Prefix: folder = '' } of page.CommonPrefixes ?? []) folders.push(folder.slice(Prefix.length, -1));
     ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;

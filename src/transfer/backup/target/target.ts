@@ -6,7 +6,8 @@ import type { Clock } from '../../../lib/clock.ts';
 
 /** The names directly in a folder, in any order. */
 export interface Listing {
-  readonly files: readonly { readonly name: string; readonly bytes: number }[];
+  /** `modifiedAt` is in milliseconds by the target's clock, if the target tells it. */
+  readonly files: readonly { readonly name: string; readonly bytes: number; readonly modifiedAt?: number }[];
   readonly folders: readonly string[];
 }
 
@@ -25,7 +26,7 @@ export interface BackupTarget {
   read(path: string, length?: number): Promise<Buffer | null>;
   /** Creates the target and a folder in it, where folders must exist. */
   prepare(folder: string): Promise<void>;
-  /** Atomic, and durable when it resolves. A path is only ever written with the same bytes. */
+  /** Atomic, and durable when it resolves. It replaces a damaged file with that path. */
   write(path: string, bytes: Uint8Array): Promise<void>;
   /** Does nothing if the file does not exist. */
   remove(path: string): Promise<void>;

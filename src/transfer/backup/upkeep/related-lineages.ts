@@ -8,7 +8,7 @@
 import { counted } from '../../../lib/text/quantities.ts';
 import type { Archive } from '../archive.ts';
 import { BackupError } from '../backup-error.ts';
-import type { ArchiveIdentity } from '../format/manifest.ts';
+import { sharedEvents } from '../format/manifest.ts';
 import { folderOf } from '../format/names.ts';
 import { manifestIn, openArchive } from '../open-archive.ts';
 import { erasedFrom } from '../read-archive.ts';
@@ -60,7 +60,7 @@ export async function eraseElsewhere(archive: Archive): Promise<ErasureReport> {
 /** Null: the folder has no other archive that shares events with this one. */
 async function openRelative({ target, manifest, key }: Archive, folder: string): Promise<Archive | null> {
   const other = folder === folderOf(manifest.lineage) ? null : await manifestIn(target, folder);
-  if (other === null || sharedEvents(manifest, other) === 0) return null;
+  if (other === null || sharedEvents(manifest, other) <= 0) return null;
   return openArchive(target, { lineage: other.lineage, key: other.keyCheck === null ? null : key });
 }
 
@@ -86,16 +86,4 @@ async function follow(archive: Archive, relative: Archive): Promise<ErasureRepor
 async function oldVersions({ target }: Archive): Promise<readonly string[]> {
   const warning = await target.oldVersions();
   return warning === null ? [] : [warning];
-}
-
-/** The number of events at the start of two lineages that are the same. */
-function sharedEvents(a: ArchiveIdentity, b: ArchiveIdentity): number {
-  const line = ({ lineage, ancestors }: ArchiveIdentity): ArchiveIdentity['ancestors'] => [
-    { lineage, position: Infinity },
-    ...ancestors,
-  ];
-  const common = line(a).flatMap((one) =>
-    line(b).map((other) => (one.lineage === other.lineage ? Math.min(one.position, other.position) : 0)),
-  );
-  return Math.max(...common);
 }

@@ -30,6 +30,7 @@ describe('opening', () => {
     ['no key', KEY, SHOP, null, 'PERMISSION_DENIED', 'no key file was given'],
     ['a needless key', null, SHOP, KEY, 'PERMISSION_DENIED', 'is not encrypted'],
     ['another store', null, { ...SHOP, clusterId: 'bank', lineage: 'x' }, null, 'IDENTITY_CONFLICT', 'cluster shop'],
+    ['a store of the same name', null, { ...SHOP, lineage: 'x' }, null, 'IDENTITY_CONFLICT', 'another store'],
     ['another cluster id', null, { ...SHOP, clusterId: 'bank' }, null, 'IDENTITY_CONFLICT', 'another store'],
   ])('refuses %s, and changes nothing', async (_, first, identity, key, code, text) => {
     const [, files] = await archived(sample(), first);

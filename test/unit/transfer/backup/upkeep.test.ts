@@ -52,7 +52,7 @@ describe('merging', () => {
     });
     const archive = await openOrCreateArchive(target, SHOP, null);
     for (let i = 0; i < 600; i += 1) {
-      await appendRecords(archive, history.append('a').source());
+      await appendRecords(archive, history.append('a').source(), { isProven: true });
       await mergeFiles(archive, 32 * 1024);
       expect(files.size).toBeLessThan(50);
     }
@@ -106,7 +106,7 @@ describe('an erasure', () => {
     const archive = await archived(files, erased());
     await carryOutErasures(archive);
     for (const late of [new History().append('a', 'b').append('b'), erased()]) {
-      await appendRecords(deposed, late.source());
+      await appendRecords(deposed, late.source(), { isProven: true });
       await archive.refresh();
       expect(archive.erasedBelow).toBeLessThan(4);
       await carryOutErasures(archive);
@@ -128,10 +128,15 @@ describe('an erasure in one of several lineages', () => {
 
   it('leaves the others alone, and names those that share events', async () => {
     const files: TargetFiles = new Map();
+    const apart: TargetFiles = new Map();
+    const unrelated = { ...SHOP, lineage: 'unrelated' };
+    await archived(files, thrice());
+    await archived(apart, thrice(), unrelated);
+    for (const [path, content] of apart) files.set(path, content);
     const others = [
       await archived(files, thrice()),
       await archived(files, thrice(), fork('sibling', 1)),
-      await archived(files, thrice(), { ...SHOP, lineage: 'unrelated' }),
+      await archived(files, thrice(), unrelated),
       await archived(files, thrice(), fork('locked', 1), Buffer.alloc(32)),
     ];
     const trial = await archived(files, thrice().erase('a'), fork('trial', 2), KEY);

@@ -6,8 +6,9 @@
  */
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
+import type { Gap } from '../../transfer/backup/format/gaps.ts';
 import { gapsOf, restorableWindows } from '../../transfer/backup/moments.ts';
-import type { Gap, RestorableWindow } from '../../transfer/backup/moments.ts';
+import type { RestorableWindow } from '../../transfer/backup/moments.ts';
 
 const LOST_MAX = 16;
 

@@ -5,9 +5,17 @@ import type { PageItem } from '../../record/removed-records.ts';
 import { ArchiveDamage, MissingFile } from './backup-error.ts';
 import { sealOf } from './format/encryption.ts';
 import type { FileDraft } from './format/file-draft.ts';
+import type { Gap } from './format/gaps.ts';
 import { folderOf, isIntact, MARKS, markStemOf, nameOf, RECORDS } from './format/names.ts';
 import type { Mark, MarkFacts, Named, RecordFile } from './format/names.ts';
-import { chunksIn, decodeStreamIndex, encodeRecordFile, indexEndOf, unpackRecordFile } from './format/record-file.ts';
+import {
+  chunksIn,
+  decodeGaps,
+  decodeStreamIndex,
+  encodeRecordFile,
+  indexEndOf,
+  unpackRecordFile,
+} from './format/record-file.ts';
 import type { Provenance, Sealing } from './format/record-file.ts';
 import type { BackupTarget } from './target/target.ts';
 
@@ -88,7 +96,15 @@ export class ArchiveFiles {
 
   /** The hashes of a file's streams. Reads only its start. */
   streams(file: RecordFile): Promise<readonly number[]> {
-    const decode = (start: Buffer): readonly number[] | null => decodeStreamIndex(this.#sealing, file, start);
+    return this.#readIndex(file, (start) => decodeStreamIndex(this.#sealing, file, start));
+  }
+
+  /** The gaps of a file that has a gap table. Reads only its start. */
+  gaps(file: RecordFile): Promise<readonly Gap[]> {
+    return this.#readIndex(file, (start) => decodeGaps(this.#sealing, file, start));
+  }
+
+  #readIndex<T>(file: RecordFile, decode: (start: Buffer) => T | null): Promise<T> {
     return readChecked(
       this.#target,
       `${this.#folder}/${RECORDS}/${file.name}`,

@@ -11,12 +11,13 @@ import { chainOf, linkAt } from './chain.ts';
 import type { Link } from './chain.ts';
 import { FileDraft } from './format/file-draft.ts';
 import type { Manifest } from './format/manifest.ts';
-import { digestOf, MARKS, parseMark, parseRecordFile, RECORDS } from './format/names.ts';
+import { digestOf, hasGapTable, MARKS, parseMark, parseRecordFile, RECORDS } from './format/names.ts';
 import type { Mark, MarkFacts, RecordFile } from './format/names.ts';
 import type { Provenance } from './format/record-file.ts';
 import type { BackupTarget } from './target/target.ts';
 
 const LISTINGS_MAX = 4;
+const TABLES_AT_ONCE = 8;
 
 export class Archive {
   readonly target: BackupTarget;
@@ -41,6 +42,11 @@ export class Archive {
     this.manifest = manifest;
     this.key = key;
     this.io = new ArchiveFiles(target, manifest.lineage, key);
+  }
+
+  /** Whether it was opened without its key. Then only names and digests can be read. */
+  get isLocked(): boolean {
+    return this.manifest.keyCheck !== null && this.key === null;
   }
 
   /** All files of records, also those that others cover. */
@@ -188,6 +194,28 @@ export class Archive {
     this.#pendingFrom = null;
   }
 
+  async #listFiles(): Promise<readonly RecordFile[]> {
+    const listed = (await this.io.list(RECORDS)).flatMap((one) => parseRecordFile(one) ?? []);
+    if (this.isLocked) return listed;
+    const files = listed.filter((file) => !hasGapTable(file));
+    for (const due = listed.filter(hasGapTable); due.length > 0;) {
+      files.push(...(await Promise.all(due.splice(-TABLES_AT_ONCE).map((file) => this.#withGaps(file)))).flat());
+    }
+    return files;
+  }
+
+  /** The file with its exact gaps, or nothing if it has been replaced since the listing. */
+  async #withGaps(file: RecordFile): Promise<readonly RecordFile[]> {
+    const known = this.#files.get(file.name)?.gaps ?? [];
+    try {
+      return [{ ...file, gaps: known.length > 1 ? known : await this.io.gaps(file) }];
+    } catch (error) {
+      // The gap in the name is safe, and whoever needs the records finds the damage.
+      if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
+      return error instanceof MissingFile ? [] : [file];
+    }
+  }
+
   /** Resolves with whether the listing has everything that it should. */
   async #list(): Promise<boolean> {
     const written: RecordFile[] = [];
@@ -195,7 +223,7 @@ export class Archive {
     try {
       // Marks first: they are written after the files that they speak of.
       const marks = (await this.io.list(MARKS)).flatMap((one) => parseMark(one) ?? []).sort(byAge);
-      const files = (await this.io.list(RECORDS)).flatMap((one) => parseRecordFile(one) ?? []);
+      const files = await this.#listFiles();
       this.#marks = marks;
       this.#files = new Map([...files, ...written].map((file) => [file.name, file]));
       for (const name of this.#setAside.keys()) this.#files.delete(name);

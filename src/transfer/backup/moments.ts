@@ -9,6 +9,9 @@ import type { PageItem } from '../../record/removed-records.ts';
 import type { Archive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { linkAt } from './chain.ts';
+import { gapAt, joinGaps } from './format/gaps.ts';
+import type { Gap } from './format/gaps.ts';
+import type { RecordFile } from './format/names.ts';
 import { endsTransaction } from './format/record-file.ts';
 
 /** `time`: of the last event below the position, in microseconds. */
@@ -25,30 +28,17 @@ export interface RestorableWindow {
   readonly toTime: number;
 }
 
-/** No restore can end at from < position < to. `time`: of the item at `from`. */
-export interface Gap {
-  readonly from: number;
-  readonly to: number;
-  readonly time: number;
-}
-
 /** Ascending and disjoint. */
 export function gapsOf({ links }: Archive): readonly Gap[] {
-  const files = links.map(({ file }) => file).filter(({ gapTo }) => gapTo > 0);
-  const gaps: Gap[] = [];
-  for (const { gapFrom: from, gapTo: to, gapTime: time } of files.sort((a, b) => a.gapFrom - b.gapFrom)) {
-    const last = gaps.at(-1);
-    if (last === undefined || from >= last.to) gaps.push({ from, to, time });
-    else gaps[gaps.length - 1] = { ...last, to: Math.max(last.to, to) };
-  }
-  return gaps;
+  return joinGaps(links.map(({ file }) => file));
 }
 
 /** Ascending. Reads a file only for a window that begins inside it. */
 export function restorableWindows(archive: Archive): Promise<readonly RestorableWindow[]> {
   return archive.retrying(async () => {
     const windows: RestorableWindow[] = [];
-    for (const span of spansOf(archive)) windows.push(await windowOf(archive, span));
+    const read = rememberingLast(archive);
+    for (const span of spansOf(archive)) windows.push(await windowOf(archive, span, read));
     return windows;
   });
 }
@@ -99,9 +89,20 @@ function spansOf(archive: Archive): readonly Span[] {
   return from > end || end === 0 ? spans : [...spans, { from, to: end, toTime: currentAt(archive) }];
 }
 
-async function windowOf(archive: Archive, span: Span): Promise<RestorableWindow> {
+type ReadItems = (file: RecordFile) => Promise<readonly PageItem[]>;
+
+/** Many windows may begin in one merged file, which is then read only once. */
+function rememberingLast({ io }: Archive): ReadItems {
+  let last: { readonly file: RecordFile; readonly items: ReturnType<ReadItems> } | undefined;
+  return (file) => {
+    if (last?.file !== file) last = { file, items: io.items(file) };
+    return last.items;
+  };
+}
+
+async function windowOf(archive: Archive, span: Span, read?: ReadItems): Promise<RestorableWindow> {
   const fromTime =
-    span.from === 0 ? (archive.links[0]?.file.firstTime ?? 0) : (await momentAt(archive, span.from)).time;
+    span.from === 0 ? (archive.links[0]?.file.firstTime ?? 0) : (await momentAt(archive, span.from, read)).time;
   return { ...span, fromTime, toTime: Math.max(fromTime, span.toTime) };
 }
 
@@ -121,14 +122,15 @@ async function positionAt(archive: Archive, time: number): Promise<number> {
 }
 
 /** The last end of a transaction at or below a position, which the archive must have. */
-async function momentAt(archive: Archive, position: number): Promise<Moment> {
+async function momentAt(archive: Archive, position: number, read = rememberingLast(archive)): Promise<Moment> {
   const file = archive.links[linkAt(archive.links, position - 1)]?.file;
   if (position === 0 || file === undefined) return { position: 0, time: 0 };
   if (file.to === position) return { position, time: file.lastTime };
   const isCut = (item: PageItem): boolean => endOf(item) <= position && endsTransaction(item);
-  const items = await archive.io.items(file);
+  const items = await read(file);
   // What was removed may have had a transaction end anywhere, so its position must not go down.
-  if (file.gapFrom < position && position < file.gapTo) return { position, time: file.gapTime };
+  const gap = gapAt(file, position);
+  if (gap !== undefined) return { position, time: gap.time };
   const last = items.findLast(isCut);
   return last === undefined ? momentAt(archive, file.from) : { position: endOf(last), time: last.createdAt };
 }

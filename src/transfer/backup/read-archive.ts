@@ -15,6 +15,7 @@ import type { Archive } from './archive.ts';
 import { BackupError, MissingFile } from './backup-error.ts';
 import { itemsWithin, linkAt } from './chain.ts';
 import type { Link } from './chain.ts';
+import { gapAt } from './format/gaps.ts';
 import type { RecordFile } from './format/names.ts';
 import { streamHash } from './format/record-file.ts';
 
@@ -29,7 +30,7 @@ type FileFilter = (file: RecordFile) => boolean | Promise<boolean>;
  * one. `end` is a restorable position. Reading rejects with BEYOND_END if it is pruned meanwhile.
  */
 export function readArchive(archive: Archive, end = archive.end): RecordSource {
-  const isWrong = ({ gapFrom, gapTo }: RecordFile): boolean => gapFrom < end && end < gapTo;
+  const isWrong = (file: RecordFile): boolean => gapAt(file, end) !== undefined;
   const wasRestorable = !archive.links.some(({ file }) => isWrong(file));
   const checked = (file: RecordFile): boolean => {
     if (!wasRestorable || !isWrong(file)) return true;

@@ -63,8 +63,8 @@ export const ARCHIVE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'pruned-moment-offered',
     mistake: 'a pruned file gives up only its own moments, not all up to the deletion',
-    find: 'const consistentFrom = Math.max(position, file.gapFrom',
-    replace: 'const consistentFrom = Math.max(file.to, file.gapFrom',
+    find: 'const consistentFrom = gapAt(file, position)?.to ?? position',
+    replace: 'const consistentFrom = gapAt(file, position)?.to ?? file.to',
     caughtBy: { scenario: 'pruned moments are refused' },
   },
   {

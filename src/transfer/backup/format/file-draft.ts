@@ -10,6 +10,7 @@ import { RECORD_HEADER_BYTES, StoredRecord } from '../../../record/record.ts';
 import { RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import { erasuresIn } from '../../../storage/state/erasures.ts';
+import type { Gap } from './gaps.ts';
 import type { FileFacts } from './names.ts';
 import { endsTransaction, streamHash } from './record-file.ts';
 import type { Provenance } from './record-file.ts';
@@ -91,7 +92,7 @@ export class FileDraft {
     this.#hashes.push(streamHash(bytes, RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + readU16(bytes, 2)) | 0);
   }
 
-  facts({ generation, erasedBelow, consistentFrom }: Provenance): FileFacts {
+  facts({ generation, erasedBelow, consistentFrom, gaps = [] }: Provenance): FileFacts {
     const gap = this.#gap;
     return {
       from: this.from,
@@ -102,11 +103,20 @@ export class FileDraft {
       gapFrom: gap?.firstPosition ?? 0,
       gapTo: gap === null ? 0 : consistentFrom,
       gapTime: gap?.createdAt ?? 0,
+      gaps: this.#ownGaps(gaps, consistentFrom),
       erasuresEnd: this.#erasuresEnd,
       erasedBelow,
       streams: this.hashes.length,
       rawBytes: this.#length,
     };
+  }
+
+  /** The file may have only a part of the items of the files that it replaces. */
+  #ownGaps(inherited: readonly Gap[], consistentFrom: number): readonly Gap[] {
+    if (this.#gap === null) return [];
+    const { firstPosition: from, createdAt: time } = this.#gap;
+    const [first, ...later] = inherited.filter((gap) => gap.to > from && gap.from < this.#to);
+    return [{ from, to: first === undefined || later.length === 0 ? consistentFrom : first.to, time }, ...later];
   }
 
   #grow(bytes: number): void {

@@ -4,6 +4,7 @@
  * overwrite each other. Layout: docs/internals/archive-format.md. Pure.
  */
 import { createHash } from 'node:crypto';
+import type { Gap } from './gaps.ts';
 
 /** What a file of records says about itself. Times are in microseconds. */
 export interface FileFacts {
@@ -15,17 +16,19 @@ export interface FileFacts {
   readonly firstTime: number;
   readonly lastTime: number;
   /**
-   * It has removed records, so a restore that ends at gapFrom < end < gapTo would be wrong.
+   * It has removed records, so a restore that ends at gapFrom < end < gapTo may be wrong.
    * `gapTime` is the time of the item at `gapFrom`. All are 0 if nothing is removed.
    */
   readonly gapFrom: number;
   readonly gapTo: number;
   readonly gapTime: number;
+  /** The exact gaps within those bounds. It is one gap until the file's gap table is read. */
+  readonly gaps: readonly Gap[];
   /** The position after its last `$erasure` event; 0: it has none. */
   readonly erasuresEnd: number;
   /** It has no content that an event below this position erases. */
   readonly erasedBelow: number;
-  /** The number of entries in its stream index. */
+  /** The size of its stream index, in entries of 4 bytes. */
   readonly streams: number;
   /** The size of its records before compression. */
   readonly rawBytes: number;
@@ -88,6 +91,16 @@ export function stemOf(facts: FileFacts): string {
   return FIELDS.map((field, i) => (i < 2 ? padded(facts[field]) : facts[field])).join('-');
 }
 
+/** A leading zero in `streams` says that the file has a gap table. Older readers overlook it. */
+export function announceGapTable(stem: string): string {
+  return stem.replace(/\d+-\d+$/, '0$&');
+}
+
+/** See {@link announceGapTable}. */
+export function hasGapTable({ name }: Named): boolean {
+  return /-0\d+-\d+\./.test(name);
+}
+
 /** The name of a mark, without its digest. */
 export function markStemOf({ kind, position, time, erased }: MarkFacts): string {
   return `${kind}-${padded(position)}-${time}-${erased}`;
@@ -113,8 +126,12 @@ export function digestOf({ name }: Named): string {
 export function parseRecordFile({ name, bytes, modifiedAt }: Named): RecordFile | null {
   const numbers = /^(\d+(?:-\d+){11})\.[\da-f]{32}$/.exec(name)?.[1]?.split('-').map(Number);
   if (numbers?.every(Number.isSafeInteger) !== true) return null;
-  const facts = Object.fromEntries(FIELDS.map((field, i) => [field, numbers[i]])) as Record<keyof FileFacts, number>;
-  return facts.from < facts.to ? { ...facts, name, bytes, modifiedAt } : null;
+  const facts = Object.fromEntries(FIELDS.map((field, i) => [field, numbers[i]])) as Record<
+    (typeof FIELDS)[number],
+    number
+  >;
+  const gaps = facts.gapTo === 0 ? [] : [{ from: facts.gapFrom, to: facts.gapTo, time: facts.gapTime }];
+  return facts.from < facts.to ? { ...facts, gaps, name, bytes, modifiedAt } : null;
 }
 
 /** Null: it is not the name of a mark. */

@@ -10,8 +10,10 @@ import { RECORD_LENGTH_SIZE, splitItems } from '../../../record/group.ts';
 import { StoredRecord } from '../../../record/record.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import type { Seal } from './encryption.ts';
+import { decodeGapTable, encodeGapTable } from './gaps.ts';
+import type { Gap } from './gaps.ts';
 import { ARCHIVE_FORMAT, tooNew } from './manifest.ts';
-import { isIntact, nameOf, stemOf } from './names.ts';
+import { announceGapTable, isIntact, nameOf, stemOf } from './names.ts';
 import type { FileFacts, RecordFile } from './names.ts';
 
 const compress = promisify(zlib.zstdCompress);
@@ -33,6 +35,8 @@ export interface Sealing {
 export interface Provenance extends Pick<FileFacts, 'generation' | 'erasedBelow'> {
   /** The events below this position explain every removed record among the items. */
   readonly consistentFrom: number;
+  /** The gaps of the replaced files, if the moments between those gaps stay restorable. */
+  readonly gaps?: readonly Gap[];
 }
 
 /** Whether a restore may end after the item. A removed one may be inside a transaction. */
@@ -51,9 +55,11 @@ export function streamHash(bytes: Uint8Array, from = 0, to = bytes.length): numb
 export async function encodeRecordFile(
   { lineage, seal }: Sealing,
   { raw, hashes }: { readonly raw: Buffer; readonly hashes: Uint32Array },
-  facts: FileFacts,
+  drafted: FileFacts,
 ): Promise<{ readonly file: RecordFile; readonly content: Buffer }> {
-  const index = Buffer.alloc(HASH_BYTES * hashes.length);
+  const table = encodeGapTable(drafted.gaps);
+  const index = Buffer.concat([Buffer.alloc(HASH_BYTES * hashes.length), table]);
+  const facts = { ...drafted, streams: index.length / HASH_BYTES };
   hashes.forEach((hash, i) => writeU32(index, HASH_BYTES * i, hash));
   const stem = stemOf(facts);
   const header = Buffer.alloc(HEADER_BYTES, MAGIC);
@@ -65,7 +71,8 @@ export async function encodeRecordFile(
     ...seal.close(`${lineage}/${stem}/records`, packed),
   ];
   const content = Buffer.concat([header, ...sections]);
-  return { file: { ...facts, name: nameOf(lineage, stem, content), bytes: content.length }, content };
+  const name = nameOf(lineage, table.length === 0 ? stem : announceGapTable(stem), content);
+  return { file: { ...facts, name, bytes: content.length }, content };
 }
 
 /** How many bytes at the start of a file {@link decodeStreamIndex} needs. */
@@ -73,12 +80,22 @@ export function indexEndOf({ seal }: Sealing, { streams }: FileFacts): number {
   return HEADER_BYTES + seal.overhead + HASH_BYTES * streams;
 }
 
-/** The hashes of the file's streams. Null: they are damaged. */
+/** The hashes of the file's streams, and maybe other numbers. Null: they are damaged. */
 export function decodeStreamIndex(sealing: Sealing, file: FileFacts, start: Buffer): readonly number[] | null {
+  const index = openIndex(sealing, file, start);
+  return index && Array.from({ length: file.streams }, (_, i) => index.readUInt32BE(HASH_BYTES * i));
+}
+
+/** The gaps of a file that has a gap table. Null: the table is damaged. */
+export function decodeGaps(sealing: Sealing, file: FileFacts, start: Buffer): readonly Gap[] | null {
+  const index = openIndex(sealing, file, start);
+  return index && decodeGapTable(index);
+}
+
+function openIndex(sealing: Sealing, file: FileFacts, start: Buffer): Buffer | null {
   const sealed = start.subarray(HEADER_BYTES, indexEndOf(sealing, file));
   const index = sealing.seal.open(`${sealing.lineage}/${stemOf(file)}/streams`, sealed);
-  if (index?.length !== HASH_BYTES * file.streams) return null;
-  return Array.from({ length: file.streams }, (_, i) => index.readUInt32BE(HASH_BYTES * i));
+  return index?.length === HASH_BYTES * file.streams ? index : null;
 }
 
 /** The bytes of the items. Null: the file is damaged. Rejects with STORAGE_FORMAT_TOO_NEW. */

@@ -1,16 +1,14 @@
 /**
- * Merges the small files of an archiver, so that the number of files follows the size of the store,
+ * Merges the small files of an archive, so that the number of files follows the size of the store,
  * not its age. There are two steps, so that a record is rewritten only a few times.
  *
  * Invariant: a merge loses no restorable moment.
  */
-import { partitionPoint } from '../../../lib/collections/partition-point.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import { FILE_BYTES } from '../append-records.ts';
 import type { Archive } from '../archive.ts';
 import { itemsWithin } from '../chain.ts';
 import type { Link } from '../chain.ts';
-import { gapsOf } from '../moments.ts';
 import { assertOneHistory } from '../overlaps.ts';
 import { provenanceOf, removeCovered, replace } from './replace-files.ts';
 
@@ -52,26 +50,22 @@ function nextRun(archive: Archive, fileBytes: number): readonly Link[] | null {
   );
 }
 
-/**
- * The first run of files smaller than `bytesMax` that is full, or that can no longer grow. A name
- * has one gap, so a run does not have files of two.
- */
+/** The first run of files smaller than `bytesMax` that is full, or that can no longer grow. */
 function runOf(archive: Archive, bytesMax: number, isFull: (run: Link[], bytes: number) => boolean): Link[] | null {
   const { end } = archive;
-  const gaps = gapsOf(archive);
   let run: Link[] = [];
-  let [bytes, runGap] = [0, 0];
+  let bytes = 0;
   for (const link of archive.links) {
     if (link.to > end) break;
-    const { rawBytes, gapFrom, gapTo } = link.file;
-    const gap = gapTo === 0 ? 0 : partitionPoint(gaps.length, (i) => (gaps[i]?.from ?? 0) <= gapFrom);
-    if (rawBytes >= bytesMax || (gap > 0 && runGap > 0 && gap !== runGap)) {
+    const { rawBytes } = link.file;
+    if (rawBytes >= bytesMax) {
       if (run.length > 1) return run;
-      [run, bytes, runGap] = [[], 0, 0];
+      run = [];
+      bytes = 0;
+      continue;
     }
-    if (rawBytes >= bytesMax) continue;
     run.push(link);
-    [bytes, runGap] = [bytes + rawBytes, Math.max(runGap, gap)];
+    bytes += rawBytes;
     if (isFull(run, bytes)) return run;
   }
   return null;

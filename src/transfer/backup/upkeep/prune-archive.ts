@@ -8,6 +8,7 @@
 import type { Archive } from '../archive.ts';
 import { MissingFile } from '../backup-error.ts';
 import { itemsWithin, linkAt } from '../chain.ts';
+import { gapAt } from '../format/gaps.ts';
 import type { RecordFile } from '../format/names.ts';
 import { lastRestorableAt } from '../moments.ts';
 import { assertOneHistory } from '../overlaps.ts';
@@ -75,8 +76,8 @@ async function pruneFile(archive: Archive, file: RecordFile, rules: RemovalRules
   const provenance = provenanceOf(archive, [file]);
   // A file of its own, because it may have a later gap.
   const newer = file.to > position ? [await archive.write(itemsWithin(items, position, file.to), provenance)] : [];
-  const consistentFrom = Math.max(position, file.gapFrom < position ? file.gapTo : 0);
-  const written = [...newer, await archive.write(older, { ...provenance, consistentFrom })];
+  const consistentFrom = gapAt(file, position)?.to ?? position;
+  const written = [...newer, await archive.write(older, { ...provenance, consistentFrom, gaps: [] })];
   await removeCovered(archive, written);
   return true;
 }

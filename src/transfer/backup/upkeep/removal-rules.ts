@@ -13,6 +13,7 @@ import type { PageItem } from '../../../record/removed-records.ts';
 import { keyText, retentionKey } from '../../../storage/state/keys.ts';
 import { Retentions, retentionsIn } from '../../../storage/state/retentions.ts';
 import type { Archive } from '../archive.ts';
+import { gapAt } from '../format/gaps.ts';
 import type { RecordFile } from '../format/names.ts';
 import { hasAnyOf, storedItems } from '../read-archive.ts';
 
@@ -36,7 +37,7 @@ export async function* removalRules(archive: Archive, end: number, streamsMax: n
   const overtaken = new Set<string>();
   const read: Read = (isWanted) =>
     storedItems(archive, 0, end, (file) => {
-      if (file.gapFrom < end && end < file.gapTo) overtaken.add(file.name);
+      if (gapAt(file, end) !== undefined) overtaken.add(file.name);
       return isWanted(file);
     });
   for (let after: string | null = ''; after !== null;) {

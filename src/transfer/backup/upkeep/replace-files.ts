@@ -5,6 +5,7 @@
 import type { PageItem } from '../../../record/removed-records.ts';
 import type { Archive } from '../archive.ts';
 import { linkAt } from '../chain.ts';
+import { joinGaps } from '../format/gaps.ts';
 import type { RecordFile } from '../format/names.ts';
 import type { Provenance } from '../format/record-file.ts';
 
@@ -14,6 +15,7 @@ export function provenanceOf(archive: Archive, files: readonly RecordFile[]): Pr
     generation: 1 + Math.max(...files.map(({ generation }) => generation)),
     erasedBelow: Math.min(...files.map((file) => archive.erasedBelowIn(file))),
     consistentFrom: Math.max(...files.map(({ gapTo }) => gapTo)),
+    gaps: joinGaps(files),
   };
 }
 

@@ -8,7 +8,7 @@ import { appendRecords } from '../../../../src/transfer/backup/append-records.ts
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';
 import { BackupError } from '../../../../src/transfer/backup/backup-error.ts';
 import type { ArchiveIdentity } from '../../../../src/transfer/backup/format/manifest.ts';
-import { restorableWindows } from '../../../../src/transfer/backup/moments.ts';
+import { resolveMoment, restorableWindows } from '../../../../src/transfer/backup/moments.ts';
 import { openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
 import { readArchive } from '../../../../src/transfer/backup/read-archive.ts';
 import { carryOutErasures } from '../../../../src/transfer/backup/upkeep/erase-content.ts';
@@ -58,6 +58,29 @@ describe('merging', () => {
     }
     expect(written).toBeLessThanOrEqual(3 * 600);
     expect(dataIn(await storedIn(archive))).toEqual(dataIn(history.items));
+  });
+
+  it.each([null, KEY])('joins backups with deletions between them, and keeps the end of each (%#)', async (key) => {
+    const files: TargetFiles = new Map();
+    const history = new History().append('pruned').append('secret').delete('pruned');
+    const open = (): Promise<Archive> => openOrCreateArchive(memoryTarget(files), SHOP, key);
+    const archive = await open();
+    for (let day = 0; day < 32; day += 1) {
+      history.append(`cart-${day}`).delete(`cart-${day}`).append('orders');
+      history.items[history.end - 3] = stubOf(history.items.at(-3) as StoredRecord, false);
+      if (day === 31) history.erase('secret');
+      await appendRecords(archive, history.source());
+    }
+    const windows = await restorableWindows(archive);
+    expect(windows).toHaveLength(33);
+    await mergeFiles(archive);
+    expect(archive.files).toHaveLength(1);
+    expect((await carryOutErasures(await open())).rewritten).toBe(1);
+    expect(await restorableWindows(await open())).toEqual(windows);
+    expect((await resolveMoment(await open(), { position: 9 })).position).toBe(9);
+    await expect(resolveMoment(await open(), { position: 10 })).rejects.toThrow('reclaimed or pruned');
+    expect((await pruneArchive(await open(), { before: 30 * SECOND })).rewritten).toBe(1);
+    expect(await restorableWindows(await open())).toEqual(windows.filter(({ from }) => from >= 30));
   });
 
   it('does not disturb a reader', async () => {

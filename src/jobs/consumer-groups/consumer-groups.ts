@@ -126,12 +126,7 @@ export class ConsumerGroups {
     await this.#changing(directory, directory.create(definition, after));
   }
 
-  /** Replaces the settings. Rejects with GROUP_NOT_FOUND. */
-  update(name: string, change: (settings: GroupSettings) => GroupSettings): Promise<void> {
-    return this.redefine(name, ({ settings }) => ({ settings: change(settings) }));
-  }
-
-  /** Likewise for the annotation and the start. Rejects with what `redefine` throws. */
+  /** Changes the definition. Rejects with GROUP_NOT_FOUND, or with what `redefine` throws. */
   async redefine(name: string, redefine: Redefinition): Promise<void> {
     const directory = await this.#job.current();
     await this.#changing(directory, directory.update(name, redefine));

@@ -30,7 +30,7 @@ import { GroupJournal } from './state/journal.ts';
 import { parkedAppends } from './state/parked-events.ts';
 import type { ParkedList } from './state/parked-list.ts';
 import type { Unparking } from './state/parked-events.ts';
-import { tuningOf } from './state/tuning.ts';
+import { settingsInEffect, tuningOf } from './state/tuning.ts';
 
 /** What consumer groups work with. */
 export interface GroupParts {
@@ -89,9 +89,9 @@ export class GroupRunner implements ConsumerHost {
     this.memory = new GroupMemory(parts.memory);
     this.#journal = journal;
     this.ended = this.#closed.promise;
-    this.dispatcher = new Dispatcher(definition.settings, journal.checkpoint);
+    const settings = settingsInEffect(definition);
+    this.dispatcher = new Dispatcher(settings, journal.checkpoint);
     const { dispatcher } = this;
-    const { settings } = definition;
     const { liveBufferSize, readBatchSize, minCheckpointCount } = tuningOf(definition);
     this.#liveBufferSize = liveBufferSize;
     this.#schedule = new CheckpointSchedule(settings, journal.checkpoint, clock.monotonicMillis(), minCheckpointCount);
@@ -184,7 +184,7 @@ export class GroupRunner implements ConsumerHost {
    */
   join(name: string): GroupConsumer | null {
     if (this.#ending) return null;
-    const { consumersMax: limit, acknowledgeMillis } = this.definition.settings;
+    const { consumersMax: limit, acknowledgeMillis } = settingsInEffect(this.definition);
     if (this.#consumers.size >= limit) {
       const message = `consumer group "${this.definition.name}" has ${counted(limit, 'consumer')}, the most allowed`;
       throw new StoreError('OVERLOADED', message, { queue: CONSUMERS_QUEUE, limit });

@@ -1,8 +1,9 @@
-// Each setting of a persistent subscription takes effect or is refused, and its info is true.
+// Each setting of a persistent subscription is accepted, takes effect, and reads back as given.
 import { expect, it } from 'vitest';
 import { readUpdate, redefinition } from '../../../src/grpc/kurrent/consumer-groups/group-requests.ts';
 import { Positions } from '../../../src/grpc/kurrent/values/position.ts';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
+import { settingsInEffect } from '../../../src/jobs/consumer-groups/state/tuning.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { streamSettings } from '../../support/kurrent/node-groups.ts';
@@ -56,7 +57,7 @@ it('the start moves until the subscription has begun', async () => {
   const { revisions, stop } = consume();
   await eventually('two events', () => revisions.length === 2);
   expect(revisions).toEqual([3, 4]);
-  for (const startFrom of ['start', 1n]) await expect(update({ startFrom })).rejects.toThrow('has begun');
+  for (const startFrom of ['start', 1n]) await update({ startFrom });
   await stop();
   // The default of the SDK, which must not skip events.
   await update({ maxRetryCount: 3 });
@@ -67,7 +68,7 @@ it('the start that SDKs send by default skips no backlog before the first delive
   const { own, append, create, update, info } = await scene();
   await append('s', 5);
   await create({ startFrom: 'start' });
-  await expect(update()).rejects.toThrow('cannot move the start from 0 to the end');
+  await update();
   await update({ maxRetryCount: 3 });
   expect((await info()).settings).toMatchObject({ startFrom: 'start', maxRetryCount: 3 });
   expect(await own.groups.get('s::g')).toMatchObject({ lagEvents: 5 });
@@ -118,38 +119,64 @@ it('an update that changes nothing, or is refused, drops no consumer', async () 
   await update({ startFrom: 'start' });
   await update();
   await own.groups.update('s::g', { retriesMax: 10 });
-  await expect(update({ startFrom: 9n })).rejects.toThrow('has begun');
-  await expect(own.groups.update('s::g', { tagPrefix: 'a' })).rejects.toMatchObject({ field: 'settings.tag_prefix' });
+  await update({ startFrom: 9n });
+  await expect(own.groups.update('s::g', { strategy: 'by-tag' })).rejects.toMatchObject({
+    field: 'settings.tag_prefix',
+  });
   await append('s', 1);
   await eventually('the next event', () => revisions.length === 2);
   expect(failures).toEqual([]);
   await stop();
 });
 
-it('values up to the limits take effect, and larger ones are refused', async () => {
+it('any value is accepted, and reads back as it was given', async () => {
   const { create, update, info } = await scene();
-  const limits = [
-    ['messageTimeout', 'message_timeout_ms', 3_600_000],
-    ['maxRetryCount', 'max_retry_count', 1_000],
-    ['checkPointAfter', 'checkpoint_after_ms', 60_000],
-    ['checkPointUpperBound', 'max_checkpoint_count', 100_000],
-    ['maxSubscriberCount', 'max_subscriber_count', 1_000],
-    ['historyBufferSize', 'history_buffer_size', 10_000],
-    ['liveBufferSize', 'live_buffer_size', 10_000],
-  ] as const;
-  for (const [name, field, max] of limits) await expect(create({ [name]: max + 1 })).rejects.toThrow(field);
-  await expect(create({ extraStatistics: true })).rejects.toThrow('extra_statistics');
-  await create({ messageTimeout: 1, checkPointAfter: 0 });
-  expect((await info()).settings).toMatchObject({
-    messageTimeout: 1_000,
-    checkPointAfter: 100,
-    maxSubscriberCount: 100,
-  });
-  for (const [name, field, max] of limits) {
-    await expect(update({ [name]: max + 1 })).rejects.toThrow(field);
-    await update({ [name]: max });
-    expect((await info()).settings).toMatchObject({ [name]: max });
+  await create({ extraStatistics: true, maxRetryCount: 1_001 });
+  const created = { extraStatistics: true, maxRetryCount: 1_001, maxSubscriberCount: 'unbounded' };
+  expect((await info()).settings).toMatchObject(created);
+  const names = ['messageTimeout', 'maxRetryCount', 'checkPointAfter', 'checkPointLowerBound', 'checkPointUpperBound'];
+  for (const value of [-1, 0, 1, 2 ** 31 - 2, 2 ** 31 - 1]) {
+    const given = {
+      ...Object.fromEntries(names.map((name) => [name, value])),
+      maxSubscriberCount: value || 'unbounded',
+      liveBufferSize: value,
+      historyBufferSize: value,
+      readBatchSize: value - 1,
+    };
+    await update(given);
+    expect((await info()).settings).toMatchObject(given);
   }
+});
+
+it('an event is parked only after all of more than 1,000 retries', async () => {
+  const { client, own, append, create } = await scene();
+  await create({ maxRetryCount: 1_002 });
+  await append('s', 1);
+  const consumer = client.subscribeToPersistentSubscriptionToStream('s', 'g');
+  consumer.on('data', (delivery: SdkDelivery) => void consumer.nack('retry', 'not yet', delivery));
+  await eventually('the parked event', async () => (await own.groups.get('s::g')).parked === 1);
+  expect(await Array.fromAsync(own.groups.parked('s::g'))).toMatchObject([{ attempts: 1_003 }]);
+  await consumer.unsubscribe();
+});
+
+it('a subscription without a subscriber limit takes more than 100', async () => {
+  const { own, create, consume } = await scene();
+  await create();
+  const consumers = Array.from({ length: 101 }, consume);
+  await eventually('all consumers', async () => (await own.groups.get('s::g')).consumers.length === 101);
+  await Promise.all(consumers.map(({ stop }) => stop()));
+});
+
+it('our own API shows values beyond its ranges, and keeps each until it is changed', async () => {
+  const { own, create, info } = await scene();
+  const given = { maxRetryCount: 5_000, messageTimeout: 7_200_000, maxSubscriberCount: 'unbounded' };
+  await create(given);
+  const { settings } = await own.groups.get('s::g');
+  expect(settings).toMatchObject({ retriesMax: 5_000, acknowledgeMillis: 7_200_000, consumersMax: 1_000 });
+  await own.groups.update('s::g', { ...settings, tagPrefix: 'for-later:' });
+  expect((await info()).settings).toMatchObject(given);
+  await own.groups.update('s::g', { retriesMax: 1_000, consumersMax: 100 });
+  expect((await info()).settings).toMatchObject({ ...given, maxRetryCount: 1_000, maxSubscriberCount: 100 });
 });
 
 it('a program that creates its subscription at each start learns that it exists, whatever its settings', async () => {
@@ -160,7 +187,7 @@ it('a program that creates its subscription at each start learns that it exists,
   }
 });
 
-it('values that an earlier release has clamped may be sent again', () => {
+it('large values are stored as earlier releases store them, and yield to a change by one of these', () => {
   const stored = { maxRetryCount: 5_000, extraStatistics: true, liveBufferSize: 20_000, startFrom: '0' };
   const source = { kind: 'stream', streamId: 's' } as const;
   const settings = { ...DEFAULT_GROUP_SETTINGS, retriesMax: 1_000 };
@@ -171,17 +198,18 @@ it('values that an earlier release has clamped may be sent again', () => {
     return redefinition(readUpdate(request), null, new Positions([]))(definition, true);
   };
   expect(update(5_000).settings).toMatchObject({ retriesMax: 1_000, checkpointEvents: 7 });
-  expect(() => update(5_001)).toThrow('max_retry_count');
+  expect(settingsInEffect(definition).retriesMax).toBe(5_000);
+  expect(settingsInEffect({ ...definition, settings: { ...settings, retriesMax: 3 } }).retriesMax).toBe(3);
 });
 
-it('the info shows the buffers, the checkpoint counts and the strategy that are in effect', async () => {
+it('the info shows the buffers, the checkpoint counts and the strategy', async () => {
   const { own, create, update, info } = await scene();
   const given = { liveBufferSize: 7, readBatchSize: 3, checkPointLowerBound: 5 };
   await create({ ...given, consumerStrategyName: 'PinnedByCorrelation' });
   expect((await info()).settings).toMatchObject({ ...given, consumerStrategyName: 'PinnedByCorrelation' });
   expect((await own.groups.get('s::g')).settings).toMatchObject({ strategy: 'by-tag', tagPrefix: '$correlationId' });
   await update({ ...given, checkPointUpperBound: 2 });
-  expect((await info()).settings).toMatchObject({ checkPointLowerBound: 2, consumerStrategyName: 'RoundRobin' });
+  expect((await info()).settings).toMatchObject({ checkPointLowerBound: 5, consumerStrategyName: 'RoundRobin' });
   expect((await own.groups.get('s::g')).settings).toMatchObject({ tagPrefix: '' });
 });
 

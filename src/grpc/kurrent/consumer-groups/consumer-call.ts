@@ -30,7 +30,7 @@ import { readUuid } from '../values/uuid.ts';
 import { confirmation, encodeDelivery } from './consumer-answers.ts';
 import { groupName } from './find-group.ts';
 import { subscriptionDropped, tooManySubscribers } from './group-failures.ts';
-import { settingsInEffect } from './group-settings.ts';
+import { givenSettings } from './group-settings.ts';
 import { nameOf, readTarget } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 import { HeldEvents } from './held-events.ts';
@@ -98,7 +98,7 @@ class ConsumerCall extends ConsumingCall {
       const { definition } = consumer;
       const structured = options.uuidOption?.content?.$case === 'structured';
       const derived = definition.source.kind === 'all' && derivedFilter(target.stream) !== null ? target.stream : null;
-      const { resolveLinks } = settingsInEffect(definition);
+      const { resolveLinks } = givenSettings(definition);
       const joined = { consumer, target, form: { structured, derived, resolveLinks, positions } };
       this.#joined = joined;
       if (!this.attach(consumer, () => this.#deliver(joined))) return;

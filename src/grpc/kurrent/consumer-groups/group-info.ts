@@ -6,7 +6,7 @@ import type { GroupDefinition } from '../../../jobs/consumer-groups/state/record
 import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { Positions } from '../values/position.ts';
 import { derivedFilter } from '../read/derived-stream.ts';
-import { annotatedStart, settingsInEffect } from './group-settings.ts';
+import { annotatedStart, givenSettings } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
 
 /** `lastPlace`: that of the last event of its source; null: there is none. */
@@ -17,7 +17,7 @@ export function subscriptionInfo(
 ): SubscriptionInfo {
   const { definition, consumers, inFlight, delayed, parked, lagEvents, stall } = status;
   const { stream, group } = targetOf(definition.name, definition.source);
-  const settings = settingsInEffect(definition);
+  const settings = givenSettings(definition);
   const place = (at: number | null): string => (at === null ? '' : printFirst(stream, named(stream, at, positions)));
   return {
     eventSource: stream,

@@ -2,7 +2,7 @@
  * The methods of PersistentSubscriptions, over our consumer groups. The leader answers all of them;
  * other members redirect to it.
  */
-import { groupExists, isStoreError } from '../../../domain/errors.ts';
+import { isStoreError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ConsumerGroups, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
@@ -43,14 +43,12 @@ export function groupMethods(
   return {
     create: unary({
       read: readCreate,
-      target: ({ group }) => group.name,
-      run: async ({ group, refusal }, signal, call) => {
+      target: ({ name }) => name,
+      run: async (group, signal, call) => {
         const allowed = await permitted(group, call);
         const start =
           group.start.kind === 'after' ? startInStore(group.start, await positionsOf(parts, signal)) : group.start;
-        if (refusal === null) return groups.create({ ...allowed, start }, signal);
-        // Programs create theirs at each start, also with settings that an earlier release took.
-        throw (await exists(groups, group.name)) ? groupExists(group.name) : refusal;
+        return groups.create({ ...allowed, start }, signal);
       },
       encode: noFields,
     }),
@@ -115,16 +113,6 @@ async function permitted(group: NewGroup, { admitted }: ServedCall): Promise<New
   const { source } = group;
   const isNarrowed = source.kind === 'all' && !(await admitted.groups.may('group-admin', source));
   return admitted.groups.toCreate(isNarrowed ? { ...group, source: { ...source, includeSystem: false } } : group);
-}
-
-async function exists(groups: ConsumerGroups, name: string): Promise<boolean> {
-  try {
-    await groups.definition(name);
-    return true;
-  } catch (error) {
-    if (isStoreError(error) && error.is('GROUP_NOT_FOUND')) return false;
-    throw error;
-  }
 }
 
 /** Selects the oldest parked events, at most this many. May be asked again about the same event. */

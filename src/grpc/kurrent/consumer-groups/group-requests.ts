@@ -6,7 +6,6 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSource } from '../../../domain/consumer-group.ts';
-import type { StoreError } from '../../../domain/errors.ts';
 import { invalidArgument, validateInteger } from '../../../domain/validate/validate-text.ts';
 import type { GroupStart, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { Redefinition } from '../../../jobs/consumer-groups/group-directory.ts';
@@ -23,26 +22,22 @@ import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { printFirst, startInEffect } from './group-info.ts';
 import type { FirstPlace } from './group-info.ts';
-import { readSettings, refusalOf, settingsInEffect, toGroupSettings, writeAnnotation } from './group-settings.ts';
+import { givenSettings, readSettings, toGroupSettings, writeAnnotation } from './group-settings.ts';
 import type { SubscriptionSettings } from './group-settings.ts';
 import { ALL, checkTarget, nameOf } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 
 type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'];
 
-/**
- * Reads a CreateReq message. With a `refusal`, the consumer group must not be created. Throws
- * INVALID_ARGUMENT, or the error of contradictory settings.
- */
-export function readCreate(message: Uint8Array): { readonly group: NewGroup; readonly refusal: StoreError | null } {
+/** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of contradictory settings. */
+export function readCreate(message: Uint8Array): NewGroup {
   const { options } = decodeRequest(CreateReq, message);
   const { target, first, given } = readOptions(options);
   const settings = toGroupSettings(given, null);
   const annotation = writeAnnotation(given, printFirst(target.stream, first));
   const source = sourceOf(target, options?.streamOption);
   validateGroupSource(source, 'options');
-  const group = { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
-  return { group, refusal: refusalOf(given) };
+  return { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
 }
 
 function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']): GroupSource {
@@ -64,9 +59,9 @@ export function readUpdate(message: Uint8Array): Asked {
 }
 
 /**
- * Decides an update. Another start takes effect until the consumer group has begun. After that it
- * is refused. The end never moves the start, because clients also send it when their user names
- * none. It is refused where a move is likely meant: with no other change, before it has begun.
+ * Decides an update. Another start takes effect until the consumer group has begun. After that, its
+ * checkpoint counts. The end never moves the start, because clients also send it when their user
+ * names none.
  */
 export function redefinition(
   { target, first, given }: Asked,
@@ -79,23 +74,12 @@ export function redefinition(
     const [before, asked] = [startInEffect(definition, positions), printFirst(target.stream, first)];
     const beginning = [printFirst(target.stream, 'start'), printFirst(target.stream, 0)];
     const isKept = asked === before || (beginning.includes(asked) && beginning.includes(before));
-    const moves = !isKept && !isAmbiguous && first !== 'end';
-    if (moves && hasBegun) {
-      const problem = `cannot move the start from ${before} to ${asked}, because the subscription has begun`;
-      throw invalidArgument('options.stream_option', problem, 'the same start; or delete it, and create it again');
-    }
-    const refusal = refusalOf(given, definition.annotation);
-    if (refusal !== null) throw refusal;
+    const moves = !isKept && !isAmbiguous && first !== 'end' && !hasBegun;
     const settings = toGroupSettings(given, definition.settings);
     validateGroupSettings(settings, 'options.settings');
     const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };
     if (moves) return { ...update, start: startInStore(startAt(first, definition.source), positions) };
-    const isSame = isDeepStrictEqual(settingsInEffect({ ...definition, ...update }), settingsInEffect(definition));
-    if (isSame && first === 'end' && !isKept && !hasBegun) {
-      const problem = `cannot move the start from ${before} to the end, because SDKs also send the end when no start is named`;
-      const allowed = 'the same start, a revision or a position; or delete the subscription, and create it again';
-      throw invalidArgument('options.stream_option', problem, allowed);
-    }
+    const isSame = isDeepStrictEqual(givenSettings({ ...definition, ...update }), givenSettings(definition));
     return isSame ? { settings } : update;
   };
 }

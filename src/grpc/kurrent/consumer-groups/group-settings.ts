@@ -1,6 +1,6 @@
 /**
- * The settings of persistent subscriptions. Most of them mean the same as a setting of a consumer
- * group, from which they are read back. The others are kept in its annotation.
+ * Translates between the settings of persistent subscriptions and those of consumer groups. No
+ * number is refused: see `jobs/consumer-groups/state/tuning.ts` for how each takes effect.
  */
 import {
   CORRELATION_ID,
@@ -9,11 +9,9 @@ import {
   HELD_EVENTS_MAX,
   isByCorrelation,
 } from '../../../domain/consumer-group.ts';
-import type { GroupNumbers, GroupSettings, GroupStrategy } from '../../../domain/consumer-group.ts';
-import type { StoreError } from '../../../domain/errors.ts';
-import { countText, invalidArgument } from '../../../domain/validate/validate-text.ts';
+import type { GroupSettings, GroupStrategy } from '../../../domain/consumer-group.ts';
 import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
-import { tuningOf } from '../../../jobs/consumer-groups/state/tuning.ts';
+import { givenValue, storedValue, tuningOf } from '../../../jobs/consumer-groups/state/tuning.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { groupFailed } from './group-failures.ts';
 
@@ -27,14 +25,6 @@ const STRATEGIES: Readonly<Record<string, GroupStrategy>> = {
 };
 
 const TICKS_PER_MILLI = 10_000n;
-/**
- * Minimum timeout: clients acknowledge slightly after theirs, and expect that to be accepted.
- */
-const SHORTEST_TIMEOUT_MILLIS = 1_000;
-
-/** What is in effect for 0, by which clients ask for no limit. */
-const UNLIMITED = DEFAULT_GROUP_SETTINGS.consumersMax;
-const NO_TIMEOUT = GROUP_RANGES.acknowledgeMillis.max;
 
 /** What clients have set, in their own words. */
 export interface SubscriptionSettings {
@@ -103,41 +93,10 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
   };
 }
 
-/** The numbers that have a limit: their field in a request, and the setting with that limit. */
-const LIMITED = [
-  ['maxSubscriberCount', 'max_subscriber_count', 'consumersMax'],
-  ['messageTimeoutMillis', 'message_timeout_ms', 'acknowledgeMillis'],
-  ['maxRetryCount', 'max_retry_count', 'retriesMax'],
-  ['maxCheckpointCount', 'max_checkpoint_count', 'checkpointEvents'],
-  ['checkpointAfterMillis', 'checkpoint_after_ms', 'checkpointMillis'],
-  ['historyBufferSize', 'history_buffer_size', 'bufferEvents'],
-  ['liveBufferSize', 'live_buffer_size', 'bufferEvents'],
-] as const;
-
-/**
- * Why the settings cannot take effect; null: they can. A value that `annotation` has already is not
- * refused: an earlier release has accepted it, and programs send it again at each start.
- */
-export function refusalOf(settings: SubscriptionSettings, annotation = ''): StoreError | null {
-  const kept = parseObject(annotation) ?? {};
-  if (settings.extraStatistics && kept['extraStatistics'] !== true) {
-    return invalidArgument('options.settings.extra_statistics', 'is true, but no statistics are measured', 'false');
-  }
-  for (const [name, field, range] of LIMITED) {
-    const [value, { max }] = [settings[name], GROUP_RANGES[range]];
-    if ((value >= 0 && value <= max) || value === kept[name]) continue;
-    return invalidArgument(`options.settings.${field}`, `is ${countText(value)}`, `0 to ${countText(max)}`);
-  }
-  return null;
-}
-
-/**
- * The settings of the consumer group. It keeps those of `before` for which clients have no word.
- * Ask {@link refusalOf} first.
- */
+/** The settings to store. They keep those of `before` for which clients have no word. */
 export function toGroupSettings(settings: SubscriptionSettings, before: GroupSettings | null): GroupSettings {
-  const consumersMax = within('consumersMax', settings.maxSubscriberCount || UNLIMITED);
-  const timeout = within('acknowledgeMillis', settings.messageTimeoutMillis || NO_TIMEOUT);
+  const consumersMax = storedValue('consumersMax', settings.maxSubscriberCount);
+  const timeout = settings.messageTimeoutMillis;
   // Each client says how many events it takes at once.
   const inFlightMax = Math.min(GROUP_RANGES.inFlightMax.max, Math.floor(HELD_EVENTS_MAX / consumersMax));
   const strategy = STRATEGIES[settings.strategy] ?? DEFAULT_GROUP_SETTINGS.strategy;
@@ -148,18 +107,12 @@ export function toGroupSettings(settings: SubscriptionSettings, before: GroupSet
     tagPrefix: strategy === 'by-tag' ? CORRELATION_ID : ownPrefix,
     consumersMax,
     inFlightMax: before?.consumersMax === consumersMax ? before.inFlightMax : inFlightMax,
-    acknowledgeMillis: timeout === before?.acknowledgeMillis ? timeout : Math.max(SHORTEST_TIMEOUT_MILLIS, timeout),
-    retriesMax: within('retriesMax', settings.maxRetryCount),
-    checkpointEvents: within('checkpointEvents', settings.maxCheckpointCount),
-    checkpointMillis: within('checkpointMillis', settings.checkpointAfterMillis),
-    bufferEvents: within('bufferEvents', settings.historyBufferSize),
+    acknowledgeMillis: timeout === before?.acknowledgeMillis ? timeout : storedValue('acknowledgeMillis', timeout),
+    retriesMax: storedValue('retriesMax', settings.maxRetryCount),
+    checkpointEvents: storedValue('checkpointEvents', settings.maxCheckpointCount),
+    checkpointMillis: storedValue('checkpointMillis', settings.checkpointAfterMillis),
+    bufferEvents: storedValue('bufferEvents', settings.historyBufferSize),
   };
-}
-
-/** Values below the range mean "as little as possible". */
-function within(name: keyof GroupNumbers, value: number): number {
-  const { min, max } = GROUP_RANGES[name];
-  return Math.min(max, Math.max(min, value));
 }
 
 /** The annotation of a consumer group. `startFrom`: where it began, as clients read it. */
@@ -173,20 +126,27 @@ export function annotatedStart({ annotation = '' }: GroupDefinition): string | n
   return typeof startFrom === 'string' ? startFrom : null;
 }
 
-/** The settings that are in effect, whichever client has set them. Never throws. */
-export function settingsInEffect(definition: GroupDefinition): SubscriptionSettings {
+/** The settings as they were given, by whichever client. Never throws. */
+export function givenSettings(definition: GroupDefinition): SubscriptionSettings {
   const { annotation = '', settings: own } = definition;
   const name = STRATEGY_NAMES.find((one) => STRATEGIES[one] === own.strategy) ?? own.strategy;
+  const kept = parseObject(annotation) ?? {};
+  const tuning = tuningOf(definition);
+  const tuned = (key: keyof typeof tuning): number => (typeof kept[key] === 'number' ? kept[key] : tuning[key]);
+  const historyBufferSize = givenValue('bufferEvents', definition);
   return {
-    ...tuningOf(definition),
-    resolveLinks: parseObject(annotation)?.['resolveLinks'] === true,
-    extraStatistics: false,
-    messageTimeoutMillis: own.acknowledgeMillis,
-    maxRetryCount: own.retriesMax,
-    checkpointAfterMillis: own.checkpointMillis,
-    maxCheckpointCount: own.checkpointEvents,
-    maxSubscriberCount: own.consumersMax,
-    historyBufferSize: own.bufferEvents,
+    resolveLinks: kept['resolveLinks'] === true,
+    extraStatistics: kept['extraStatistics'] === true,
+    messageTimeoutMillis: givenValue('acknowledgeMillis', definition),
+    maxRetryCount: givenValue('retriesMax', definition),
+    checkpointAfterMillis: givenValue('checkpointMillis', definition),
+    minCheckpointCount: tuned('minCheckpointCount'),
+    maxCheckpointCount: givenValue('checkpointEvents', definition),
+    maxSubscriberCount: givenValue('consumersMax', definition),
+    liveBufferSize: tuned('liveBufferSize'),
+    // The native API may have lowered the buffer, and clients send back what they have read.
+    readBatchSize: Math.min(tuned('readBatchSize'), historyBufferSize - 1),
+    historyBufferSize,
     strategy: isByCorrelation(own) ? 'PinnedByCorrelation' : name,
   };
 }

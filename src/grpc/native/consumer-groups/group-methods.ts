@@ -66,7 +66,7 @@ function changes(
       target: ({ name }) => name,
       run: async ({ name, change }, _, call) => {
         await check(call, 'group-admin', name);
-        await groups.update(name, change);
+        await groups.redefine(name, change);
       },
       encode,
     }),

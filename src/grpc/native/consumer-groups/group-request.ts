@@ -14,6 +14,8 @@ import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/c
 import { limits } from '../../../domain/limits.ts';
 import { invalidArgument, validateEventId, validateText } from '../../../domain/validate/validate-text.ts';
 import type { GroupStart, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { Redefinition } from '../../../jobs/consumer-groups/group-directory.ts';
+import { annotationWithout, settingsInEffect } from '../../../jobs/consumer-groups/state/tuning.ts';
 import {
   CreateGroupRequest,
   ListGroupsRequest,
@@ -37,9 +39,6 @@ export interface GroupListing {
   readonly limit: number;
 }
 
-/** New settings, computed from those before. Throws INVALID_ARGUMENT. */
-export type SettingsChange = (before: GroupSettings) => GroupSettings;
-
 /** Reads a CreateGroupRequest message. Throws INVALID_ARGUMENT. */
 export function readCreateGroup(message: Uint8Array): NewGroup {
   const { name, source, start, store, settings, id } = decodeRequest(CreateGroupRequest, message);
@@ -49,16 +48,26 @@ export function readCreateGroup(message: Uint8Array): NewGroup {
     source: toSource(source),
     start: toStart(start),
     store: toStoreIdentity(store, 'store'),
-    settings: changedSettings(settings)(DEFAULT_GROUP_SETTINGS),
+    settings: changedSettings(settings, DEFAULT_GROUP_SETTINGS, GROUP_NUMBERS),
     id: id === '' ? randomUUID() : validateEventId(id, () => 'id'),
   };
 }
 
 /** Reads an UpdateGroupRequest message. Throws INVALID_ARGUMENT. */
-export function readUpdateGroup(message: Uint8Array): { readonly name: string; readonly change: SettingsChange } {
+export function readUpdateGroup(message: Uint8Array): { readonly name: string; readonly change: Redefinition } {
   const { name, settings } = decodeRequest(UpdateGroupRequest, message);
   validateGroupName(name, 'name');
-  return { name, change: changedSettings(settings) };
+  const change: Redefinition = (definition) => {
+    // A persistent subscription may have values beyond our ranges, which callers send back.
+    const current = settingsInEffect(definition);
+    const changed = GROUP_NUMBERS.filter((one) => settings?.[one] !== undefined && settings[one] !== current[one]);
+    const { annotation } = definition;
+    return {
+      settings: changedSettings(settings, definition.settings, changed),
+      ...(annotation !== undefined && { annotation: annotationWithout(annotation, changed) }),
+    };
+  };
+  return { name, change };
 }
 
 /** Reads a message that has only the name of a consumer group. Throws INVALID_ARGUMENT. */
@@ -100,24 +109,22 @@ function toStart(start: CreateGroupRequest['start']): GroupStart {
   }
 }
 
-/** Fields that are not set leave the settings as they are. */
-function changedSettings(message: SettingsMessage | undefined): SettingsChange {
-  return (before) => {
-    if (message === undefined) return before;
-    const numbers = GROUP_NUMBERS.map((name) => [name, message[name] ?? before[name]] as const);
-    const settings: GroupSettings = {
-      ...(Object.fromEntries(numbers) as unknown as GroupNumbers),
-      strategy: named(STRATEGIES, message.strategy, 'settings.strategy') ?? before.strategy,
-      parkedPolicy: named(PARKED_POLICIES, message.parkedPolicy, 'settings.parked_policy') ?? before.parkedPolicy,
-      tagPrefix: message.tagPrefix ?? before.tagPrefix,
-    };
-    validateGroupSettings(settings, 'settings');
-    if (settings.strategy !== 'by-tag' && settings.tagPrefix !== '' && settings.tagPrefix !== before.tagPrefix) {
-      const problem = `has no effect with the strategy ${settings.strategy}`;
-      throw invalidArgument('settings.tag_prefix', problem, 'a prefix only with by-tag');
-    }
-    return settings;
+/** Fields that are not set, and numbers that are not in `names`, stay as they were `before`. */
+function changedSettings(
+  message: SettingsMessage | undefined,
+  before: GroupSettings,
+  names: readonly (keyof GroupNumbers)[],
+): GroupSettings {
+  if (message === undefined) return before;
+  const settings: GroupSettings = {
+    ...before,
+    ...Object.fromEntries(names.map((name) => [name, message[name] ?? before[name]])),
+    strategy: named(STRATEGIES, message.strategy, 'settings.strategy') ?? before.strategy,
+    parkedPolicy: named(PARKED_POLICIES, message.parkedPolicy, 'settings.parked_policy') ?? before.parkedPolicy,
+    tagPrefix: message.tagPrefix ?? before.tagPrefix,
   };
+  validateGroupSettings(settings, 'settings');
+  return settings;
 }
 
 /** The word for a number of an enumeration; null for 0, which means that it is not set. */

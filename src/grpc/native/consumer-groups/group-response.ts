@@ -5,6 +5,7 @@ import { GROUP_NUMBERS } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
+import { settingsInEffect } from '../../../jobs/consumer-groups/state/tuning.ts';
 import { GetGroupResponse, ListGroupsResponse } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type {
   ConsumerGroup,
@@ -29,7 +30,7 @@ function groupMessage({ definition, consumers, settledUntil, stall, ...counts }:
     ...counts,
     name: definition.name,
     source: sourceMessage(definition.source),
-    settings: settingsMessage(definition.settings),
+    settings: settingsMessage(settingsInEffect(definition)),
     consumers: consumers.map((consumer) => ({ ...consumer })),
     settledUntil: settledUntil ?? undefined,
     stall: stall ?? undefined,

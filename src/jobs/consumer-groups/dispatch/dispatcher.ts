@@ -8,7 +8,7 @@
  *   when its parking is durable. A checkpoint covers no other event.
  * - A consumer holds at most `inFlightMax` events, and never more than it has asked for.
  */
-import { isKeyed, retryDelay } from '../../../domain/consumer-group.ts';
+import { HELD_EVENTS_MAX, isKeyed, retryDelay } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import { defined } from '../../../lib/assert.ts';
 import { checkpointOf } from './checkpoint.ts';
@@ -318,6 +318,7 @@ export class Dispatcher {
   /** The next event for the consumer. Parks the events that are held on the way. */
   #next({ id, credits, room, held }: Holder, now: number): Entry | null {
     if (credits === 0 || room <= 0 || held.size >= this.#settings.inFlightMax) return null;
+    if (this.#holders.count >= HELD_EVENTS_MAX) return null;
     for (;;) {
       const entry = this.#loading.size < LOADING_MAX ? this.#queue.take(id) : null;
       if (entry === null) return null;

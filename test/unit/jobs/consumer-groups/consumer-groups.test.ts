@@ -67,7 +67,7 @@ it('shows the age of an event that crashed its only consumer', async () => {
   await consumer.next();
   consumer.leave(false);
   // Waits until the consumer group no longer runs.
-  await subject.groups.update('g', (settings) => ({ ...settings, retriesMax: 1 }));
+  await subject.groups.redefine('g', ({ settings }) => ({ settings: { ...settings, retriesMax: 1 } }));
   const { lagEvents, lagMillis } = await subject.groups.status('g', new AbortController().signal);
   expect(lagEvents).toBe(1);
   expect(lagMillis).toBeGreaterThan(50_000);
@@ -190,7 +190,9 @@ it('keeps both of two concurrent changes of settings', async () => {
   const subject = await openGroups();
   await subject.create('g');
   const changes = [{ retriesMax: 7 }, { inFlightMax: 8 }];
-  await Promise.all(changes.map((change) => subject.groups.update('g', (settings) => ({ ...settings, ...change }))));
+  await Promise.all(
+    changes.map((change) => subject.groups.redefine('g', ({ settings }) => ({ settings: { ...settings, ...change } }))),
+  );
   const { definition } = await subject.groups.status('g', new AbortController().signal);
   expect(definition.settings).toMatchObject({ retriesMax: 7, inFlightMax: 8 });
 });

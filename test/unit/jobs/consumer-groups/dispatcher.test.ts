@@ -1,6 +1,6 @@
 // Situations that random runs of a dispatcher do not reach, or cannot judge.
 import { expect, it } from 'vitest';
-import { DEFAULT_GROUP_SETTINGS } from '../../../../src/domain/consumer-group.ts';
+import { DEFAULT_GROUP_SETTINGS, HELD_EVENTS_MAX } from '../../../../src/domain/consumer-group.ts';
 import type { GroupSettings } from '../../../../src/domain/consumer-group.ts';
 import { checkpointAt } from '../../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
 import type { Dispatched } from '../../../../src/jobs/consumer-groups/dispatch/delivery.ts';
@@ -107,4 +107,16 @@ it.each(['round-robin', 'single'] as const)('waits only for earlier events that 
   expect(delivered()).toEqual([0]);
   dispatcher.load(1, eventAt(1));
   expect(delivered()).toEqual([1, 2]);
+});
+
+it('bounds the events that all consumers hold together, however many there are', () => {
+  const credits = Array.from({ length: 101 }, () => 1_000);
+  const dispatcher = dispatcherWith({ strategy: 'round-robin', inFlightMax: 1_000 }, credits);
+  for (let place = 0; place <= HELD_EVENTS_MAX; place++) {
+    dispatcher.read(eventAt(place));
+    if (place % 1_000 === 0) dispatcher.dispatch(0);
+  }
+  expect(dispatcher.counts.inFlight).toBe(HELD_EVENTS_MAX);
+  dispatcher.acknowledge(1, 1);
+  expect(dispatcher.dispatch(0)).toHaveLength(1);
 });

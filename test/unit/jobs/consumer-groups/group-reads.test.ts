@@ -162,6 +162,6 @@ it('report the last checkpoint after a run, although local reads do not show it 
   consumer.acknowledge((await consumer.next()).map(({ delivery }) => delivery));
   consumer.leave(true);
   // A change of the settings waits for the end of the run.
-  await subject.groups.update('g', (settings) => ({ ...settings, retriesMax: 1 }));
+  await subject.groups.redefine('g', ({ settings }) => ({ settings: { ...settings, retriesMax: 1 } }));
   expect(await subject.groups.status('g', signal)).toMatchObject({ settledUntil: 0, lagEvents: 0 });
 });

@@ -22,7 +22,7 @@ async function nextDelivery(consumer: GroupConsumer): Promise<number> {
 }
 
 function update({ groups }: GroupsInMemory, change: Partial<GroupSettings>): Promise<void> {
-  return groups.update('g', (settings) => ({ ...settings, ...change }));
+  return groups.redefine('g', ({ settings }) => ({ settings: { ...settings, ...change } }));
 }
 
 it.each(['ordered', 'round-robin', 'single'] as const)('keeps the rest of a retry delay (%s)', async (strategy) => {

@@ -59,7 +59,11 @@ interface HttpConnection {
 }
 
 const DEFAULT_CONNECTIONS = 256;
-const KEEP_ALIVE_MILLIS = 10_000;
+/**
+ * A load balancer answers 502 if we close a connection while it reuses it, so it must close first.
+ * Most do after 60 seconds, and some after 10 minutes.
+ */
+const KEEP_ALIVE_MILLIS = 620_000;
 /** How long a connection may take to send the headers of its next request. */
 const IDLE_MILLIS = KEEP_ALIVE_MILLIS + 1_000;
 const STOP_MILLIS = 1000;

@@ -42,15 +42,16 @@ export function whyClosedAt(address: string, { whyOnlyLoopback, grpcHost }: WebP
 
 /** Null: the request may pass. */
 export function guardRequest({ socket, headers }: Arrival, isApi: boolean, policy: WebPolicy): Refusal | null {
-  const { host = '', origin, 'sec-fetch-site': site = 'none' } = headers;
+  const { host = '' } = headers;
   const forbidden = (message: string): Refusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
   // Both ends count: a sidecar connects from a loopback address on behalf of other machines.
   const [own = '', other = ''] = [socket.localAddress, socket.remoteAddress].map((end) => end?.replace(/^::ffff:/, ''));
   const isLocal = isLoopback(own) && isLoopback(other);
   const whyClosed = isLocal ? null : whyClosedAt(own, policy);
   if (whyClosed !== null) return forbidden(whyClosed);
+  const isProxied = PROXY_HEADERS.some((name) => name in headers);
   // The proxy may have been set up for scrapers alone.
-  if (policy.whyOnlyLoopback !== null && policy.webHosts.size === 0 && PROXY_HEADERS.some((name) => name in headers)) {
+  if (policy.whyOnlyLoopback !== null && policy.webHosts.size === 0 && isProxied) {
     return forbidden('the request came through a proxy; to serve its clients, add its name to --web-hosts');
   }
   const name = parseHostPort(host.toLowerCase(), 80)?.host ?? '';
@@ -69,20 +70,31 @@ export function guardRequest({ socket, headers }: Arrival, isApi: boolean, polic
   }
   if (policy.needsTls && !isEncrypted) {
     const refusal = forbidden('this server has TLS: use https:// on the same port');
-    return isApi || name === '' ? refusal : { ...refusal, headers: { refresh: `0; url=https://${host}/` } };
+    // Behind a proxy, the browser may be at that address already, and would reload for ever.
+    return isApi || isProxied || name === ''
+      ? refusal
+      : { ...refusal, headers: { refresh: `0; url=https://${host}/` } };
   }
   // A link from another site may open the page, which holds no data.
-  const isForeign =
-    origin === undefined ? isApi && site !== 'same-origin' && site !== 'none' : !isOwnOrigin(origin, host, policy);
-  return isForeign
+  return isApi && !isOwnOrigin(headers, name, policy)
     ? forbidden('requests from other web sites are refused; behind a proxy, add its name to --web-hosts')
     : null;
 }
 
-function isOwnOrigin(origin: string, host: string, { webHosts }: WebPolicy): boolean {
+/** Whether the caller is our own page, or no page at all. `name`: that of the header Host. */
+function isOwnOrigin(headers: IncomingHttpHeaders, name: string, { webHosts, authentication }: WebPolicy): boolean {
+  const { host = '', origin, 'sec-fetch-site': site } = headers;
+  if (origin === undefined) return site === undefined || site === 'none' || site === 'same-origin';
   const url = URL.parse(origin);
   if (url === null) return false;
   if (url.host === URL.parse(`${url.protocol}//${host}`)?.host) return true;
-  // A proxy has replaced the header Host. Another port of the same name is another site.
-  return webHosts.has(url.hostname) && url.hostname !== parseHostPort(host.toLowerCase(), 80)?.host;
+  // A proxy has replaced the header Host.
+  if (parseHostPort(url.host, 80)?.host !== name) {
+    return webHosts.has(url.hostname) || (site === 'same-origin' && (authentication || isLoopback(url.hostname)));
+  }
+  // Only the ports differ. Either a proxy has changed the port, or this is another site.
+  if (site !== undefined) return site === 'same-origin';
+  // Without TLS, browsers do not say which. But another site could send this content type only
+  // after a CORS preflight, which we never grant.
+  return !/:\d+$/.test(host) && headers['content-type'] === 'application/json';
 }

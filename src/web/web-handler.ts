@@ -9,7 +9,7 @@ import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import type { ApiParts, HttpApi } from './api/http-api.ts';
 import { pageFile } from './page-files.ts';
-import { refuse } from './refusal.ts';
+import { LIVE_URL, refuse } from './refusal.ts';
 import type { Refusal } from './refusal.ts';
 import { guardRequest } from './request-guard.ts';
 import type { WebPolicy } from './request-guard.ts';
@@ -68,7 +68,7 @@ export class WebHandler {
   readonly answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const [, path = '', query = ''] = /^([^?]*)\??(.*)$/s.exec(request.url ?? '') ?? [];
     const isApi = path.startsWith('/api/');
-    const isLive = /\/(events|streams\/[^/]+)\/live$/.test(path);
+    const isLive = LIVE_URL.test(path);
     response.setHeaders(SECURITY_HEADERS).setTimeout(STALLED_MILLIS);
     const refusal = guardRequest(request, isApi, this.policy) ?? this.#overload(isLive);
     if (refusal !== null) {

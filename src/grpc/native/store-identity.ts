@@ -5,12 +5,13 @@
 import { isSameStore } from '../../domain/store-identity.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { validateText } from '../../domain/validate/validate-text.ts';
+import { KiB } from '../../lib/sizes.ts';
 import type { CallerPipeline, EventBatch } from '../../pipeline/event-pipeline.ts';
 import { ReadResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import type { StoreIdentity as StoreIdentityMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 
-/** No store has longer ids. */
-export const STORE_ID_BYTES_MAX = 128;
+/** A fork takes any cluster id that fits into an argument of a command. */
+export const STORE_ID_BYTES_MAX = 128 * KiB;
 
 /**
  * Undefined when the message is not set, which means any store. Throws INVALID_ARGUMENT with a

@@ -44,11 +44,7 @@ export function refusalOf({ code: canonical, message, status }: EncodedFailure, 
     message: message + (isUnsafe ? WITHOUT_IDS : ''),
     retryable: info.retryable && !isUnsafe,
     details: detailsOf(info),
-    headers: {
-      // Not Basic: a browser would ask for a password, and then send it for every site.
-      ...(code === 'UNAUTHENTICATED' && { 'www-authenticate': 'Bearer' }),
-      ...(waitMillis > 0 && { 'retry-after': String(Math.ceil(waitMillis / 1000)) }),
-    },
+    headers: waitMillis > 0 ? { 'retry-after': String(Math.ceil(waitMillis / 1000)) } : {},
   };
 }
 

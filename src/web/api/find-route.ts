@@ -19,6 +19,7 @@ export function findRoute(verb: string, path: string): { readonly route: Route; 
     if (match === null) continue;
     if (route.verb === verb) return { route, values: match.slice(1) };
     verbs.push(route.verb);
+    if (route.verb === 'GET') verbs.push('HEAD');
   }
   if (verbs.length === 0) {
     const message = `there is no such route; write "/" in a name as %2F, and see ${OPENAPI_PATH}`;

@@ -15,7 +15,7 @@ import { PAYLOAD_STYLES } from '../json/payload.ts';
 import { readMessage } from '../json/read-message.ts';
 import { readInteger, readWord } from '../json/scalars.ts';
 import { writeMessage } from '../json/write-message.ts';
-import { refusalJson, refuse, sendJson } from '../refusal.ts';
+import { refuse, sendJson } from '../refusal.ts';
 import { answerPage } from './event-page.ts';
 import { refusalOf, withJsonName } from './failures.ts';
 import { answerRevision } from './find-revision.ts';
@@ -57,8 +57,10 @@ export class HttpApi {
   async answer(request: IncomingMessage, response: ServerResponse, path: string, query: string): Promise<void> {
     const notes = { madeIds: false };
     try {
-      const found = path === OPENAPI_PATH && request.method === 'GET' ? null : findRoute(request.method ?? '', path);
-      if (found === null) sendJson(response, openApiJson());
+      // Node leaves out the body of the answer to HEAD.
+      const verb = request.method === 'HEAD' ? 'GET' : (request.method ?? '');
+      const found = path === OPENAPI_PATH && verb === 'GET' ? null : findRoute(verb, path);
+      if (found === null) sendJson(response, openApiJson(String(request.headers['x-forwarded-prefix'] ?? '')));
       else if ('status' in found) refuse(response, found);
       else {
         const parameters = readParameters(found.route, found.values, query);
@@ -66,10 +68,7 @@ export class HttpApi {
       }
     } catch (error) {
       const failure = this.#handlers.context.failures.report(error, 'HTTP', request.socket.remoteAddress ?? '');
-      const refusal = withJsonName(refusalOf(failure, notes.madeIds));
-      if (!response.headersSent) refuse(response, refusal);
-      // Only live events fail after they have begun.
-      else if (!response.writableEnded) response.end(`event: failure\ndata: ${refusalJson(refusal)}\n\n`);
+      refuse(response, withJsonName(refusalOf(failure, notes.madeIds)));
     }
   }
 

@@ -4,7 +4,9 @@
  *
  * Invariant: a client that sends the last id it has got as `Last-Event-ID`, to any member, gets
  * every later event once. An id is `place:cluster:lineage`, and the place before all events is -1.
+ * A cluster id may be any text, so it is percent-encoded. Release 0.2.0 has sent it as it is.
  */
+import { unescape } from 'node:querystring';
 import { fromBinary } from '@bufbuild/protobuf';
 import type { Message } from '@bufbuild/protobuf';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -15,6 +17,7 @@ import type { StoreIdentity } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { messageType } from '../json/descriptors.ts';
 import { readMessage } from '../json/read-message.ts';
 import { writeMessage } from '../json/write-message.ts';
+import { LIVE_HEADERS } from '../refusal.ts';
 import type { StoredEvent } from './event-page.ts';
 import { lastRevision } from './find-revision.ts';
 import { withParameters } from './parameters.ts';
@@ -28,8 +31,7 @@ interface Kind {
 
 /** Proxies close connections that are silent for long. */
 const HEARTBEAT_MILLIS = 15_000;
-const HEADERS = { 'content-type': 'text/event-stream', 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
-const EVENT_ID = /^(-1|\d{1,15})(?::([\w-]+):([\w-]*))?$/;
+const EVENT_ID = /^(-1|\d{1,15})(?::(.+):([^:]*))?$/s;
 /** Each line of an event gets a prefix. With more of them, its JSON is sent as text. */
 const LINES_MAX = 65_536;
 const [RESPONSE, EVENT] = [messageType('SubscribeResponse'), messageType('RecordedEvent')];
@@ -47,7 +49,7 @@ export async function answerLive(served: ServedRequest, clock: Clock): Promise<v
     if (value.events !== undefined) return value.events.map(write).join('');
     let place: number | bigint | undefined = name === 'checkpoint' && !isStream ? value.position : undefined;
     if (name === 'confirmed') {
-      store = `${value.store?.clusterId ?? ''}:${value.store?.lineage ?? ''}`;
+      store = [value.store?.clusterId ?? '', value.store?.lineage ?? ''].map(encodeURIComponent).join(':');
       place = after ?? (value.nextPosition === undefined ? undefined : value.nextPosition - 1n);
     }
     const type = defined(RESPONSE.field[name]?.message, 'a kind of message');
@@ -59,8 +61,12 @@ export async function answerLive(served: ServedRequest, clock: Clock): Promise<v
     cancel = clock.setTimer(HEARTBEAT_MILLIS, beat);
   };
   const receive = (message: Uint8Array, flushed: () => void): void => {
+    if (served.request.method === 'HEAD') {
+      if (!response.headersSent) response.writeHead(200, LIVE_HEADERS).end();
+      return;
+    }
     if (!response.headersSent) {
-      response.writeHead(200, HEADERS);
+      response.writeHead(200, LIVE_HEADERS);
       served.keepOpen();
       cancel = clock.setTimer(HEARTBEAT_MILLIS, beat);
     }
@@ -102,10 +108,10 @@ async function subscription(served: ServedRequest): Promise<{ request: Subscribe
 
 /** The place in `Last-Event-ID`. Puts its store into the request. */
 function resumption({ request: { headers } }: ServedRequest, request: SubscribeRequest): number | undefined {
-  const id = String(headers['last-event-id'] ?? '');
+  const id = Buffer.from(String(headers['last-event-id'] ?? ''), 'latin1').toString();
   if (id === '') return undefined;
   const [, place, clusterId, lineage = ''] = EVENT_ID.exec(id) ?? [];
   if (place === undefined) throw invalidArgument('Last-Event-ID', 'is not an id that this route has sent');
-  if (clusterId !== undefined) request.store = { clusterId, lineage };
+  if (clusterId !== undefined) request.store = { clusterId: unescape(clusterId), lineage: unescape(lineage) };
   return Number(place);
 }

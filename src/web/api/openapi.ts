@@ -23,14 +23,19 @@ const LIVE =
 /** The schemas of messages by name, collected as they are referred to. */
 type Components = Map<string, Schema>;
 
-let json: string | undefined;
+/** A path on the same host, without its last slash. */
+const SUB_PATH = /^(?:\/[\w.~%-]+)*/;
 
-/** The description as JSON. */
-export function openApiJson(): string {
-  return (json ??= JSON.stringify(describe(), null, 1));
+let described: object | undefined;
+
+/** The description as JSON. `prefix`: the path under which a proxy serves this server. */
+export function openApiJson(prefix = ''): string {
+  described ??= describe();
+  const url = (SUB_PATH.exec(prefix)?.[0] ?? '') + API_PREFIX;
+  return JSON.stringify({ ...described, servers: [{ url }] }, null, 1);
 }
 
-function describe(): unknown {
+function describe(): object {
   const components: Components = new Map();
   const paths: Record<string, Record<string, unknown>> = {};
   for (const route of ROUTES) (paths[route.path] ??= {})[route.verb.toLowerCase()] = operation(route, components);
@@ -45,7 +50,6 @@ function describe(): unknown {
   return {
     openapi: '3.1.0',
     info: { title: 'graveyar_db', version: BUILD.version, description: 'Fields mean the same as in the gRPC API.' },
-    servers: [{ url: API_PREFIX }],
     security: [{}, { basic: [] }, { bearer: [] }],
     paths,
     components: {

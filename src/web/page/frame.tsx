@@ -7,7 +7,7 @@ import { Audit } from './access/audit.tsx';
 import { Roles } from './access/roles.tsx';
 import { Tokens } from './access/tokens.tsx';
 import { Users } from './access/users.tsx';
-import { setCredentials } from './core/api.ts';
+import { hasCredentials, setCredentials } from './core/api.ts';
 import { useSession } from './core/rights.ts';
 import type { Session } from './core/rights.ts';
 import { link, useRoute } from './core/route.ts';
@@ -71,9 +71,7 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
           <span class="note">
             {session.authentication ? <Text of={session.user ?? ''} /> : 'Authentication is off'}
           </span>
-          {session.authentication && session.by !== 'certificate' && (
-            <button onClick={() => setCredentials(null)}>Sign out</button>
-          )}
+          {session.authentication && hasCredentials() && <button onClick={() => setCredentials(null)}>Sign out</button>}
         </div>
       </header>
       <main class="stack">

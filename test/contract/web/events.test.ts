@@ -6,6 +6,7 @@ import { openPatientStore } from '../../support/cql/cql-subjects.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 import type { ApiClient, LiveMessage } from '../../support/web/api-client.ts';
 import { webOfTest } from '../../support/web/web-of-test.ts';
 
@@ -168,6 +169,37 @@ describe('live events', () => {
     }
     expect(await api.with({ 'last-event-id': '0:other:store' }).failure(`GET ${path}`)).toMatch(/^409 STORE_CHANGED/);
     expect(await api.with({ 'last-event-id': 'x' }).failure(`GET ${path}`)).toMatch(/^400 .*Last-Event-ID/);
+  });
+
+  it.each(['shop.eu', 'a:b 100%', 'läden😀', 'a\nb', 'long'.repeat(50)])(
+    'resume in the cluster %j',
+    async (clusterId) => {
+      const store = await MemoryStore.open();
+      Object.assign(store.identity, { clusterId, lineage: 'fork' });
+      const pipeline = createPipeline(store);
+      onTestFinished(() => pipeline.stop().then(() => store.close()));
+      const { api } = await webOfTest(await serviceOfTest({ pipeline }));
+      await api.ok('POST /streams/s/events', some(2));
+      const { id = '' } = (await (await api.live('/events/live'))('message')).at(-1) ?? {};
+      const releasedIds = clusterId.includes('\n') ? [] : [`0:${clusterId}:fork`];
+      for (const last of [id, ...releasedIds]) {
+        const again = await api.with({ 'last-event-id': Buffer.from(last).toString('latin1') }).live('/events/live');
+        expect(eventsOf(await again('caughtUp'))).toEqual([1]);
+      }
+    },
+  );
+
+  it('let an EventSource connect again after a transient failure, but not after a lasting one', async () => {
+    const { api, web } = await webOfTest(await serviceOfTest(), { connectionsMax: 8 });
+    const source = api.with({ accept: 'text/event-stream', 'last-event-id': '7:other:store' });
+    const failure = async (): Promise<string> =>
+      JSON.stringify(await (await source.live('/events/live?end'))('failure'));
+    expect(await source.failure('GET /events/live')).toMatch(/^409 STORE_CHANGED/);
+    for (let count = 0; count < 3; count++) await api.live('/events/live');
+    expect(await failure()).toMatch(/"id":"7:other:store".*OVERLOADED/);
+    await web.stop(0);
+    expect(await failure()).toMatch(/"id":"7:other:store".*NOT_SERVING/);
+    expect(await source.failure('GET /streams')).toMatch(/^503/);
   });
 
   it('resume before the first event of a stream that did not exist', async () => {

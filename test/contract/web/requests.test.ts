@@ -62,7 +62,7 @@ describe('a request', () => {
     const deletion = api.with({ 'content-length': '21' }).failure('DELETE /streams/s', { expectedVersion: 1 });
     expect(await deletion).toMatch(/^400 .*body: is not read with DELETE/);
     expect(await api.failure('GET /streams/a/b/events')).toMatch(/^404 .*%2F/);
-    expect(await api.send('PUT /streams')).toMatchObject({ status: 405, headers: { allow: 'GET' } });
+    expect(await api.send('PUT /streams')).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } });
     expect([await api.ok('GET /events?includeSystem'), service.errors]).toEqual([{ events: [] }, []]);
   });
 
@@ -104,6 +104,31 @@ describe('a request', () => {
     expect((await api.send('GET //readyz')).text).toBe('ok\n');
   });
 
+  it('without credentials gets a Basic challenge, unless a browser has sent it', async () => {
+    const { api } = await webOfTest(await startSecured());
+    const challenge = async (headers: Record<string, string>): Promise<unknown> =>
+      (await api.with(headers).send('GET /me')).headers['www-authenticate'];
+    for (const agent of ['Wget/1.21.3', 'Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4.0']) {
+      expect(await challenge({ 'user-agent': agent })).toBe('Basic realm="graveyar_db", charset="UTF-8", Bearer');
+    }
+    expect(await challenge({ 'sec-fetch-site': 'same-origin' })).toBe('Bearer');
+    expect(await challenge({ 'user-agent': 'Mozilla/5.0 (X11) Gecko/20100101 Firefox/128.0' })).toBe('Bearer');
+  });
+
+  it('with HEAD is answered like GET, ends, and leaves its connection open for a load balancer', async () => {
+    const service = await serviceOfTest();
+    const { api } = await webOfTest(service);
+    await api.ok(APPEND, ONE);
+    for (const path of ['/streams', '/streams/s/events', '/streams/none/events', '/events/live', '/openapi.json']) {
+      const get = (await api.open(`GET ${path}`)).destroy();
+      const head = await api.open(`HEAD ${path}`);
+      expect(head.statusCode).toBe(get.statusCode);
+      expect(head.headers).toMatchObject({ 'content-type': get.headers['content-type'], 'keep-alive': 'timeout=620' });
+    }
+    await eventually('the end of the calls', () => service.server.handlers.context.slots.count === 0);
+    expect(service.errors).toEqual([]);
+  });
+
   it('is in the audit like a call of gRPC, and cannot claim to be forwarded', async () => {
     const service = await startSecured();
     const { api } = await webOfTest(service);
@@ -127,8 +152,9 @@ describe('a port with TLS', () => {
     for (const path of ['', 'metrics', 'livez', 'readyz']) expect((await api.send(`GET //${path}`)).status).toBe(200);
     expect(await api.with(basic(ADMIN)).failure('GET /me')).toMatch(/^403 .*use https/);
     expect((await api.send('GET //')).headers['refresh']).toBe(`0; url=https://127.0.0.1:${port}/`);
+    expect((await api.with({ via: '1.1 proxy' }).send('GET //')).headers['refresh']).toBeUndefined();
     const secure = new ApiClient(`https://localhost:${port}`, { ca });
-    expect(await secure.send('GET /me')).toMatchObject({ status: 401, headers: { 'www-authenticate': 'Bearer' } });
+    expect(await secure.send('GET /me')).toMatchObject({ status: 401 });
     expect(await secure.with(basic(ADMIN)).ok('GET /me')).toMatchObject({ user: 'admin', administrator: true });
   });
 

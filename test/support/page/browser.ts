@@ -1,6 +1,6 @@
 /**
  * Chromium for the tests and the benchmark of the web page. It is installed from Debian if it is
- * not on the PATH, and resolves no names, so it reaches only loopback.
+ * not on the PATH, and reaches only loopback, also under the name of the manual's proxy.
  */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -16,7 +16,7 @@ const FLAGS = [
   '--disable-component-update',
   '--disable-sync',
   '--no-proxy-server',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+  '--host-resolver-rules=MAP ops.example.com 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
 
 /** Starts a headless Chromium. */

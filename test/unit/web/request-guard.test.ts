@@ -11,6 +11,8 @@ const SIDECAR = { ...REMOTE, remoteAddress: '127.0.0.6' };
 const TLS = { tlsCertificate: 'tls.crt', tlsKey: 'tls.key' };
 const SECURE = { ...TLS, authentication: 'true', host: '::' };
 const INSECURE = { insecure: 'true', host: '::' };
+/** From a proxy that drops the port of the header Host. */
+const PORTLESS = { host: 'store.example', origin: 'http://store.example:8080' };
 
 function settingsOf(flags: Record<string, string>): Settings {
   return loadSettings({ flags: { metricsHost: '::', ...flags }, environment: {}, file: null });
@@ -109,6 +111,12 @@ describe('a browser', () => {
     [{ origin: 'https://store.example' }, true],
     [{ origin: 'http://localhost:3000' }, false],
     [{ host: 'store.example:4001', origin: 'http://store.example:3000' }, false],
+    [{ ...PORTLESS, 'sec-fetch-site': 'same-origin' }, true],
+    [{ ...PORTLESS, 'sec-fetch-site': 'same-site' }, false],
+    [{ ...PORTLESS, 'content-type': 'application/json' }, true],
+    [{ ...PORTLESS, 'content-type': 'text/plain; application/json' }, false],
+    [{ host: '127.0.0.1:4001', origin: 'http://localhost:8080', 'sec-fetch-site': 'same-origin' }, true],
+    [{ host: '127.0.0.1:4001', origin: 'https://rebound.example', 'sec-fetch-site': 'same-origin' }, false],
     [{ origin: 'null' }, false],
     [{ 'sec-fetch-site': 'same-origin' }, true],
     [{ 'sec-fetch-site': 'same-site' }, false],

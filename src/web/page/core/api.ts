@@ -8,7 +8,8 @@ type Value = string | number | boolean | null | undefined;
 /** Parameters of a URL. A list repeats its name; empty values and `false` are left out. */
 export type Query = Readonly<Record<string, Value | readonly string[]>>;
 
-const CREDENTIALS = 'graveyar-credentials';
+/** A proxy may serve several stores under one origin, and none may get the password of another. */
+const CREDENTIALS = `graveyar-credentials:${location.pathname}`;
 /** The server's own deadline is 30 seconds. */
 const ANSWER_MILLIS = 35_000;
 /** The server sends a comment every 15 seconds. */
@@ -47,6 +48,11 @@ export function setCredentials(header: string | null): void {
   if (header === null) sessionStorage.removeItem(CREDENTIALS);
   else sessionStorage.setItem(CREDENTIALS, header);
   refresh();
+}
+
+/** False if a certificate or a proxy has signed the user in, or nobody is signed in. */
+export function hasCredentials(): boolean {
+  return sessionStorage.getItem(CREDENTIALS) !== null;
 }
 
 /** The query of a URL with its question mark, or nothing. */
@@ -120,7 +126,11 @@ async function request(url: string, init: RequestInit, given?: string): Promise<
   const isStored = authorization !== null && authorization === sessionStorage.getItem(CREDENTIALS);
   if (response.status === 401 && isStored) setCredentials(null);
   const { error } = (await response.json().catch(() => ({}))) as { error?: { code: string; message: string } };
-  throw new ApiError(response.status, error?.code ?? '', error?.message ?? `the answer was HTTP ${response.status}`);
+  if (error !== undefined) throw new ApiError(response.status, error.code, error.message);
+  // The answer is that of a proxy.
+  if (response.status === 502 || response.status === 504) noAnswer();
+  const advice = response.status === 401 ? ': reload the page to sign in again' : '';
+  throw new ApiError(response.status, '', `the answer was HTTP ${response.status}${advice}`);
 }
 
 function noAnswer(): never {

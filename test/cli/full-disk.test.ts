@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'no
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
-import { appendWhenThereIsRoom, fillStore, idsIn, whenThereIsRoom } from '../support/disk/fill-store.ts';
+import { appendWhenThereIsRoom, fillStore, idsIn } from '../support/disk/fill-store.ts';
 import { mountSmallDisk } from '../support/disk/small-disk.ts';
 import type { SmallDisk } from '../support/disk/small-disk.ts';
 import { eventually } from '../support/eventually.ts';
@@ -78,7 +78,7 @@ describe('a server that fills its disk', { timeout: 180_000 }, () => {
     const reports = [/^ok; the disk of this member is full/, /^graveyar_disk_full 1$/m];
     await expect.poll(reportsWhenFull).toEqual(reports.map((report): unknown => expect.stringMatching(report)));
     expect(await idsIn(client, 'full')).toEqual(ids);
-    await whenThereIsRoom(() => client.setStreamMetadata('full', { truncateBefore: 10 }));
+    await client.setStreamMetadata('full', { truncateBefore: 10 });
     expect(await idsIn(client, 'full')).toEqual(ids.slice(10));
 
     disk.resize(256 * MiB);

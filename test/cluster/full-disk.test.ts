@@ -3,7 +3,7 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { appendWhenThereIsRoom, fillStore, idsIn, whenThereIsRoom } from '../support/disk/fill-store.ts';
+import { appendWhenThereIsRoom, fillStore, idsIn } from '../support/disk/fill-store.ts';
 import { mountSmallDisk } from '../support/disk/small-disk.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -44,7 +44,7 @@ it('a cluster survives full disks without losing a member or an event', { timeou
   const { ids, refusal } = await fillStore(client, 's');
   expect(refusal.freeBytes).toBeLessThan(refusal.neededBytes);
   const stored = [first, second, ...ids];
-  await whenThereIsRoom(() => client.setStreamMetadata('other', { maxCount: 1 }));
+  await client.setStreamMetadata('other', { maxCount: 1 });
   for (const one of disks) one?.resize(256 * MiB);
   stored.push(await appendWhenThereIsRoom(client, 's'));
   const { lastIndex } = await client.cluster.status();

@@ -26,6 +26,7 @@ import { GroupsInFlight } from './groups-in-flight.ts';
 import { InFlightState } from './in-flight-state.ts';
 import { refuseLostRevisions } from './lost-revisions.ts';
 import { PendingAppend } from './pending-append.ts';
+import { RoomForRemovals } from './room-for-removals.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
 export class AppendPipeline {
@@ -38,6 +39,7 @@ export class AppendPipeline {
   readonly #conditions: ConditionChecks;
   readonly #eventClock: EventClock;
   readonly #groups: GroupsInFlight;
+  readonly #room: RoomForRemovals;
   readonly #finished: Promise<void>;
   /**
    * Aborted when a group in flight has failed, or the store has failed for good. Ends the waits of
@@ -78,6 +80,7 @@ export class AppendPipeline {
         this.#reportLead(millis);
       },
     });
+    this.#room = new RoomForRemovals(store, this.#options.clock);
     this.gaps = new QueryGaps(store);
     this.#conditions = new ConditionChecks(store, this.#options.conditions, this.#options, (pending) => {
       this.#decideAgain(pending);
@@ -165,6 +168,7 @@ export class AppendPipeline {
       if (refusing !== null) await refusing;
       inFlight.dropApplied(this.#store.appliedEnd);
       const facts = await this.#store.loadForDecision(need);
+      if (this.#room.isAwaitedBy(group)) await this.#room.wait(this.#over.signal);
       if (this.#groups.broken) {
         this.#admission.putBack(group);
         return;

@@ -31,28 +31,19 @@ export async function fillStore(client: GraveyarClient, streamId: string): Promi
   throw new Error(`${APPENDS_MAX} appends have not filled the disk`);
 }
 
-/**
- * Calls `write`, and again for a minute while the disk is full. Deletions and metadata need this
- * too: on a small disk, a compaction takes nearly all of the reserve for a moment.
- */
-export async function whenThereIsRoom(write: () => Promise<unknown>): Promise<void> {
+/** Appends one event, as soon as the member has noticed that there is room. Returns its id. */
+export async function appendWhenThereIsRoom(client: GraveyarClient, streamId: string): Promise<string> {
+  const id = randomUUID();
   const end = performance.now() + 60_000;
   for (;;) {
     try {
-      await write();
-      return;
+      await client.append(streamId, [{ id, type: 't' }]);
+      return id;
     } catch (error) {
       if (!(error instanceof DiskFullError) || performance.now() > end) throw error;
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   }
-}
-
-/** Appends one event {@link whenThereIsRoom}. Returns its id. */
-export async function appendWhenThereIsRoom(client: GraveyarClient, streamId: string): Promise<string> {
-  const id = randomUUID();
-  await whenThereIsRoom(() => client.append(streamId, [{ id, type: 't' }]));
-  return id;
 }
 
 /** Ids of all events of a stream, in order. */

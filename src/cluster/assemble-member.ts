@@ -134,7 +134,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const healing: Healing = new Healing({ driver, clock, observer, logger, admin, leadership, signal });
   const keyRotation = new KeyRotation({ driver, reports, clock, logger, admin, signal });
   const joins = new JoinRequests({ driver, transport, clock, discovery, admin, signal });
-  const selfDescription = new SelfDescription({ self, driver, clock, joins, signal });
+  const selfDescription = new SelfDescription({ self, driver, clock, logger, joins, signal });
   return {
     ...parts,
     ...{ adoption, snapshots, leadership, room, fastElection, discovery, removal, bootstrap, admin, joins },

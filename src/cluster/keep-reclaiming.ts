@@ -2,10 +2,11 @@
  * Keeps the reclaimer of a member at work. Damage that it finds ends its current task, not the
  * member: events are still erased, and space is freed, once the damage is gone.
  */
-import { isStoreError } from '../domain/errors.ts';
-import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
+import { isDamage } from '../record/corruption.ts';
 import type { Reclaimer } from '../storage/reclaim/reclaimer.ts';
+import { keepTrying } from '../telemetry/keep-trying.ts';
+import type { Logger } from '../telemetry/logger.ts';
 import type { Failure } from './driver/failure.ts';
 import type { Quarantine } from './quarantine.ts';
 
@@ -14,6 +15,7 @@ export interface KeepReclaimingParts {
   readonly quarantine: Pick<Quarantine, 'readFailed'>;
   readonly failure: Pick<Failure, 'raise'>;
   readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 /** A read may fail only for a while, and each attempt may read much before it finds the damage. */
@@ -21,22 +23,14 @@ export const RETRY_MILLIS = 60_000;
 
 /** Resolves when the signal is aborted, or after a failure that ends the member. Never rejects. */
 export async function keepReclaiming(parts: KeepReclaimingParts, signal: AbortSignal): Promise<void> {
-  const { reclaimer, quarantine, failure, clock } = parts;
-  for (;;) {
+  const { reclaimer, quarantine, failure, clock, logger } = parts;
+  const task = { task: 'erase or reclaim', clock, logger, signal, pauseMillis: RETRY_MILLIS, isExpected: isDamage };
+  await keepTrying(task, async () => {
     try {
       await reclaimer.run(signal);
     } catch (error) {
-      if (signal.aborted) return;
-      if (!isStoreError(error) || !error.is('STORAGE_CORRUPT')) {
-        failure.raise(error);
-        return;
-      }
-      quarantine.readFailed(error);
-      const isOver = await delay(clock, RETRY_MILLIS, signal).then(
-        () => false,
-        () => true,
-      );
-      if (isOver) return;
+      if (isDamage(error) && !signal.aborted) quarantine.readFailed(error);
+      throw error;
     }
-  }
+  }).catch((error: unknown) => failure.raise(error));
 }

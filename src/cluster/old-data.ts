@@ -6,13 +6,13 @@
  * Invariants: no failure here keeps a member from being healed. No erasure counts as done while a
  * member of the cluster, or one that is about to take a member's place, has such data.
  */
-import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { DataDirectory } from '../storage/files/directory/data-directory.ts';
 import { discardedPath, keepDiscarded, removeDiscarded } from '../storage/files/directory/discarded-data.ts';
 import { nodeFileSystem } from '../storage/files/node-file-system.ts';
 import type { Store } from '../ports/store.ts';
 import type { Logger } from '../telemetry/logger.ts';
+import { keepTrying } from '../telemetry/keep-trying.ts';
 import type { MemberDisk } from './disk/member-disk.ts';
 
 const RETRY_MILLIS = 1000;
@@ -55,18 +55,15 @@ export class OldData {
     return this.#exists;
   }
 
-  /** Deletes the old data once the store has every acknowledged event. Never rejects. */
-  async removeWhenCaughtUp(store: Pick<Store, 'awaitLinearizable'>): Promise<void> {
+  /** Deletes the old data once the store has every acknowledged event. Rejects only on a bug. */
+  removeWhenCaughtUp(store: Pick<Store, 'awaitLinearizable'>): Promise<void> {
     const { signal } = this.#over;
-    while (!signal.aborted) {
-      try {
-        await store.awaitLinearizable(signal);
-        this.#remove('the new copy has caught up');
-      } catch {
-        // The member has not joined yet, or knows no leader.
-        await delay(this.#parts.clock, RETRY_MILLIS, signal).catch(() => undefined);
-      }
-    }
+    const { clock, logger } = this.#parts;
+    const task = 'confirm that the new copy of the data has caught up';
+    return keepTrying({ task, clock, logger, signal, pauseMillis: RETRY_MILLIS }, async () => {
+      await store.awaitLinearizable(signal);
+      this.#remove('the new copy has caught up');
+    });
   }
 
   /** Ends the watch. Resolves when no deletion is under way. */

@@ -4,12 +4,13 @@
 import { systemClock } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
-import type { AppendResult, StreamAppend } from '../domain/append.ts';
+import type { AppendResult } from '../domain/append.ts';
 import type { RecordedEvent } from '../domain/event.ts';
 import type { ForkPoint } from '../domain/store-identity.ts';
 import type { Store } from '../ports/store.ts';
 import type { AppendOptions } from './append/append-options.ts';
 import { AppendPipeline } from './append/append-pipeline.ts';
+import { mayRemove } from './append/room-for-removals.ts';
 import { readForks } from './check-store-identity.ts';
 import type { Contact } from './contact.ts';
 import { alwaysInTouch } from './contact.ts';
@@ -20,8 +21,9 @@ import { createSubscriptions } from './subscribe/create-subscriptions.ts';
 import type { SubscriptionOptions, Subscriptions } from './subscribe/create-subscriptions.ts';
 import { StreamAcls } from './system/stream-acls.ts';
 import { SystemStream } from './system/system-stream.ts';
+import type { FoldReports } from './system/system-stream.ts';
 
-export interface PipelineOptions {
+export interface PipelineOptions extends Pick<FoldReports, 'logger' | 'onFatal'> {
   readonly clock?: Clock;
   /** Whether this member is in contact with its cluster. Default: always. */
   readonly contact?: Contact;
@@ -38,7 +40,7 @@ export interface ComposedPipeline extends EventPipeline {
   /** The access control lists of streams. Followed from the first use on. */
   readonly acls: StreamAcls;
   /** Folds a system stream into memory until it is stopped; see {@link SystemStream}. */
-  follow(streamId: string, fold: (event: RecordedEvent) => void): SystemStream;
+  follow(streamId: string, fold: (event: RecordedEvent) => void, onProblem?: FoldReports['onProblem']): SystemStream;
 }
 
 /**
@@ -46,7 +48,7 @@ export interface ComposedPipeline extends EventPipeline {
  * store.
  */
 export function createPipeline(store: Store, options: PipelineOptions = {}): ComposedPipeline {
-  const { clock = systemClock, contact = alwaysInTouch } = options;
+  const { clock = systemClock, contact = alwaysInTouch, logger, onFatal } = options;
   const slices = new WorkSlices(clock);
   const appends = new AppendPipeline(store, { clock, slices, ...options.append });
   const reads = createReads(store, options.read, clock, contact, slices, appends.gaps);
@@ -57,7 +59,8 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
     get acls() {
       return (acls ??= new StreamAcls(store));
     },
-    follow: (streamId, fold) => new SystemStream(store, streamId, fold, clock),
+    follow: (streamId, fold, onProblem) =>
+      new SystemStream(store, streamId, fold, clock, { logger, onFatal, onProblem }),
     get identity() {
       return store.identity;
     },
@@ -87,10 +90,6 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
       await appends.stop();
     },
   };
-}
-
-function mayRemove({ change, erasure }: StreamAppend): boolean {
-  return change !== undefined || erasure !== undefined;
 }
 
 /**

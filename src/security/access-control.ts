@@ -3,8 +3,9 @@
  * pipeline. Protocols (gRPC) call it for every call of a client.
  */
 import { isStoreError, notServing, permissionDenied, StoreError } from '../domain/errors.ts';
+import type { RecordedEvent } from '../domain/event.ts';
 import type { Clock } from '../lib/clock.ts';
-import { withDeadline } from '../lib/flow/deadline.ts';
+import { unlessAborted, withDeadline } from '../lib/flow/deadline.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../pipeline/system/system-stream.ts';
@@ -54,8 +55,13 @@ export interface AccessControlOptions {
    * that manages it. Other callers may be users of a cluster that it will join. Default: false.
    */
   readonly mayBootstrap?: boolean;
-  /** Whether this member is about to join a cluster that exists. Default: false. */
+  /** Whether this member may be about to join a cluster that exists. Default: false. */
   readonly joins?: boolean;
+  /**
+   * Whether this member is still copying the history of its cluster. It then passes through every
+   * password and token that was ever valid. Default: never.
+   */
+  readonly isCopying?: () => boolean;
   /** Null: there is none. */
   readonly operatorToken?: OperatorToken | null;
   /** Default: administration. */
@@ -100,7 +106,14 @@ export class AccessControl {
   readonly #operatorToken: OperatorToken | null;
   readonly #operations: OpenOperations;
   readonly #first: FirstAdministrator;
+  /** Resolves when this member no longer tries to create the first administrator. */
+  readonly #firstCreated: Promise<void>;
   readonly #mayBootstrap: boolean;
+  readonly #isCopying: () => boolean;
+  /** Why streams cannot be followed. */
+  readonly #problems = new Map<AccessStream, string>();
+  #problemChanges = 0;
+  #onProblem: () => void = () => undefined;
   readonly #limits: UserLimits;
   readonly #clock: Clock;
   readonly #stopped = new AbortController();
@@ -116,16 +129,18 @@ export class AccessControl {
     this.required = required;
     this.#limits = options.limits ?? new UserLimits(NO_USER_LIMITS, clock);
     this.#mayBootstrap = options.mayBootstrap ?? false;
+    this.#isCopying = options.isCopying ?? (() => false);
     this.#pipeline = pipeline;
     this.#clock = clock;
     this.trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
     this.audit = new Audit(auditLogger, clock, options.auditScope ?? 'administration', this.trail);
+    const fold = (event: RecordedEvent): void => {
+      this.#first.stepDown();
+      const change = decodeChange(event);
+      if (change !== null) directory.fold(change, event.createdAt);
+    };
     const follow = (name: AccessStream): SystemStream =>
-      pipeline.follow(name, (event) => {
-        this.#first.stepDown();
-        const change = decodeChange(event);
-        if (change !== null) directory.fold(change, event.createdAt);
-      });
+      pipeline.follow(name, fold, (problem) => this.#noteProblem(name, problem));
     const first = { password: adminPassword, joins: options.joins ?? false };
     this.#first = new FirstAdministrator({ pipeline, directory, hasher, clock, logger, ...first });
     this.#streams = Object.fromEntries(ACCESS_STREAMS.map((name) => [name, follow(name)])) as Record<
@@ -137,13 +152,39 @@ export class AccessControl {
     const jwts = this.#keys === null || jwt === null ? null : new JwtVerifier(jwt.rules, this.#keys, clock);
     this.#authenticator = new Authenticator(directory, hasher, clock, jwts);
     this.#operatorToken = operatorToken;
-    this.#operations = new OpenOperations(clock, () => directory.version + pipeline.acls.version, this.#catchUp);
+    const version = (): number => directory.version + pipeline.acls.version + this.#problemChanges;
+    this.#operations = new OpenOperations(clock, version, this.#catchUp);
     // Without authentication too, so that it can be turned on later.
-    if (required || adminPassword !== null) void this.#first.create(this.#streams.$users);
+    this.#firstCreated =
+      required || adminPassword !== null ? this.#first.create(this.#streams.$users) : Promise.resolve();
     if (!required) return;
     this.#reading = this.#settled().then(() => {
       this.#reading = null;
     });
+    // The streams report their own failures, and the calls that wait get the error.
+    this.#reading.catch(() => undefined);
+  }
+
+  /** Why this member refuses its users, whose rights may be outdated. Null: it does not. */
+  get problem(): string | null {
+    return this.#problems.size === 0 ? null : (this.#problems.values().next().value ?? null);
+  }
+
+  /** Sets what is called when {@link problem} has changed. */
+  onProblem(listener: () => void): void {
+    this.#onProblem = listener;
+  }
+
+  #noteProblem(stream: AccessStream, problem: string | null): void {
+    if (!this.required) return;
+    if (problem === null) this.#problems.delete(stream);
+    else this.#problems.set(stream, problem);
+    this.#problemChanges += 1;
+    this.#onProblem();
+  }
+
+  #assertFollowing(): void {
+    if (this.problem !== null) throw notServing(`this member ${this.problem}`);
   }
 
   /**
@@ -153,8 +194,12 @@ export class AccessControl {
   authenticate(credentials: Credentials): Caller | Promise<Caller> {
     const operator = this.#operatorToken?.recognize(credentials) ?? null;
     if (operator !== null) return operator;
+    this.#assertFollowing();
     if (this.#reading !== null) return this.#afterReading(this.#reading, credentials);
     this.#first.check();
+    if (this.#isCopying() && hasAny(credentials)) {
+      return this.#learnNewest().then(() => this.#authenticator.authenticate(credentials));
+    }
     const { version } = this.#directory;
     const again = (error: unknown): Promise<Caller> => this.#again(credentials, error, version);
     try {
@@ -179,19 +224,26 @@ export class AccessControl {
    */
   async #again(credentials: Credentials, error: unknown, version: number): Promise<Caller> {
     const isRefusal = isStoreError(error) && error.is('UNAUTHENTICATED');
-    const hasAny = credentials.authorization !== null || credentials.certificateNames().length > 0;
     const isFinal = credentials.managesCluster === true && this.#mayBootstrap && this.#pipeline.identity === null;
-    if (!isRefusal || !hasAny || isFinal) throw error;
-    const late = (): Error => notServing('this member cannot reach its cluster to verify the credentials');
-    await withDeadline(this.#clock, CATCH_UP_MILLIS, this.#stopped.signal, late, (signal) =>
-      this.accounts.current(signal),
-    ).catch((failure: unknown) => {
+    if (!isRefusal || !hasAny(credentials) || isFinal) throw error;
+    await this.#learnNewest().catch((failure: unknown) => {
       throw isStoreError(failure)
         ? new StoreError(failure.code, failure.message, failure.details, { cause: error })
         : failure;
     });
     if (this.#directory.version === version) throw error;
     return this.#authenticator.authenticate(credentials);
+  }
+
+  /** Resolves when this member has the newest users, roles and tokens of its cluster. */
+  async #learnNewest(): Promise<void> {
+    const late = (): Error => notServing('this member cannot reach its cluster to verify the credentials');
+    await withDeadline(this.#clock, CATCH_UP_MILLIS, this.#stopped.signal, late, async (signal) => {
+      await this.accounts.current(signal);
+      if (!this.#streams.$users.isEmpty) return;
+      // A new cluster has a leader a moment before it has its administrator.
+      await unlessAborted(signal, () => this.#firstCreated);
+    });
   }
 
   /** Aborted by {@link stop}. */
@@ -303,7 +355,7 @@ export class AccessControl {
     this.#isCurrent = false;
     const fold = async (): Promise<void> => {
       await away;
-      await this.#settled();
+      await unlessAborted(signal, () => this.#settled());
       this.#isCurrent = true;
     };
     return fold();
@@ -318,6 +370,7 @@ export class AccessControl {
   rightsOf(caller: Caller): Rights {
     const { user, by, jwt } = caller;
     if (by === 'operator-token' && this.#operatorToken !== null) return this.#operatorToken.rights;
+    this.#assertFollowing();
     if (this.#authenticator.isValid(caller)) {
       const rights = jwt === undefined ? this.#directory.rightsOf(user) : this.#directory.rightsWith(jwt);
       if (rights !== null) return rights;
@@ -340,4 +393,8 @@ export class AccessControl {
     if (whyNoRole !== null || this.#directory.roles.some(({ name }) => roles.includes(name))) return whyNoRole;
     return `--jwt-roles names "${roles.join('", "')}", which the store does not have`;
   }
+}
+
+function hasAny(credentials: Credentials): boolean {
+  return credentials.authorization !== null || credentials.certificateNames().length > 0;
 }

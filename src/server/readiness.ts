@@ -1,10 +1,13 @@
 /**
- * Decides whether a member is ready: it belongs to a cluster, has caught up with it, and has been
- * in contact with a leader recently. A normal election does not make it unready, because clients
- * need not go elsewhere then. The callers report the result to gRPC health checks and /readyz.
+ * Decides whether a member is ready: it belongs to a cluster, has caught up with it, can follow its
+ * rights, and has been in contact with a leader recently. A normal election does not make it
+ * unready, because clients need not go elsewhere then. The callers report the result to gRPC health
+ * checks and /readyz.
  */
 import type { ClusterAdmin, ClusterStatus } from '../ports/cluster-admin.ts';
 import type { Store } from '../ports/store.ts';
+import type { AccessControl } from '../security/access-control.ts';
+import { isBug } from '../telemetry/keep-trying.ts';
 import type { LeaderContact } from './leader-contact.ts';
 
 /** The member whose readiness is tracked. */
@@ -13,12 +16,16 @@ export interface FollowedMember {
   readonly store: Pick<Store, 'awaitLinearizable' | 'caughtUp'>;
 }
 
+/** The users, roles and tokens of the member. */
+type FollowedRights = Pick<AccessControl, 'problem' | 'onProblem'>;
+
 /** Tracks the readiness of one member. */
 export class Readiness {
   readonly #contact: LeaderContact;
   readonly #onChange: (ready: boolean) => void;
   readonly #stop = new AbortController();
   readonly #stopLooking: () => void;
+  #rights: FollowedRights | undefined;
   #leaderKnown = false;
   #role: ClusterStatus['role'] = 'waiting';
   #quarantine: string | null = null;
@@ -56,9 +63,11 @@ export class Readiness {
   }
 
   /** Checks the member now, and after every status change until {@link stop}. Never rejects. */
-  async follow({ admin, store }: FollowedMember): Promise<void> {
+  async follow({ admin, store }: FollowedMember, rights?: FollowedRights): Promise<void> {
     const { signal } = this.#stop;
     this.#isFollowing = true;
+    this.#rights = rights;
+    rights?.onProblem(() => this.#judge());
     const look = (status: ClusterStatus): void => {
       this.#caughtUp &&= store.caughtUp;
       this.#look(status);
@@ -104,8 +113,9 @@ export class Readiness {
     try {
       await store.awaitLinearizable(signal);
       this.#caughtUp = true;
-    } catch {
-      // The leader changed, or too many reads are waiting.
+    } catch (error) {
+      // Otherwise the leader changed, or too many reads are waiting.
+      if (isBug(error)) throw error;
     } finally {
       this.#catchingUp = false;
     }
@@ -119,7 +129,7 @@ export class Readiness {
     else if (this.#role === 'removed') this.#set('removed from the cluster');
     else if (this.#contact.state === 'lost' || !(this.#leaderKnown || this.#caughtUp)) this.#set('no leader is known');
     else if (!this.#caughtUp) this.#set('catching up with the cluster');
-    else this.#set(null);
+    else this.#set(this.#rights?.problem ?? null);
   }
 
   #set(reason: string | null): void {

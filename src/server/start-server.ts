@@ -117,7 +117,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.push(() => pipeline.stop());
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     const groups = openGroups(context, { pipeline, node, registry, accounts });
-    const stopMarking = markTime({ pipeline, store: node.store, clock, leads: () => node.admin.leader().self });
+    const stopMarking = markTime({ pipeline, store: node.store, clock, logger, leads: () => node.admin.leader().self });
     started.push(() => groups.stop(), stopMarking);
 
     const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
@@ -129,7 +129,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
     const web = http.serveApi({ bound, memory, handlers: grpc.handlers, admin: node.admin, access });
-    void readiness.follow(node);
+    void readiness.follow(node, access);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     void reportInherited(node.store, logger);
@@ -183,13 +183,19 @@ interface PipelineParts {
 }
 
 /** Creates the pipeline on the member's store, within the memory plan. */
-function openPipeline(settings: Settings, { clock, logger }: ServerContext, parts: PipelineParts): ComposedPipeline {
+function openPipeline(
+  settings: Settings,
+  { clock, logger, onFatal }: ServerContext,
+  parts: PipelineParts,
+): ComposedPipeline {
   const { node, contact, registry, memory, accounts } = parts;
   const { group } = DEFAULT_APPEND_OPTIONS;
   node.store.cacheStreams(accounts.hotStreams);
   return createPipeline(meterReads(node.store, accounts.responses, clock), {
     clock,
     contact,
+    logger,
+    onFatal,
     append: {
       observer: createPipelineMetrics(registry),
       logger,

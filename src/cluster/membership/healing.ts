@@ -11,12 +11,13 @@
  * while no other member is being healed. The invitations are part of the configuration, so that
  * both hold across leader changes, and the next leader completes what was begun.
  */
-import { isStoreError, membershipRefused } from '../../domain/errors.ts';
+import { membershipRefused } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
+import { keepTrying } from '../../telemetry/keep-trying.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { Invitation } from './cluster-secrets.ts';
@@ -164,24 +165,18 @@ export class Healing {
   async #complete(): Promise<void> {
     const { admin, clock, observer, logger, signal } = this.#parts;
     this.#completing = true;
-    try {
+    const task = 'give a healed member its vote';
+    await keepTrying({ task, clock, logger, signal, pauseMillis: PAUSE_MILLIS }, async () => {
       for (let next = this.#unfinished()[0]; next !== undefined; next = this.#unfinished()[0]) {
         const { from, to } = next;
-        try {
-          await admin.replace(from, to, signal);
-          this.#tokens.delete(from);
-          observer.healed('completed');
-          logger.info('a member is healed: its new copy of the data has the vote', { memberId: to, replaced: from });
-        } catch (error) {
-          // Most often the learner has not caught up yet.
-          if (!isStoreError(error)) throw error;
-        }
+        // This is refused until the learner has caught up.
+        await admin.replace(from, to, signal);
+        this.#tokens.delete(from);
+        observer.healed('completed');
+        logger.info('a member is healed: its new copy of the data has the vote', { memberId: to, replaced: from });
         await delay(clock, PAUSE_MILLIS, signal);
       }
-    } catch (error) {
-      if (!signal.aborted) logger.warn('healing a member has failed', { error });
-    } finally {
-      this.#completing = false;
-    }
+    });
+    this.#completing = false;
   }
 }

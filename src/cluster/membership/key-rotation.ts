@@ -9,10 +9,10 @@
  * Invariant: the leader takes the next step only when every member has the last one on disk. So
  * while a member is down, both keys stay valid. The next leader continues a rotation.
  */
-import { isStoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { keepTrying } from '../../telemetry/keep-trying.ts';
 import type { MemberReports } from './member-report.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { isRotating } from './cluster-secrets.ts';
@@ -60,30 +60,23 @@ export class KeyRotation {
   }
 
   async #run(): Promise<void> {
-    const { driver, admin, clock, logger, signal } = this.#parts;
+    const { driver, clock, logger, signal } = this.#parts;
+    const pauseMillis = driver.electionMillis;
     this.#isRunning = true;
-    try {
+    await keepTrying({ task: 'rotate the cluster key', clock, logger, signal, pauseMillis }, async () => {
       while (this.#isWanted()) {
-        if (this.#isEverywhere()) await this.#step(admin);
-        if (this.#isWanted()) await delay(clock, driver.electionMillis, signal);
+        if (this.#isEverywhere()) await this.#step();
+        if (this.#isWanted()) await delay(clock, pauseMillis, signal);
       }
-    } catch (error) {
-      if (!signal.aborted)
-        logger.warn('the rotation of the cluster key has stopped: another leader continues it', { error });
-    } finally {
-      this.#isRunning = false;
-    }
+    });
+    this.#isRunning = false;
   }
 
-  async #step(admin: KeyRotationParts['admin']): Promise<void> {
-    const { driver, logger, signal } = this.#parts;
-    try {
-      await admin.changeKeys(signal);
-      const isOver = !isRotating(driver.configuration.secrets);
-      logger.info(isOver ? 'the old cluster key is no longer valid' : 'all members have the new cluster key');
-    } catch (error) {
-      // Another configuration change may be in progress.
-      if (!isStoreError(error)) throw error;
-    }
+  /** Rejects while another configuration change is in progress. */
+  async #step(): Promise<void> {
+    const { driver, admin, logger, signal } = this.#parts;
+    await admin.changeKeys(signal);
+    const isOver = !isRotating(driver.configuration.secrets);
+    logger.info(isOver ? 'the old cluster key is no longer valid' : 'all members have the new cluster key');
   }
 }

@@ -7,6 +7,8 @@ import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import { confChange, ConfChangeTransition, ConfChangeType } from '../../raft/conf-change/conf-change.ts';
+import { keepTrying } from '../../telemetry/keep-trying.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { encodeContext } from './configuration.ts';
 import type { JoinRequests } from './joining/join-requests.ts';
@@ -19,6 +21,7 @@ export interface SelfDescriptionParts {
   readonly driver: RaftDriver;
   readonly joins: Pick<JoinRequests, 'describeSelf'>;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** Ends the asking. */
   readonly signal: AbortSignal;
 }
@@ -38,11 +41,16 @@ export class SelfDescription {
    * were applied and after the leader changed.
    */
   check(): void {
-    const { self, driver } = this.#parts;
-    const known = driver.configuration.members.find(({ id }) => id === self.id);
-    if (known === undefined || isDescribedAs(known, self)) return;
+    const { driver } = this.#parts;
+    if (!this.#isOutdated) return;
     if (driver.leading) this.#propose();
     else if (driver.leaderId !== 0) void this.#ask();
+  }
+
+  get #isOutdated(): boolean {
+    const { self, driver } = this.#parts;
+    const known = driver.configuration.members.find(({ id }) => id === self.id);
+    return known !== undefined && !isDescribedAs(known, self);
   }
 
   #propose(): void {
@@ -60,16 +68,15 @@ export class SelfDescription {
   async #ask(): Promise<void> {
     if (this.#asking) return;
     this.#asking = true;
-    const { joins, clock, signal } = this.#parts;
-    try {
-      // Ignore a failure: the next attempt may succeed.
-      await joins.describeSelf().catch(() => undefined);
+    const { driver, joins, clock, logger, signal } = this.#parts;
+    const task = 'tell the leader the name and addresses of this member';
+    await keepTrying({ task, clock, logger, signal, pauseMillis: RETRY_MILLIS }, async () => {
+      if (!this.#isOutdated || driver.leading || driver.leaderId === 0) return;
+      await joins.describeSelf();
+      // The change needs time to reach this member.
       await delay(clock, RETRY_MILLIS, signal);
-    } catch {
-      return;
-    } finally {
-      this.#asking = false;
-    }
-    this.check();
+    });
+    this.#asking = false;
+    if (!signal.aborted) this.check();
   }
 }

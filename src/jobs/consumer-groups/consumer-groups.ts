@@ -195,7 +195,10 @@ export class ConsumerGroups {
       .then(({ groups }) => {
         this.#measured = groups;
       })
-      .catch(() => undefined)
+      .catch((error: unknown) => {
+        if (this.#job.stopped.aborted || !this.#leadership.leader().self) return;
+        this.#parts.logger.warn('cannot measure the consumer groups: their metrics are outdated', { error });
+      })
       .finally(() => {
         this.#measuring = null;
       });

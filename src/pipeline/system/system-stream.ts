@@ -3,41 +3,70 @@
  * to `fold`, in order and once, soon after this member has applied it. Must not know what the
  * events mean.
  *
- * It reads the store whenever the stream has grown. So it does not matter whether events arrive as
- * entries of the log or with a snapshot.
+ * It takes events as they are applied, so a revocation does not wait behind the reads of clients.
+ * It reads the store for the events before its start, and for those in a gap.
  */
-import { notServing } from '../../domain/errors.ts';
+import { isStoreError, notServing } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
 import type { Store } from '../../ports/store.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+import { keepTrying } from '../../telemetry/keep-trying.ts';
+import type { BackgroundTask } from '../../telemetry/keep-trying.ts';
+import { silentLogger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 
 /** Pause after a failed read. Reads fail while a snapshot arrives. */
 const RETRY_MILLIS = 100;
+
+/** Where a {@link SystemStream} reports failures. */
+export interface FoldReports {
+  readonly logger?: Logger | undefined;
+  /** Called with the reason when applied events cannot be folded, and with null when they are. */
+  readonly onProblem?: ((problem: string | null) => void) | undefined;
+  /** Called with a bug, after which nothing is folded. A server ends its process. */
+  readonly onFatal?: ((error: unknown) => void) | undefined;
+}
 
 export class SystemStream {
   readonly #store: Store;
   readonly #streamId: string;
   readonly #fold: (event: RecordedEvent) => void;
-  readonly #clock: Clock;
+  readonly #reports: FoldReports;
+  readonly #task: BackgroundTask;
   readonly #stopped = new AbortController();
   readonly #next = new ThresholdWaiters(0);
   readonly #stopListening: () => void;
-  #hasGrown = false;
+  #mustRead = false;
+  /** Whether the store may have applied events that are not folded. */
+  #isBehind = true;
   #isEmpty = true;
+  #problem: string | null = null;
   #running: Promise<void> | null = null;
 
   /** Begins to fold. The caller owns the store, and calls {@link stop} before it closes it. */
-  constructor(store: Store, streamId: string, fold: (event: RecordedEvent) => void, clock: Clock) {
+  constructor(
+    store: Store,
+    streamId: string,
+    fold: (event: RecordedEvent) => void,
+    clock: Clock,
+    reports: FoldReports = {},
+  ) {
     this.#store = store;
     this.#streamId = streamId;
     this.#fold = fold;
-    this.#clock = clock;
-    this.#stopListening = store.onApplied((appends) => {
-      if (appends.some((append) => append.isSystem && append.streamId === streamId)) void this.#read();
-    });
+    this.#reports = reports;
+    this.#task = {
+      task: `follow the stream ${streamId}`,
+      clock,
+      logger: reports.logger ?? silentLogger,
+      signal: this.#stopped.signal,
+      pauseMillis: RETRY_MILLIS,
+      isExpected: isStoreError,
+    };
+    this.#stopListening = store.onApplied((appends) => this.#applied(appends));
     void this.#read();
   }
 
@@ -62,52 +91,94 @@ export class SystemStream {
    */
   async current(signal: AbortSignal): Promise<void> {
     await this.#store.awaitLinearizable(signal);
-    await unlessAborted(signal, () => this.#read());
+    await unlessAborted(signal, () => this.settled());
   }
 
-  /** Resolves when everything is folded that this member has applied before the call. */
-  settled(): Promise<void> {
-    return this.#read();
+  /**
+   * Resolves when everything is folded that this member has applied before the call. Rejects with
+   * NOT_SERVING after a bug or {@link stop}.
+   */
+  async settled(): Promise<void> {
+    await this.#read();
+    this.#stopped.signal.throwIfAborted();
   }
 
   stop(): void {
+    this.#end('the server is stopping');
+  }
+
+  #end(why: string): void {
     this.#stopListening();
-    const reason = notServing('the server is stopping');
+    const reason = notServing(why);
     this.#stopped.abort(reason);
     this.#next.fail(reason);
   }
 
+  /** Never throws, because the store calls it. */
+  #applied(appends: readonly StoredAppend[]): void {
+    try {
+      for (const append of appends) {
+        if (!append.isSystem || append.streamId !== this.#streamId) continue;
+        this.#isBehind ||= append.firstRevision > this.nextRevision;
+        if (this.#isBehind) void this.#read();
+        else this.#take(append);
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
   #read(): Promise<void> {
-    this.#hasGrown = true;
-    this.#running ??= this.#run().finally(() => {
-      this.#running = null;
-    });
-    return this.#running;
+    this.#mustRead = true;
+    return (this.#running ??= this.#run());
   }
 
   /** Never rejects. */
   async #run(): Promise<void> {
-    while (this.#hasGrown && !this.#stopped.signal.aborted) {
-      this.#hasGrown = false;
-      try {
-        await this.#foldNew();
-      } catch {
-        // The store itself reports a failure that is final.
-        this.#hasGrown = true;
-        await delay(this.#clock, RETRY_MILLIS, this.#stopped.signal).catch(() => undefined);
+    try {
+      do await keepTrying(this.#task, () => this.#foldStored());
+      while (this.#mustRead && !this.#stopped.signal.aborted);
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.#running = null;
+    if (this.#stopped.signal.aborted) return;
+    this.#isBehind = false;
+    this.#report(null);
+  }
+
+  async #foldStored(): Promise<void> {
+    this.#mustRead = false;
+    try {
+      for await (const chunk of this.#store.readStream(this.#streamId, this.nextRevision, 'forwards')) {
+        for (const append of chunk) this.#take(append);
       }
+    } catch (error) {
+      // Anyone may ask for the problem, and only the log may name the files of the server.
+      if (this.#isBehind) this.#report(`cannot ${this.#task.task}: see the log`);
+      throw error;
     }
   }
 
-  async #foldNew(): Promise<void> {
-    for await (const chunk of this.#store.readStream(this.#streamId, this.nextRevision, 'forwards')) {
-      for (const append of chunk) {
-        for (let i = Math.max(0, this.nextRevision - append.firstRevision); i < append.count; i++) {
-          if (append.isSystem) this.#fold(append.event(i));
-          this.#isEmpty &&= !append.isSystem;
-          this.#next.advance(append.firstRevision + i + 1);
-        }
-      }
+  #take(append: StoredAppend): void {
+    for (let i = Math.max(0, this.nextRevision - append.firstRevision); i < append.count; i++) {
+      if (append.isSystem) this.#fold(append.event(i));
+      this.#isEmpty &&= !append.isSystem;
+      this.#next.advance(append.firstRevision + i + 1);
     }
+  }
+
+  #fail(error: unknown): void {
+    const problem = `cannot ${this.#task.task}: internal error`;
+    this.#task.logger.error(problem, { error });
+    this.#end(problem);
+    this.#report(problem);
+    this.#reports.onFatal?.(error);
+  }
+
+  #report(problem: string | null): void {
+    if (problem === this.#problem) return;
+    this.#problem = problem;
+    this.#reports.onProblem?.(problem);
   }
 }

@@ -5,9 +5,10 @@
  * relies on a maximum age would stay full forever. So the leader appends an empty system event.
  */
 import { randomUUID } from 'node:crypto';
-import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Store } from '../../ports/store.ts';
+import { keepRepeating } from '../../telemetry/keep-trying.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 import type { EventPipeline } from '../event-pipeline.ts';
 
 /** What {@link markTime} works with. */
@@ -15,6 +16,7 @@ export interface TimeMarkParts {
   readonly pipeline: Pick<EventPipeline, 'append'>;
   readonly store: Pick<Store, 'refuseAppend' | 'removals'>;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly leads: () => boolean;
 }
 
@@ -24,21 +26,19 @@ const NO_BYTES = new Uint8Array(0);
 const MARK = { type: '$time', data: NO_BYTES, contentType: '', metadata: NO_BYTES, tags: [] };
 
 /** Appends marks to the stream `$time` when they are needed. Returns a function that stops this. */
-export function markTime({ pipeline, store, clock, leads }: TimeMarkParts): () => void {
+export function markTime({ pipeline, store, clock, logger, leads }: TimeMarkParts): () => void {
   const stopped = new AbortController();
   const { signal } = stopped;
-  const markLater = async (): Promise<void> => {
-    await delay(clock, MARK_MILLIS, signal);
+  const mark = async (): Promise<void> => {
     if (!leads() || store.removals === 0 || store.refuseAppend(0, 'events') === null) return;
     const events = [{ ...MARK, id: randomUUID() }];
     const part = { streamId: '$time', events, expectedVersion: { kind: 'any' } } as const;
     await pipeline.append({ streams: [part], condition: null }, signal);
   };
-  void (async () => {
-    // The next mark makes up for one that was refused.
-    while (!signal.aborted) await markLater().catch(() => undefined);
-  })();
+  const task = { task: 'advance the time of a full store', clock, logger, signal, pauseMillis: MARK_MILLIS };
+  const cancel = clock.setTimer(MARK_MILLIS, () => void keepRepeating(task, mark));
   return () => {
+    cancel();
     stopped.abort();
   };
 }

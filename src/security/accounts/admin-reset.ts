@@ -15,6 +15,7 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { isBug } from '../../telemetry/keep-trying.ts';
 import type { AccessControl } from '../access-control.ts';
 import { decodeChange } from '../access-events.ts';
 import type { User } from '../access-events.ts';
@@ -39,7 +40,7 @@ export interface ResetParts {
   readonly logger: Logger;
 }
 
-/** Carries out the requests in the directory until the access control stops. Never rejects. */
+/** Carries out the requests in the directory until the access control stops. Rejects on a bug. */
 export async function followResets(directory: string, parts: ResetParts): Promise<void> {
   const { access, clock, logger } = parts;
   const file = `${directory}/${RESET_FILE}`;
@@ -49,6 +50,8 @@ export async function followResets(directory: string, parts: ResetParts): Promis
       await take(file, parts);
       problem = null;
     } catch (error) {
+      // A request that failed is gone, so this does not promise a retry as `keepTrying` does.
+      if (isBug(error)) throw error;
       const { message: reason } = error as Error;
       const isStopping = isStoreError(error) && error === access.stopped.reason;
       if (reason !== problem && !isStopping) logger.warn('cannot reset the administrator', { file, reason });

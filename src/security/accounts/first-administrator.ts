@@ -11,6 +11,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { keepTrying } from '../../telemetry/keep-trying.ts';
 import { encodeChange } from '../access-events.ts';
 import type { User } from '../access-events.ts';
 import type { Directory } from '../directory.ts';
@@ -24,7 +25,7 @@ export interface FirstAdministratorParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly password: string | null;
-  /** Whether this process is about to join a cluster that exists. */
+  /** Whether this process may be about to join a cluster that exists. */
   readonly joins: boolean;
 }
 
@@ -67,16 +68,8 @@ export class FirstAdministrator {
         this.#isProvisional = true;
         directory.fold({ kind: 'user', value: user });
       }
-      for (;;) {
-        // Inherited events arrive without a notice, on a member that catches up.
-        await users.settled();
-        if (hadUsers()) return;
-        if (pipeline.identity !== null && (await this.#append(user, users.nextRevision))) {
-          logger.info('created the first administrator', { user: FIRST_ADMINISTRATOR });
-          return;
-        }
-        await delay(clock, RETRY_MILLIS, signal);
-      }
+      const task = { task: 'create the first administrator', clock, logger, signal, pauseMillis: RETRY_MILLIS };
+      await keepTrying(task, () => this.#untilCreated(user, users));
     } catch (error) {
       if (!signal.aborted) logger.error('the first administrator could not be created', { error });
     }
@@ -98,6 +91,22 @@ export class FirstAdministrator {
     this.#stopped.abort(new Error('stopped'));
   }
 
+  async #untilCreated(user: User, users: SystemStream): Promise<void> {
+    const { pipeline, clock, logger } = this.#parts;
+    const { signal } = this.#stopped;
+    for (;;) {
+      // Inherited events arrive without a notice, on a member that catches up.
+      await users.settled();
+      if (!users.isEmpty) return;
+      const { nextRevision } = users;
+      if (pipeline.identity !== null && (await this.#append(user, nextRevision))) {
+        logger.info('created the first administrator', { user: FIRST_ADMINISTRATOR });
+        return users.folded(nextRevision, signal);
+      }
+      await delay(clock, RETRY_MILLIS, signal);
+    }
+  }
+
   /** Whether the user was appended. Only the leader can do it, and only once. */
   async #append(user: User, nextRevision: number): Promise<boolean> {
     const events = [encodeChange({ kind: 'user', value: user }, null)];
@@ -108,7 +117,7 @@ export class FirstAdministrator {
       await this.#parts.pipeline.append({ streams, condition: null }, this.#stopped.signal);
       return true;
     } catch (error) {
-      if (isStoreError(error)) return false;
+      if (isStoreError(error) && (error.is('NOT_LEADER') || error.is('WRONG_EXPECTED_VERSION'))) return false;
       throw error;
     }
   }

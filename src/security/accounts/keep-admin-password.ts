@@ -6,12 +6,11 @@
  * Invariant: nothing is appended while the user has the password and the role, because a new hash
  * ends the user's running calls.
  */
-import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { errorMessage } from '../../lib/error-message.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { AccessControl } from '../access-control.ts';
 import type { User } from '../access-events.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
@@ -40,26 +39,16 @@ interface Verified {
   readonly directory: Directory;
 }
 
-/** Runs until the access control stops. Never rejects. */
-export async function keepAdminPassword(parts: KeeperParts): Promise<void> {
+/** Runs until the access control stops. Rejects only on a bug. */
+export function keepAdminPassword(parts: KeeperParts): Promise<void> {
   const { access, leads, clock, logger } = parts;
   const late = (): Error => new Error(`no result within ${describeDuration(APPEND_MILLIS)}`);
   let verified: Verified | null = null;
-  let problem: string | null = null;
-  while (!access.stopped.aborted) {
-    try {
-      const known: Verified | null = verified;
-      const keep = (signal: AbortSignal): Promise<Verified | null> => restore(parts, known, signal);
-      if (leads()) verified = await withDeadline(clock, APPEND_MILLIS, access.stopped, late, keep);
-      problem = null;
-    } catch (error) {
-      const reason = errorMessage(error);
-      const isNews = reason !== problem && error !== access.stopped.reason;
-      if (isNews) logger.warn('cannot set the password of the administrator from its file', { reason });
-      problem = reason;
-    }
-    await delay(clock, LOOK_MILLIS, access.stopped).catch(() => undefined);
-  }
+  const task = 'set the password of the administrator from its file';
+  const keep = (signal: AbortSignal): Promise<Verified | null> => restore(parts, verified, signal);
+  return keepRepeating({ task, clock, logger, signal: access.stopped, pauseMillis: LOOK_MILLIS }, async () => {
+    if (leads()) verified = await withDeadline(clock, APPEND_MILLIS, access.stopped, late, keep);
+  });
 }
 
 /** Null: the user has changed, and is verified the next time. */

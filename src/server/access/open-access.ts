@@ -29,7 +29,7 @@ export interface AccessParts {
   readonly logger: Logger;
   readonly auditLogger?: Logger;
   readonly pipeline: ComposedPipeline;
-  readonly node: Pick<ReplicatedNode, 'admin'>;
+  readonly node: Pick<ReplicatedNode, 'admin' | 'store'>;
   readonly audit: MemberAudit;
   readonly adminPassword: string | null;
   readonly operatorToken: OperatorToken | null;
@@ -51,7 +51,9 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
     adminPassword,
     hasher,
     mayBootstrap: settings.waitForCluster,
-    joins: settings.join !== null || existsSync(`${settings.dataDirectory}/${REJOIN_FILE}`),
+    // One of the initial members may have lost its disk, and cannot tell that from a first start.
+    joins: !settings.waitForCluster || existsSync(`${settings.dataDirectory}/${REJOIN_FILE}`),
+    isCopying: () => isCopying(node),
     operatorToken,
     required,
     auditScope,
@@ -73,6 +75,13 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
     void keepAdminPassword({ access, hasher, read, leads: () => leader() === 'self', clock, logger });
   }
   return access;
+}
+
+/** A member gets its vote only after it has caught up, so this also holds across its restarts. */
+function isCopying({ store, admin }: AccessParts['node']): boolean {
+  if (store.caughtUp || store.identity === null) return false;
+  const { role } = admin.status();
+  return role === 'waiting' || role === 'learner';
 }
 
 function wayToLeader(

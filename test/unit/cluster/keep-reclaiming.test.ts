@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { keepReclaiming, RETRY_MILLIS } from '../../../src/cluster/keep-reclaiming.ts';
 import { corruption } from '../../../src/record/corruption.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { settle } from '../../support/store/controlled-store.ts';
 
@@ -16,6 +17,7 @@ function failing(errors: readonly Error[]) {
       quarantine: { readFailed: (error) => seen.found.push(error) },
       failure: { raise: (error) => seen.raised.push(error) },
       clock,
+      logger: silentLogger,
     },
     stopping.signal,
   );

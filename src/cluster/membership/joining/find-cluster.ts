@@ -135,7 +135,8 @@ class Search {
         transport.introduce(address, null, either),
       );
       return introduction;
-    } catch {
+    } catch (error) {
+      this.#logOnce('info', 'one of the first members does not answer yet', { address, reason: errorMessage(error) });
       return null;
     }
   }

@@ -13,6 +13,7 @@ import { Remover } from '../removal/remover.ts';
 import type { RemovalSettings } from '../removal/remover.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { isDamage } from '../../../record/corruption.ts';
+import { isBug } from '../../../telemetry/keep-trying.ts';
 import type { Election } from './election.ts';
 import { LeaderTerm } from './leader-term.ts';
 import type { TermParts } from './leader-term.ts';
@@ -30,7 +31,7 @@ export interface LeadershipParts extends Omit<TermParts, 'show' | 'showUpTo'> {
   readonly closing: AbortSignal;
   /** Aborted when closing is complete. */
   readonly closed: AbortSignal;
-  /** Called if the data is damaged, so that this node can never lead. */
+  /** Called after a bug, or if the data is damaged so that this node can never lead. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -112,7 +113,7 @@ export class CqlLeadership {
     } catch (cause) {
       const error = withDatabaseAdvice(cause);
       // A later leader deletes rows that this one looks for. That is not corruption.
-      if (isDamage(error) && epoch !== null && (await this.holds(epoch))) failed(error);
+      if ((isDamage(error) || isBug(error)) && epoch !== null && (await this.holds(epoch))) failed(error);
       if (!closing.aborted) logger.warn('leader takeover failed', { error });
     } finally {
       this.#takingOver = null;
@@ -135,7 +136,7 @@ export class CqlLeadership {
     this.#term = term;
     const remover = new Remover({ ...this.#parts, term });
     this.#reclaimer = remover.reclaimer;
-    void remover.run();
+    remover.run().catch(this.#parts.failed);
     const recoveryMillis = Math.round(clock.monotonicMillis() - began);
     logger.info('this node leads', { epoch, events: term.tail.nextPosition, recoveryMillis });
     term.over.addEventListener('abort', () => {

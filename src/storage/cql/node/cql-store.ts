@@ -11,7 +11,6 @@ import type { StoreError } from '../../../domain/errors.ts';
 import { tooManyErasures } from '../../../domain/removal/erasure-limit.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { assert } from '../../../lib/assert.ts';
-import { delay } from '../../../lib/clock.ts';
 import { unlessAborted, withAnySignal, withDeadline } from '../../../lib/flow/deadline.ts';
 import type { CqlTables } from '../control-table.ts';
 import { failWithDatabaseAdvice, withDatabaseAdvice } from '../database-damage.ts';
@@ -26,6 +25,7 @@ import type { AppliedListener, CommitOutcome, DecisionGrant, Store } from '../..
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { LeaderHint } from '../../../ports/cluster-admin.ts';
 import { isDamage } from '../../../record/corruption.ts';
+import { keepRepeating } from '../../../telemetry/keep-trying.ts';
 import { CqlLeadership } from './cql-leadership.ts';
 import type { Election } from './election.ts';
 import { Freshness } from './freshness.ts';
@@ -267,24 +267,11 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return hint.leaderId === null || hint.self ? null : hint;
   }
 
-  /** Runs `work` again and again until the store is closed. A failure only delays it. */
-  async #every(millis: number, task: string, work: () => Promise<void>): Promise<void> {
-    const { signal } = this.#closed;
-    const { logger } = this.#parts;
-    let isFailing = false;
-    while (!signal.aborted) {
-      try {
-        await work();
-        if (isFailing) logger.info('the database is available again', { task });
-        isFailing = false;
-      } catch (error) {
-        const isNews = !isFailing && !this.#closing.signal.aborted;
-        const reason = String(withDatabaseAdvice(error));
-        if (isNews) logger.warn('cannot use the database; retrying', { task, reason });
-        isFailing = true;
-      }
-      await delay(this.#parts.retries.clock, millis, signal).catch(() => undefined);
-    }
+  /** Runs `work` again and again until the store is closed. A bug fails the store. */
+  #every(pauseMillis: number, purpose: string, work: () => Promise<void>): Promise<void> {
+    const { clock, logger } = this.#parts;
+    const task = { task: `use the database to ${purpose}`, clock, logger, signal: this.#closed.signal, pauseMillis };
+    return keepRepeating(task, () => work().catch(failWithDatabaseAdvice)).catch(this.#rejectFailed);
   }
 
   #assertServing(): void {

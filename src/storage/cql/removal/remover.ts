@@ -11,6 +11,7 @@ import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { isDamage } from '../../../record/corruption.ts';
+import { keepTrying } from '../../../telemetry/keep-trying.ts';
 import { Pace } from '../../reclaim/pace.ts';
 import { readArchiveCheckpoint } from '../../reclaim/read-archive-checkpoint.ts';
 import { CHECK_MILLIS, DEFAULT_RECLAIM_RATE, Reclaimer } from '../../reclaim/reclaimer.ts';
@@ -105,23 +106,21 @@ export class Remover {
     });
   }
 
-  /** Works until the term is over. Never rejects. */
-  async run(): Promise<void> {
+  /** Works until the term is over. Rejects only on a bug. */
+  run(): Promise<void> {
     const { term, clock, logger } = this.#parts;
-    const isOver = (): boolean => term.over.aborted;
-    while (!isOver()) {
+    const pauseMillis = (error: unknown): number =>
+      RETRY_CHECKS[isDamage(error) ? 'damage' : 'failure'] * this.#checkMillis;
+    return keepTrying({ task: 'erase or reclaim', clock, logger, signal: term.over, pauseMillis }, async () => {
       try {
         await term.journal.recover((entry) => this.#cleanUp(entry));
         await this.reclaimer.run(term.over);
       } catch (cause) {
         // A later leader deletes rows that this one looks for. That is not corruption.
         if (!(await term.ask(() => term.log.holds()).catch(() => true))) term.end(null);
-        if (isOver()) return;
-        logger.warn('cannot erase or reclaim; retrying', { error: withDatabaseAdvice(cause) });
-        const checks = isDamage(cause) ? RETRY_CHECKS.damage : RETRY_CHECKS.failure;
-        await delay(clock, checks * this.#checkMillis, term.over).catch(() => undefined);
+        throw withDatabaseAdvice(cause);
       }
-    }
+    });
   }
 
   get #checkMillis(): number {

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import { SelfDescription } from '../../../../src/cluster/membership/self-description.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { stubDriver } from '../../../support/cluster/stub-driver.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
@@ -37,7 +38,14 @@ function subject(leaderId: number): {
     },
   };
   const signal = new AbortController().signal;
-  const description = new SelfDescription({ self: SELF, driver: stubDriver(driver), joins, clock, signal });
+  const description = new SelfDescription({
+    self: SELF,
+    driver: stubDriver(driver),
+    joins,
+    clock,
+    logger: silentLogger,
+    signal,
+  });
   return { description, driver, clock, done };
 }
 

@@ -1,9 +1,10 @@
 // Folding a system stream into memory.
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { notServing } from '../../../../src/domain/errors.ts';
 import { SystemStream } from '../../../../src/pipeline/system/system-stream.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../../../../src/pipeline/event-pipeline.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { eventId } from '../../../support/events.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -18,37 +19,62 @@ async function append(pipeline: CallerPipeline, streamId: string, ...ids: number
   await pipeline.append({ streams: [{ streamId, events, expectedVersion: { kind: 'any' } }], condition: null }, signal);
 }
 
-it('passes on each event once and in order, existing and new ones, even after failed reads', async () => {
+/** Follows a stream of two events. Reads fail while `world.failure` is set. */
+async function following(failure: Error | null) {
   const store = await MemoryStore.open();
   const pipeline = createPipeline(store);
   const clock = new ManualClock();
   await append(pipeline, '$group-s', 1, 2);
-  let failures = 0;
+  await store.awaitLinearizable(signal);
+  const world = { failure, folded: Array<string>() };
   const readStream = store.readStream.bind(store);
   store.readStream = (...query) => {
-    if (failures-- > 0) throw notServing('a snapshot is arriving');
+    if (world.failure !== null) throw world.failure;
     return readStream(...query);
   };
-  const folded: string[] = [];
-  const stream = new SystemStream(store, '$group-s', ({ type }) => folded.push(type), clock);
+  const fold = ({ type }: { readonly type: string }): void => {
+    if (type === '$t13') throw new Error('a defect');
+    world.folded.push(type);
+  };
+  const reports = { logger: { ...silentLogger, warn: vi.fn() }, onProblem: vi.fn(), onFatal: vi.fn() };
+  const stream = new SystemStream(store, '$group-s', fold, clock, reports);
   onTestFinished(async () => {
     stream.stop();
     await pipeline.stop();
   });
-  await stream.settled();
-  expect(folded).toEqual(['$t1', '$t2']);
+  return { pipeline, clock, world, reports, stream };
+}
 
-  failures = 2;
+it('reports failed reads, and then passes on each event once and in order', async () => {
+  const { pipeline, clock, world, reports, stream } = await following(notServing('a snapshot is arriving'));
   await append(pipeline, '$other', 3);
   await append(pipeline, '$group-s', 4, 5);
-  const done = stream.folded(3, signal);
-  while (failures >= 0) {
-    await new Promise(setImmediate);
-    clock.advance(100);
-  }
-  await done;
+  expect(reports.logger.warn.mock.calls).toMatchObject([['cannot follow the stream $group-s; retrying', {}]]);
+  world.failure = null;
+  clock.advance(100);
+  await stream.folded(3, signal);
   await append(pipeline, '$group-s', 6);
   await stream.current(signal);
-  expect(folded).toEqual(['$t1', '$t2', '$t4', '$t5', '$t6']);
+  expect(world.folded).toEqual(['$t1', '$t2', '$t4', '$t5', '$t6']);
   expect(stream.nextRevision).toBe(5);
+  expect(reports.onProblem.mock.calls).toEqual([['cannot follow the stream $group-s: see the log'], [null]]);
+});
+
+it('passes on new events while the store cannot be read', async () => {
+  const { pipeline, world, reports, stream } = await following(null);
+  await stream.settled();
+  world.failure = notServing('clients hold all memory for reads');
+  await append(pipeline, '$group-s', 3);
+  await stream.folded(2, signal);
+  expect(world.folded).toEqual(['$t1', '$t2', '$t3']);
+  expect(reports.onProblem).not.toHaveBeenCalled();
+});
+
+it.each([null, new Error('a defect')])('stops on a bug in the fold, or in a read: %s', async (failure) => {
+  const { pipeline, reports, stream } = await following(failure);
+  await append(pipeline, '$group-s', 13);
+  await expect(stream.folded(2, signal)).rejects.toThrow('internal error');
+  await expect(stream.current(signal)).rejects.toThrow('internal error');
+  expect(reports.onFatal.mock.calls).toEqual([[new Error('a defect')]]);
+  expect(reports.onProblem).toHaveBeenLastCalledWith('cannot follow the stream $group-s: internal error');
 });

@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { diskFull } from '../../../../src/domain/errors.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { MARK_MILLIS, markTime } from '../../../../src/pipeline/system/time-marks.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const FULL = diskFull({ member: 'a', path: '/data', freeBytes: 1, neededBytes: 2 });
@@ -16,7 +17,7 @@ it.each([
   const clock = new ManualClock();
   const append = vi.fn(() => Promise.reject(FULL));
   const store = { removals, refuseAppend: () => (isFull ? FULL : null) };
-  const stop = markTime({ pipeline: { append }, store, clock, leads: () => leads });
+  const stop = markTime({ pipeline: { append }, store, clock, logger: silentLogger, leads: () => leads });
   for (let round = 0; round < 4; round++) {
     if (round === 2) stop();
     clock.advance(MARK_MILLIS);

@@ -88,7 +88,7 @@ it('keeps the last password while the file has a short one, and warns once', asy
   await look();
   await look();
   expect(await has('password 1')).toBe(true);
-  expect(world.warnings).toEqual([{ reason: expect.stringContaining('password') as unknown }]);
+  expect(world.warnings).toMatchObject([{ reason: expect.stringContaining('password') as unknown }]);
   world.password = '12345678';
   await look();
   expect(await has('12345678')).toBe(true);

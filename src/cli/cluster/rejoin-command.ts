@@ -1,10 +1,10 @@
 /**
  * `graveyar cluster rejoin`: repairs a quarantined member. The member discards its data and joins
  * again under a new id. The other members replicate the data to it, and it replaces its old self as
- * a voter. If the member cannot authenticate the command, the leader does all this instead.
+ * a voter. The leader does all this instead for a member that cannot authenticate the command, and
+ * for a learner: that is removed before it is added, so a repeated command would not find it.
  *
- * Invariant: the command can be repeated after any interruption and continues where it stopped. For
- * a learner that was just removed, it prints the command that continues.
+ * Invariant: the command can be repeated after any interruption and continues where it stopped.
  */
 import type { Command } from 'commander';
 import { GraveyarError } from '../../client/index.ts';
@@ -157,16 +157,18 @@ function membersNamed(members: readonly ClusterMember[], name: string): ClusterM
 
 /**
  * Makes the member discard its data. `own` connects to that member. An earlier run of this command
- * may have done so already. Returns false if the member rejects the call or does not answer in
- * time.
+ * may have done so already. Returns false if that is left to the leader: the member is a learner,
+ * rejects the call, or does not answer in time.
  */
-async function discardData(own: GraveyarClient, { id }: ClusterMember): Promise<boolean> {
+async function discardData(own: GraveyarClient, { id, role }: ClusterMember): Promise<boolean> {
   const state = await own.cluster.status({ deadlineMillis: ANSWER_MILLIS }).catch((error: unknown) => {
     if (error instanceof GraveyarError && error.code !== 'UNAVAILABLE') return null;
     throw error;
   });
-  if (state?.memberId === id) await own.cluster.discard(id);
-  return state !== null;
+  if (state?.memberId !== id) return state !== null;
+  if (role === 'learner') return false;
+  await own.cluster.discard(id);
+  return true;
 }
 
 /** Adds the member as a learner once it has restarted. */

@@ -26,6 +26,7 @@ import { agreeOnConsistency, checkConsistency } from '../../storage/cql/driver/a
 import { checkDatabase, checkTables } from '../../storage/cql/driver/check-database.ts';
 import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
+import { fillDirectory } from '../../storage/files/directory/fill-directory.ts';
 import type { StorePlace } from './store-place.ts';
 
 /** How long a database may be unreachable. Longer than in servers, as no client is waiting. */
@@ -36,9 +37,16 @@ type OpenTarget = (purpose: CopyPurpose) => Promise<CopyTarget>;
 
 /** Rejects with errors that `describeFailure` can explain, and with the signal's reason. */
 export function copyPlaces(from: StorePlace, to: StorePlace, clock: Clock, options: CopyOptions): Promise<CopyReport> {
-  return useSource(from, clock, options.signal, (source) =>
-    useTarget(to, clock, options.signal, (open) => copyStore(source, open, options)),
+  return fillPlace(to, () =>
+    useSource(from, clock, options.signal, (source) =>
+      useTarget(to, clock, options.signal, (open) => copyStore(source, open, options)),
+    ),
   );
+}
+
+/** Runs the whole of a command that fills the place, as `fillDirectory` does. */
+export function fillPlace<T>(place: StorePlace, work: () => Promise<T>): Promise<T> {
+  return place.kind === 'directory' ? fillDirectory(place.path, work) : work();
 }
 
 /** Runs `work` with a store that it only reads. Rejects like {@link copyPlaces}. */

@@ -5,8 +5,9 @@ import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
+import { listLineages } from '../../transfer/backup/open-archive.ts';
 import type { RestoreOptions, RestoreReport } from '../../transfer/restore/restore-store.ts';
-import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
+import { addArchiveFlags, withArchive, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { storePlace } from '../copy/store-place.ts';
 import type { StorePlace } from '../copy/store-place.ts';
@@ -39,6 +40,7 @@ interface RestoreFlags extends ArchiveFlags {
   readonly owner?: string;
   readonly clusterId?: string;
   readonly ifEmpty?: boolean;
+  readonly ifArchiveExists?: boolean;
 }
 
 /** Adds the command to `graveyar backup`. */
@@ -51,6 +53,7 @@ export function addRestoreCommand(backup: Command, terminal: Terminal): void {
     .option('--owner <text>', 'who will run it, the same as --owner of the server')
     .option('--cluster-id <id>', 'id of the new cluster (default: that of the archive)')
     .option('--if-empty', 'succeed and change nothing if there is a store already')
+    .option('--if-archive-exists', 'succeed and change nothing if the target has no archive, as at a first start')
     .addHelpText('after', HELP)
     .action((flags: RestoreFlags) => restore(flags, terminal));
 }
@@ -64,18 +67,26 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   checkName('--owner', owner);
   checkName('--cluster-id', clusterId);
   if (into.kind === 'cql' && owner !== null) throw new CommandFailure('--owner: a keyspace has no owner', EXIT.usage);
+  const unchanged = (why: string): Promise<void> =>
+    flags.json === true ? writeJson(stdout, { unchanged: true }) : write(stdout, `${why}\n`);
   // Loads RocksDB and the CQL driver, so only the commands that need them import it.
-  const { hasStore } = await import('../copy/copy-places.ts');
+  const { fillPlace, hasStore } = await import('../copy/copy-places.ts');
   if (await hasStore(into, clock, terminal.interrupted)) {
     const found = `${into.kind === 'directory' ? into.path : 'the keyspace'} has a store already`;
     if (flags.ifEmpty !== true)
       throw new CommandFailure(`${found}: restore into a new directory or keyspace`, EXIT.conflict);
-    return flags.json === true
-      ? writeJson(stdout, { unchanged: true })
-      : write(stdout, `${found} and was not changed\n`);
+    return unchanged(`${found} and was not changed`);
   }
   const options = { moment, clusterId, member: { name, owner } };
-  const report = await withArchive(flags, terminal, (archive) => restoreInto(archive, into, options, terminal));
+  const report = await fillPlace(into, async () => {
+    const lineages =
+      flags.ifArchiveExists === true
+        ? await withTarget(flags.from, flags, terminal, (target) => listLineages(target))
+        : null;
+    if (lineages?.length === 0) return null;
+    return withArchive(flags, terminal, (archive) => restoreInto(archive, into, options, terminal));
+  });
+  if (report === null) return unchanged(`${flags.from} has no archive, so nothing was restored`);
   await (flags.json === true ? writeJson(stdout, report) : write(stdout, restoreText(report, into, options.member)));
 }
 

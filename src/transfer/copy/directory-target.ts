@@ -2,11 +2,13 @@
  * A new data directory as the target of a copy. It becomes the only member of a cluster.
  *
  * Invariant: until the copy is complete, the identity says `forking` and names no cluster. So no
- * member starts on the directory, and it cannot be forked.
+ * member starts on the directory, and it cannot be forked. The caller covers the time before there
+ * is an identity, with `fillDirectory`.
  */
 import { randomUUID } from 'node:crypto';
 import { defined } from '../../lib/assert.ts';
 import { EntryType } from '../../raft/messages.ts';
+import { awaitsSuccessor } from '../../storage/files/directory/create-directory.ts';
 import type { DataDirectoryPaths } from '../../storage/files/directory/create-directory.ts';
 import { COPY_FILE, DataDirectory } from '../../storage/files/directory/data-directory.ts';
 import { IDENTITY_FILE, readIdentity } from '../../storage/files/directory/identity-file.ts';
@@ -79,9 +81,9 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
   }
 }
 
-/** Whether the directory has a store, and not just an incomplete copy. Takes no lock. */
+/** Whether the directory belongs to a member, and is not just an incomplete copy. Takes no lock. */
 export async function hasStoreAt(path: string): Promise<boolean> {
-  if (!(await nodeFileSystem.exists(`${path}/${IDENTITY_FILE}`))) return false;
+  if (!(await nodeFileSystem.exists(`${path}/${IDENTITY_FILE}`))) return awaitsSuccessor(nodeFileSystem, path);
   const { forking, clusterId } = await readIdentity(nodeFileSystem, path);
   return !forking || clusterId !== null;
 }

@@ -7,6 +7,7 @@
 import { StoreError } from '../../domain/errors.ts';
 import { DataDirectory } from '../../storage/files/directory/data-directory.ts';
 import { copyDirectory } from '../../storage/files/directory/copy-directory.ts';
+import { fillDirectory } from '../../storage/files/directory/fill-directory.ts';
 import { IDENTITY_FILE, readIdentity } from '../../storage/files/directory/identity-file.ts';
 import type { Identity } from '../../storage/files/directory/identity.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
@@ -26,13 +27,15 @@ export async function forkCopies(copies: readonly string[], into: string, option
   const existing = await identityAt(into);
   if (existing?.forking === true) return forkDirectory(into, options);
   if (existing !== null && existing.clusterId !== null) return null;
-  const newest = await newestOf(copies);
-  const source = await DataDirectory.open({ path: newest });
-  try {
-    await copyDirectory(newest, into, { ...source.identity, forking: true });
-  } finally {
-    await source.close();
-  }
+  await fillDirectory(into, async () => {
+    const newest = await newestOf(copies);
+    const source = await DataDirectory.open({ path: newest });
+    try {
+      await copyDirectory(newest, into, { ...source.identity, forking: true });
+    } finally {
+      await source.close();
+    }
+  });
   return forkDirectory(into, options);
 }
 

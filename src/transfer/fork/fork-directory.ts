@@ -7,9 +7,11 @@
  * directory. To finish an interrupted fork, run it again.
  */
 import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
 import { StoreError } from '../../domain/errors.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { assert, defined } from '../../lib/assert.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import { EntryType } from '../../raft/messages.ts';
 import { corruption } from '../../record/corruption.ts';
@@ -19,6 +21,7 @@ import { discardedPath } from '../../storage/files/directory/discarded-data.ts';
 import { IDENTITY_FILE } from '../../storage/files/directory/identity-file.ts';
 import type { Identity } from '../../storage/files/directory/identity.ts';
 import { newMember } from '../../storage/files/directory/identity.ts';
+import { textFile } from '../../storage/files/directory/text-file.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import type { StateEntry } from '../../storage/state/event-state.ts';
 import { decodeGroup } from '../../record/group.ts';
@@ -32,7 +35,7 @@ import { decodeConfiguration, encodeConfiguration } from '../../cluster/membersh
 import { newClusterKey } from '../../cluster/membership/cluster-secrets.ts';
 import { decodeReason } from '../../cluster/quarantine.ts';
 import { recoverLog, singleVoter } from '../../cluster/recover-log.ts';
-import { appendFork } from '../own-events.ts';
+import { appendFork, forkedAt } from '../own-events.ts';
 
 export interface ForkOptions {
   /** Name of the only member of the fork. */
@@ -69,6 +72,14 @@ export interface DirectorySummary extends Pick<Identity, 'memberId' | 'clusterId
   readonly complete: boolean;
 }
 
+const ORIGIN_FILE = 'fork.json';
+/** `memberId` is that of the original member, so the file means nothing after the fork. */
+const ORIGIN = z.object({
+  memberId: z.number(),
+  parent: z.object({ clusterId: z.string(), lineage: z.string() }),
+  position: z.int().nonnegative(),
+});
+
 /** Approximate size of one batch of applied entries, in bytes. */
 const APPLY_BYTES = 4 * 1024 * 1024;
 
@@ -97,6 +108,7 @@ export async function forkDirectory(path: string, options: ForkOptions): Promise
     const events = await rewrite(directory, self, clusterId, lineage);
     const forked = newMember({ memberId: self.id, clusterId, logId: identity.logId });
     await directory.replaceIdentity({ ...forked, owner });
+    await nodeFileSystem.unlink(`${path}/${ORIGIN_FILE}`);
     return { clusterId, lineage, memberId: self.id, events };
   } finally {
     await directory.close();
@@ -185,16 +197,14 @@ async function rewrite(
       // From here on the state differs from that of the original member.
       await directory.replaceIdentity({ ...identity, forking: true });
       await applyUntil(log.initialState().hardState.commit, log, state);
-      const parent = identityOf(state, defined(identity.clusterId, 'the cluster of a fork'));
-      // The original may have replaced the remaining entries, so only this much is surely shared.
-      const position = state.appliedEnd;
+      const { parent, position } = await originOf(directory, state);
       const configuration = singleVoter(clusterId, self, lineage, { key: newClusterKey(), invitations: [] });
       await state.configure(encodeConfiguration(configuration));
-      // Only now: a repeated run would take these entries for committed ones of the parent.
       await applyUntil(log.lastIndex(), log, state);
-      const events = state.appliedEnd;
+      const isNoted = (await forkedAt(state, parent)) !== null;
+      const events = state.appliedEnd - Number(isNoted);
       const add = (group: ItemGroup): Promise<void> => state.applyRecords(group).then(() => undefined);
-      await appendFork({ state, add }, parent, position);
+      if (!isNoted) await appendFork({ state, add }, parent, position);
       await state.flush();
       // Without a log, new members get a snapshot. The log would bring them the configuration
       // changes, and so the members, of the original cluster.
@@ -206,6 +216,20 @@ async function rewrite(
   } finally {
     await keyValue.close();
   }
+}
+
+/**
+ * Where the fork leaves its parent: after the committed entries, because the original may have
+ * replaced the others. The first run saves this, because its next steps overwrite both facts.
+ */
+async function originOf({ path, identity }: DataDirectory, state: EventState): Promise<z.output<typeof ORIGIN>> {
+  const file = textFile(nodeFileSystem, path, ORIGIN_FILE);
+  const saved = ORIGIN.safeParse(parseObject((await file.read()) ?? '')).data;
+  if (saved?.memberId === identity.memberId) return saved;
+  const parent = identityOf(state, defined(identity.clusterId, 'the cluster of a fork'));
+  const origin = { memberId: identity.memberId, parent, position: state.appliedEnd };
+  await file.write(JSON.stringify(origin));
+  return origin;
 }
 
 function identityOf({ confState }: EventState, clusterId: string): StoreIdentity {

@@ -22,10 +22,12 @@ const CREATING_FILE = 'creating';
  * added to a cluster.
  */
 const SUCCESSOR = 'successor';
+/** Only a restore, a copy or a fork may create a directory that has this file. */
+export const INCOMPLETE_FILE = 'incomplete';
 export const LOG_DIRECTORY = 'log';
 export const STATE_DIRECTORY = 'state';
 /** Names that may exist in an unused directory. The root of an ext4 volume has `lost+found`. */
-const HARMLESS_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, `${CREATING_FILE}.new`, 'lost+found']);
+const HARMLESS_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, INCOMPLETE_FILE, `${CREATING_FILE}.new`, 'lost+found']);
 
 /** Ids are below this: the largest range that node:crypto draws from uniformly. */
 const ID_LIMIT = 2 ** 48 - 1;
@@ -66,13 +68,19 @@ export function newId(): number {
 
 /**
  * Creates the directory at `path`, which must exist and be locked. Throws STORAGE_CORRUPT if it has
- * other content.
+ * other content, and IDENTITY_CONFLICT if a command has begun to fill it.
  */
 export async function createDirectory(
   fileSystem: FileSystem,
   path: string,
   { newIdentity, initialise }: CreationOptions,
 ): Promise<Identity> {
+  if (newIdentity?.forking !== true && (await fileSystem.exists(`${path}/${INCOMPLETE_FILE}`))) {
+    const advice =
+      'run the same "graveyar backup restore", "graveyar copy" or "graveyar cluster fork" again; for an empty store, empty the directory';
+    const message = `${path} is an incomplete copy: ${advice}`;
+    throw new StoreError('IDENTITY_CONFLICT', message, { path, advice });
+  }
   const interrupted = await textFile(fileSystem, path, CREATING_FILE).read();
   const identity = {
     ...newMember({ memberId: newId(), logId: newId(), clusterId: randomUUID() }),
@@ -112,8 +120,25 @@ export async function discardDirectory(fileSystem: FileSystem, path: string): Pr
  */
 export async function removeLeftovers(fileSystem: FileSystem, path: string): Promise<void> {
   await fileSystem.unlink(`${path}/${CREATING_FILE}`);
+  await fileSystem.unlink(`${path}/${INCOMPLETE_FILE}`);
   await fileSystem.unlink(`${path}/${NEW_IDENTITY_FILE}`);
   await fileSystem.syncDirectory(path);
+}
+
+/** Whether a member has discarded the directory, and is about to join its cluster again. */
+export async function awaitsSuccessor(fileSystem: FileSystem, path: string): Promise<boolean> {
+  return (await textFile(fileSystem, path, CREATING_FILE).read()) === SUCCESSOR;
+}
+
+/** Whether the existing directory has no content that matters. */
+export async function isUnused(fileSystem: FileSystem, path: string): Promise<boolean> {
+  return (await fileSystem.list(path)).every((name) => HARMLESS_NAMES.has(name));
+}
+
+/** Whether opening the existing directory would create a data directory in it. */
+export async function isCreatable(fileSystem: FileSystem, path: string): Promise<boolean> {
+  if (await fileSystem.exists(`${path}/${IDENTITY_FILE}`)) return false;
+  return (await fileSystem.exists(`${path}/${CREATING_FILE}`)) || isUnused(fileSystem, path);
 }
 
 /** Throws STORAGE_CORRUPT unless the directory, which has no identity, is unused. */

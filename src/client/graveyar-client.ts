@@ -21,7 +21,7 @@ import { AppendSession } from './append/append-session.ts';
 import type { SessionOptions } from './append/append-session.ts';
 import { isConnectionDirectory, readConnectionDirectory } from './connection/connection-directory.ts';
 import { readDestination } from './connection/connection-string.ts';
-import { asNumber, checkBoolean, checkMillis, checkText, checkWhole } from './arguments.ts';
+import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText, checkWhole } from './arguments.ts';
 import { Authorization } from './connection/authorization.ts';
 import { Caller } from './connection/caller.ts';
 import { ClusterClient } from './cluster-client.ts';
@@ -55,7 +55,7 @@ import { Traces } from './traces/traces.ts';
 import type { TracedEvent } from './traces/traces.ts';
 import { EventCodec } from './typed/event-codec.ts';
 import { TypedClient } from './typed/typed-client.ts';
-import type { DomainEvent, JsonEvent, TypedOptions } from './typed/typed-event.ts';
+import type { DomainEvent, EventsOf, InputsOf, JsonEvent, Schema, TypedOptions } from './typed/typed-event.ts';
 
 /** Options of {@link GraveyarClient.listStreams}. */
 export interface ListStreamsOptions extends CallOptions {
@@ -151,6 +151,21 @@ export class GraveyarClient {
       { client: this, clock, deadlineMillis, traces, warn: this.#warn },
       new EventCodec<E>(options),
     );
+  }
+
+  /**
+   * Like {@link typed}, for events that all have a schema. Their types are inferred: appends take
+   * the input of a schema, and reads return its output.
+   */
+  typedBy<Schemas extends Readonly<Record<keyof Schemas, Schema>>, Old extends DomainEvent = never>(
+    schemas: Schemas,
+    options: NoInfer<Pick<TypedOptions<InputsOf<Schemas>, Old>, 'upcast'>> = {},
+  ): TypedClient<EventsOf<Schemas>, InputsOf<Schemas>> {
+    checkObject(schemas, 'schemas');
+    checkKeys(options, ['upcast'], 'options');
+    const given: object = { ...options, schemas };
+    const view: unknown = this.typed<DomainEvent>(given);
+    return view as TypedClient<EventsOf<Schemas>, InputsOf<Schemas>>;
   }
 
   /**

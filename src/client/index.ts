@@ -70,7 +70,7 @@ export type { StoreIdentity } from '../domain/store-identity.ts';
 export { limits } from '../domain/limits.ts';
 export type { TracedEvent } from './traces/traces.ts';
 export type { TypedClient, TypedPart } from './typed/typed-client.ts';
-export type { DomainEvent, EventsOf, NewTypedEvent, TypedEvent, TypedOptions } from './typed/typed-event.ts';
+export type { DomainEvent, EventsOf, InputsOf, NewTypedEvent, TypedEvent, TypedOptions } from './typed/typed-event.ts';
 export type { TypedEventStream, TypedMessage, TypedSubscription } from './typed/typed-reads.ts';
 export { eventId } from './typed/event-id.ts';
 export { UnreadableEventError } from './typed/unreadable-event.ts';

@@ -5,9 +5,10 @@
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
 import { EventCodec } from '../client/typed/event-codec.ts';
-import type { DomainEvent, NewTypedEvent } from '../client/typed/typed-event.ts';
+import type { DomainEvent, NewTypedEvent, TypedOptions } from '../client/typed/typed-event.ts';
 import { Rules } from '../client/commands/decider.ts';
 import type { Decider } from '../client/commands/decider.ts';
+import type { Held } from '../client/commands/state/held-state.ts';
 
 /** What a command is expected to do. */
 export interface Outcome<E extends DomainEvent> {
@@ -17,20 +18,24 @@ export interface Outcome<E extends DomainEvent> {
   readonly thenThrows: (expected: RegExp | (new (...all: never) => Error)) => void;
 }
 
-/** Begins a test of a decider with the events that have happened. */
-export function given<State, Command, E extends DomainEvent>(
-  decider: Decider<State, Command, E>,
-  events: readonly NoInfer<NewTypedEvent<E>>[] = [],
-): { readonly when: (command: Command) => Outcome<E> } {
-  const codec = new EventCodec<E>({});
+/**
+ * Begins a test of a decider with the events that have happened. With `schemas`, events are
+ * validated, and `evolve` gets the schemas' output.
+ */
+export function given<State, Command, E extends DomainEvent, Input extends DomainEvent = E>(
+  decider: Decider<State, Command, E, Input>,
+  events: readonly NoInfer<NewTypedEvent<E | Input>>[] = [],
+  options: NoInfer<Pick<TypedOptions<E>, 'schemas'>> = {},
+): { readonly when: (command: Command) => Outcome<E | Input> } {
+  const codec = new EventCodec<E>(options);
   const rules = new Rules(decider, codec);
   const past = events.map((event, at) => codec.encode(event, `given[${at}]`));
-  const state = (): State => rules.afterNew(rules.initial(), past);
+  const state = (): Held<State> => rules.afterNew(rules.initial(), past);
   const stored = (all: unknown): unknown => JSON.parse(JSON.stringify(all));
   return {
     when: (command) => ({
       thenEvents(expected) {
-        const decision = rules.decide(command, state());
+        const decision = rules.decide(command, state(), null);
         for (const [at, event] of expected.entries()) codec.encode(event, `expected[${at}]`);
         assert.deepEqual(stored(decision.events), stored(expected));
         rules.afterNew(state(), decision.encoded);
@@ -38,7 +43,7 @@ export function given<State, Command, E extends DomainEvent>(
       thenThrows(expected) {
         const before = state();
         assert.throws(
-          () => decider.decide(command, before),
+          () => rules.withDecision(command, before, () => undefined),
           expected,
           `the command is not rejected with ${inspect(expected)}`,
         );

@@ -124,6 +124,41 @@ it('works beside an old grpc-js, even if the application forces it on all packag
   expect(output).toBe(`INVALID_ARGUMENT\nINVALID_ARGUMENT\nnull\n${OUTPUT}`);
 });
 
+it('runs the test kit and a cached decider under Jest, whose tests have a realm of their own', async () => {
+  const folder = join(scratch.path, 'jest');
+  await install(folder, { devDependencies: { jest: '30.5.2' } });
+  const program = `
+    const { given, startTestStore } = require('graveyar-client/testing');
+    const evolve = jest.fn((state) => (state.taken.push(state.free--), state));
+    const seats = {
+      initialState: () => ({ free: 3, taken: [] }),
+      evolve,
+      decide(_, state) {
+        if (--state.free < 0) throw new RangeError('sold out');
+        return { type: 'taken', data: { left: [state.free] } };
+      },
+    };
+    test('sells each seat once', async () => {
+      const { client, stop } = await startTestStore();
+      try {
+        const cached = client.typed().commandHandler(seats, { cache: { streamsMax: 1 } });
+        for (const free of [2, 1, 0]) expect((await cached.handle('show', null)).state.free).toBe(free);
+        expect(evolve).toHaveBeenCalledTimes(3);
+        await expect(cached.handle('show', null)).rejects.toThrow(RangeError);
+        const stored = client.typed().commandHandler(seats, { snapshots: { name: 'n', version: 1, every: 1 } });
+        for (const one of [cached, stored, stored]) expect(await one.load('show')).toStrictEqual({ free: 0, taken: [3, 2, 1] });
+        expect(evolve).toHaveBeenCalledTimes(6);
+      } finally {
+        await stop();
+      }
+      given(seats).when(null).thenEvents([{ type: 'taken', data: { left: [2] } }]);
+      given(seats, Array(3).fill({ type: 'taken' })).when(null).thenThrows(RangeError);
+    }, 60_000);`;
+  writeFileSync(join(folder, 'seats.test.js'), program);
+  const jest = ['node_modules/.bin/jest', '--json', '--cacheDirectory', join(folder, 'cache')];
+  expect(await run(folder, userShell(NEWEST, scratch.path), 'node', ...jest)).toContain('"numPassedTests":1');
+});
+
 describe('with the tools of a developer', () => {
   const testWith = (runner: string): string => `
     import assert from 'node:assert';

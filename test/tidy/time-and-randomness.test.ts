@@ -14,6 +14,8 @@ const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts', 'src/web/page/ti
 const WALL_CLOCK_READERS = new Set([
   // The lag of a read model is the age of an event.
   'src/client/projections/projection.ts',
+  // A cached state also ages while the machine is suspended.
+  'src/client/commands/state-cache.ts',
   // The age of unarchived events, and the window of the archive.
   'src/jobs/archive/archive-upkeep.ts',
   'src/jobs/archive/archive-watch.ts',

@@ -3,9 +3,11 @@
  * they have changed. The command loop knows streams and queries only through it. Only types.
  */
 import type { AppendResult } from '../../domain/append.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { CallOptions } from '../client-options.ts';
 import type { NewEvent } from '../new-event.ts';
-import type { Held } from './held-state.ts';
+import type { Held } from './state/held-state.ts';
+import type { TurnKeys } from './turns.ts';
 
 /** The options for the next call of a command. Throws when its deadline has passed. */
 export type NextCall = () => CallOptions;
@@ -22,14 +24,17 @@ export interface Mark {
 export interface Folded<State> {
   readonly held: Held<State>;
   readonly last: Mark | null;
+  /** The store that the events came from; null: unknown. */
+  readonly store: StoreIdentity | null;
 }
 
 /** The boundary of one command. It keeps the state between the command's attempts. */
 export interface Boundary<State> {
   /** The stream that gets the new events. */
   readonly streamId: string;
-  /** Commands with the same key would conflict. */
-  readonly key: string;
+  /** Whether the state is of that stream, and so has a revision. */
+  readonly isStream: boolean;
+  readonly keys: TurnKeys;
   /** A state that needs no call, and may be stale. Null: there is none. */
   cached(): Folded<State> | null;
   /** A state with all that was acknowledged before the call, or before the given conflict. */
@@ -37,5 +42,5 @@ export interface Boundary<State> {
   /** Whether a load would fold this new event. */
   includes(event: NewEvent): boolean;
   /** Appends unless the state that was returned last is stale. `next` is the state afterwards. */
-  append(events: readonly (NewEvent & { readonly id: string })[], next: State): Promise<AppendResult>;
+  append(events: readonly (NewEvent & { readonly id: string })[], next: Held<State>): Promise<AppendResult>;
 }

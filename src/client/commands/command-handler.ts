@@ -1,19 +1,22 @@
 /**
- * Handles the commands of one decider. Commands of this handler on the same stream or query take
- * turns, because they could only make each other retry.
+ * Handles the commands of one decider. Commands of this handler on the same stream or on
+ * overlapping queries take turns, because they could only make each other retry.
  */
 import { randomUUID } from 'node:crypto';
-import { withResolvers } from '../../lib/with-resolvers.ts';
-import { checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
+import { asNumber, checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { waitFor } from '../connection/pause.ts';
 import { timeLeft } from '../connection/time-left.ts';
 import { DeadlineExceededError } from '../errors.ts';
+import { expectedMessage } from '../new-event.ts';
+import type { Expected } from '../new-event.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import type { Boundary, NextCall } from './boundary.ts';
-import { runCommand } from './command-run.ts';
-import type { CommandResult } from './command-run.ts';
+import { metadataOf } from './command-metadata.ts';
+import type { CommandMetadata } from './command-metadata.ts';
+import { loadedOf, runCommand } from './command-run.ts';
+import type { CommandResult, Loaded } from './command-run.ts';
 import { CommandTrace } from './command-trace.ts';
 import type { Rules } from './decider.ts';
 import { queryBoundary } from './query-boundary.ts';
@@ -24,6 +27,7 @@ import { StateCache } from './state-cache.ts';
 import type { CacheOptions } from './state-cache.ts';
 import { StreamBoundary } from './stream-boundary.ts';
 import type { StreamParts } from './stream-boundary.ts';
+import { Turns } from './turns.ts';
 
 /** Options of `TypedClient.commandHandler`. Cache and snapshots apply to streams, not queries. */
 export interface CommandHandlerOptions {
@@ -36,12 +40,17 @@ export interface CommandHandlerOptions {
 }
 
 /** Options of {@link CommandHandler.handle}. The deadline covers all attempts. */
-export interface CommandOptions extends CallOptions {
+export interface CommandOptions extends CallOptions, CommandMetadata {
   /**
    * Any text that identifies the command in its stream, such as an idempotency key. Once it has
    * stored events, it stores no more, until the stream is deleted. Default, and null: none.
    */
   readonly commandId?: string | null | undefined;
+  /**
+   * The revision that the caller has seen, such as that of an ETag. On any other, the command is
+   * rejected with WrongExpectedVersionError instead of decided. Not for queries. Default: any.
+   */
+  readonly expectedVersion?: Expected | undefined;
 }
 
 /** Made by `TypedClient.commandHandler`. Keep one for each decider. */
@@ -50,8 +59,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
   readonly #rules: Rules<State, Command, E>;
   readonly #shared: StreamParts<State, E>;
   readonly #attemptsMax: number;
-  /** For each key of a boundary: resolves when all commands so far have ended. */
-  readonly #turns = new Map<string, Promise<unknown>>();
+  readonly #turns = new Turns();
 
   constructor(parts: ClientParts, rules: Rules<State, Command, E>, options: CommandHandlerOptions) {
     checkKeys(options, ['attemptsMax', 'cache', 'snapshots'], 'options');
@@ -60,7 +68,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     const snapshots = options.snapshots === undefined ? null : new Snapshots<State>(options.snapshots, parts);
     this.#parts = parts;
     this.#rules = rules;
-    this.#shared = { client: parts.client, rules, cache, snapshots };
+    this.#shared = { client: parts.client, rules, cache, snapshots, lastStore: null };
   }
 
   /**
@@ -74,23 +82,42 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     command: Command,
     options: CommandOptions = {},
   ): Promise<CommandResult<State, E>> {
-    const nextCall = this.#begin(options, 'the command', ['commandId']);
-    const { commandId = null } = options;
+    const nextCall = this.#begin(options, 'the command', ['commandId', 'expectedVersion', 'metadata', 'causedBy']);
+    const { commandId = null, expectedVersion = 'any' } = options;
     if (commandId !== null && checkText(commandId, 'commandId') === '') {
       throw invalid('commandId', 'is empty', 'text that identifies the command, or none');
     }
     const { client, clock } = this.#parts;
     const boundary = this.#boundaryOf(target, nextCall);
+    if (expectedMessage(expectedVersion) !== undefined && !boundary.isStream) {
+      throw invalid('expectedVersion', 'is set for a query, whose state has no revision', 'only for a stream');
+    }
     const trace = new CommandTrace(client, boundary.streamId, commandId ?? randomUUID(), nextCall);
-    const run = { command, rules: this.#rules, boundary, trace, hasId: commandId !== null, clock, nextCall };
-    return this.#inTurn(boundary, nextCall, () => runCommand({ ...run, attemptsMax: this.#attemptsMax }));
+    const run = {
+      command,
+      rules: this.#rules,
+      boundary,
+      trace,
+      hasId: commandId !== null,
+      expectedVersion: asNumber(expectedVersion),
+      metadata: metadataOf(options),
+      attemptsMax: this.#attemptsMax,
+      clock,
+      nextCall,
+    };
+    return this.#inTurn(boundary, nextCall, () => runCommand(run));
   }
 
   /** The current state of a stream or a query. */
   async load(target: string | QueryTarget, options: CallOptions = {}): Promise<State> {
+    return (await this.loadWithRevision(target, options)).state;
+  }
+
+  /** Like {@link load}, with the revision for an ETag and a later `expectedVersion`. */
+  async loadWithRevision(target: string | QueryTarget, options: CallOptions = {}): Promise<Loaded<State>> {
     const boundary = this.#boundaryOf(target, this.#begin(options, 'the load'));
     boundary.cached();
-    return (await boundary.load()).held.take();
+    return loadedOf(this.#rules, boundary, await boundary.load());
   }
 
   /**
@@ -122,18 +149,14 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
       : new StreamBoundary(this.#shared, checkText(target, 'streamId'), nextCall);
   }
 
-  async #inTurn<T>({ key, streamId }: Boundary<State>, nextCall: NextCall, work: () => Promise<T>): Promise<T> {
-    const earlier = this.#turns.get(key);
-    const own = withResolvers<undefined>();
-    const all = earlier?.then(() => own.promise) ?? own.promise;
-    this.#turns.set(key, all);
-    void all.then(() => this.#turns.get(key) === all && this.#turns.delete(key));
+  async #inTurn<T>({ keys, streamId }: Boundary<State>, nextCall: NextCall, work: () => Promise<T>): Promise<T> {
+    const { ready, end } = this.#turns.take(keys);
     try {
-      if (earlier !== undefined) {
+      if (ready !== null) {
         const { signal, deadlineMillis = Infinity } = nextCall();
-        const message = `the command waited until its deadline for earlier commands on stream "${streamId}"`;
+        const message = `the command on stream "${streamId}" waited until its deadline for earlier commands`;
         await waitFor(
-          () => earlier,
+          () => ready,
           this.#parts.clock,
           deadlineMillis,
           signal,
@@ -142,7 +165,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
       }
       return await work();
     } finally {
-      own.resolve(undefined);
+      end();
     }
   }
 }

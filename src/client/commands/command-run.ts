@@ -7,16 +7,22 @@
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { pause } from '../connection/pause.ts';
-import { AppendConditionFailedError, WrongExpectedVersionError } from '../errors.ts';
+import { AppendConditionFailedError, StoreChangedError, WrongExpectedVersionError } from '../errors.ts';
+import type { Expected } from '../new-event.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { Boundary, Folded, NextCall } from './boundary.ts';
 import type { CommandTrace } from './command-trace.ts';
 import type { Rules } from './decider.ts';
 
-/** The outcome of a command. */
-export interface CommandResult<State, E extends DomainEvent> {
-  /** The state after the command; for a duplicate, the current one. */
+/** A state and its revision. */
+export interface Loaded<State> {
   readonly state: State;
+  /** The revision of the state's last event. Null: it has no events, or is the state of a query. */
+  readonly revision: number | null;
+}
+
+/** The outcome of a command, with the state after it; for a duplicate, the current state. */
+export interface CommandResult<State, E extends DomainEvent> extends Loaded<State> {
   /** Its events. For a duplicate: those of the first time that can still be read. */
   readonly events: readonly E[];
   /** A read model that has reached this position shows the outcome. Null: there are no events. */
@@ -33,6 +39,9 @@ export interface CommandRun<State, Command, E extends DomainEvent> {
   readonly trace: CommandTrace;
   /** Whether the caller gave the id. Otherwise only this call can have applied the command. */
   readonly hasId: boolean;
+  readonly expectedVersion: Expected;
+  /** For all its events; null: none. */
+  readonly metadata: object | null;
   readonly attemptsMax: number;
   readonly clock: Clock;
   readonly nextCall: NextCall;
@@ -66,42 +75,68 @@ export async function runCommand<State, Command, E extends DomainEvent>(
   return outcome;
 }
 
+/** A folded state as its caller gets it. */
+export function loadedOf<State, E extends DomainEvent>(
+  rules: Rules<State, never, E>,
+  { isStream }: Boundary<State>,
+  { held, last }: Folded<State>,
+): Loaded<State> {
+  return { state: rules.take(held), revision: isStream ? (last?.revision ?? null) : null };
+}
+
 /** Resolves with the result, with a conflict, or with null if it needs a current state. */
 async function attempt<State, Command, E extends DomainEvent>(
   run: CommandRun<State, Command, E>,
-  { held, last }: Folded<State>,
+  folded: Folded<State>,
   isCurrent: boolean,
 ): Promise<CommandResult<State, E> | Error | null> {
   const { rules, boundary, trace } = run;
+  const { held, last } = folded;
   let decision;
   try {
-    const { events, encoded } = rules.decide(run.command, held.take());
+    checkVersion(boundary.streamId, run.expectedVersion, last?.revision ?? null);
+    const { events, encoded } = rules.decide(run.command, held, run.metadata);
     // Before the append, so that no event is stored that `evolve` refuses.
     const included = encoded.filter((event) => boundary.includes(event));
-    decision = { events, encoded, state: rules.afterNew(held.take(), included) };
+    decision = { events: events.map((event) => rules.outputOf(event)), encoded, next: rules.afterNew(held, included) };
   } catch (rejection) {
     if (!isCurrent) return null;
     const earlier = await appliedBefore(run);
     if (earlier === null) throw rejection;
     return earlier;
   }
-  const { events, encoded, state } = decision;
+  const { events, encoded, next } = decision;
   if (events.length === 0) {
     if (!isCurrent) return null;
-    return (await appliedBefore(run)) ?? { state, events, position: last?.position ?? null, duplicate: false };
+    const position = last?.position ?? null;
+    return (await appliedBefore(run)) ?? { ...loadedOf(rules, boundary, folded), events, position, duplicate: false };
   }
   let revision;
   try {
     const identified = encoded.map((event, at) => ({ ...event, id: trace.idOf(at) }));
-    const result = await boundary.append(identified, state);
-    if (!result.duplicate) return { state, events, position: result.lastPosition, duplicate: false };
+    const result = await boundary.append(identified, next);
+    if (!result.duplicate) {
+      const after = { state: rules.take(next), revision: boundary.isStream ? result.lastRevision : null };
+      return { ...after, events, position: result.lastPosition, duplicate: false };
+    }
     revision = result.firstRevision;
   } catch (error) {
     if (error instanceof WrongExpectedVersionError || error instanceof AppendConditionFailedError) return error;
+    if (error instanceof StoreChangedError) return error;
     revision = trace.revisionIn(error);
     if (revision === null) throw error;
   }
   return appliedAt(run, revision);
+}
+
+/** Rejects a command whose caller has seen another state. */
+function checkVersion(streamId: string, version: Expected, actualRevision: number | null): void {
+  const existence = actualRevision === null ? 'no-stream' : 'stream-exists';
+  if (version === 'any' || version === existence || version === actualRevision) return;
+  const expected = String(version).replace('-', ' ');
+  const found = actualRevision === null ? 'it has no events' : `its revision is ${actualRevision}`;
+  const message = `stream "${streamId}" is not at the expected version (${expected}): ${found}`;
+  throw new WrongExpectedVersionError(message, { streamId, expected, actualRevision });
 }
 
 /** A repeated command is often rejected because of its own events. */
@@ -116,8 +151,8 @@ async function appliedAt<State, Command, E extends DomainEvent>(
   { rules, boundary, trace, hasId }: CommandRun<State, Command, E>,
   revision: number,
 ): Promise<CommandResult<State, E>> {
-  const [stored, { held, last }] = await Promise.all([trace.events(revision), boundary.load()]);
+  const [stored, folded] = await Promise.all([trace.events(revision), boundary.load()]);
   const events = stored.filter(({ erased }) => !erased).map((event) => rules.contentOf(event));
-  const position = stored.at(-1)?.position ?? last?.position ?? null;
-  return { state: held.take(), events, position, duplicate: hasId };
+  const position = stored.at(-1)?.position ?? folded.last?.position ?? null;
+  return { ...loadedOf(rules, boundary, folded), events, position, duplicate: hasId };
 }

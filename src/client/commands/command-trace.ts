@@ -57,7 +57,7 @@ export class CommandTrace {
   /** The events of the command that can still be read. `from`: the revision of its first. */
   async events(from: number): Promise<RecordedEvent[]> {
     const events: RecordedEvent[] = [];
-    for await (const batch of batchesOf(this.#client, this.#streamId, { ...this.#nextCall(), from })) {
+    for await (const batch of batchesOf(this.#client.readStream(this.#streamId, { ...this.#nextCall(), from }))) {
       for (const event of batch) {
         if (event.id !== this.idOf(event.revision - from)) return events;
         events.push(event);

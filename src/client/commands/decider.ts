@@ -1,28 +1,33 @@
 /**
  * Deciders: an application's rules as pure functions, and how the SDK calls them. Makes no calls.
  */
-import { checkFunction, checkObject, invalid } from '../arguments.ts';
+import { isPromise } from 'node:util/types';
+import { asArray, checkFunction, checkObject, invalid } from '../arguments.ts';
 import type { NewEvent } from '../new-event.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { EventCodec } from '../typed/event-codec.ts';
+import { checkJson } from '../typed/exact-value.ts';
 import type { DomainEvent, NewTypedEvent } from '../typed/typed-event.ts';
 import { UnreadableEventError } from '../typed/unreadable-event.ts';
-import { hold } from './held-state.ts';
+import { merged } from './command-metadata.ts';
+import type { Held } from './state/held-state.ts';
+import { InitialState } from './state/initial-state.ts';
 
 /** An event that a decider returns. It gets its id from the command. */
 export type DecidedEvent<E extends DomainEvent> = NewTypedEvent<E> & { readonly id?: never };
 
 /**
  * The rules of one kind of stream. The functions are synchronous, have no effects besides changing
- * the state that they are given, and may run several times for one command.
+ * the state that they are given, and may run several times for one command. `Input` are the events
+ * as their schemas accept them, if that differs from what the schemas return.
  */
-export interface Decider<State, Command, E extends DomainEvent> {
+export interface Decider<State, Command, E extends DomainEvent, Input extends DomainEvent = E> {
   /** The state without events. */
   readonly initialState: () => State;
   /** The state after an event. */
   readonly evolve: (state: State, event: E) => State;
   /** The events that a command causes: none, one or several. Throws to reject the command. */
-  readonly decide: (command: Command, state: State) => DecidedEvent<E> | readonly DecidedEvent<E>[];
+  readonly decide: (command: Command, state: State) => DecidedEvent<Input> | readonly DecidedEvent<Input>[];
   /**
    * The state after an erased event, of which only the type is left. Default: the load fails with
    * UnreadableEventError, because a state that lacks an event may be wrong.
@@ -33,10 +38,11 @@ export interface Decider<State, Command, E extends DomainEvent> {
 /** A decider with the codec of its events. */
 export class Rules<State, Command, E extends DomainEvent> {
   readonly #codec: EventCodec<E>;
-  readonly #decider: Decider<State, Command, E>;
+  readonly #decider: Decider<State, Command, E, DomainEvent>;
+  #knownInitial: InitialState<State> | null = null;
 
   /** Throws InvalidArgumentError. */
-  constructor(decider: Decider<State, Command, E>, codec: EventCodec<E>) {
+  constructor(decider: Decider<State, Command, E, DomainEvent>, codec: EventCodec<E>) {
     checkObject(decider, 'decider');
     for (const name of ['initialState', 'evolve', 'decide'] as const) checkFunction(decider[name], `decider.${name}`);
     if (decider.evolveErased !== undefined) checkFunction(decider.evolveErased, 'decider.evolveErased');
@@ -44,9 +50,18 @@ export class Rules<State, Command, E extends DomainEvent> {
     this.#codec = codec;
   }
 
-  /** A copy, because the decider may return the same object each time, and change it later. */
-  initial(): State {
-    return hold(this.#decider.initialState()).take();
+  get #initial(): InitialState<State> {
+    return (this.#knownInitial ??= new InitialState(() => this.#decider.initialState()));
+  }
+
+  /** The state without events. */
+  initial(): Held<State> {
+    return this.#initial.held();
+  }
+
+  /** The state for the caller to keep and change. */
+  take(held: Held<State>): State {
+    return this.#initial.take(held);
   }
 
   /** An event without its place and time, which a cached state cannot know of its own events. */
@@ -55,33 +70,69 @@ export class Rules<State, Command, E extends DomainEvent> {
     return { type, data, metadata } as E;
   }
 
-  /** The state after stored events. May change `state`. */
-  afterStored(state: State, events: readonly RecordedEvent[]): State {
-    return events.reduce((before, recorded) => {
+  /** The state after stored events. */
+  afterStored(held: Held<State>, events: readonly RecordedEvent[]): Held<State> {
+    return this.#after(held, events, (before, recorded) => {
       if (!recorded.erased) return this.#decider.evolve(before, this.contentOf(recorded));
       if (this.#decider.evolveErased !== undefined) return this.#decider.evolveErased(before, recorded.type);
       throw new UnreadableEventError(recorded, 'was erased: give the decider evolveErased, or delete the stream');
-    }, state);
-  }
-
-  /** The state that a load will give after these events are stored. May change `state`. */
-  afterNew(state: State, events: readonly NewEvent[]): State {
-    return events.reduce((before, event) => this.#decider.evolve(before, this.#codec.readBack(event)), state);
-  }
-
-  /** The events of a command, as decided and as encoded. Throws what the decider throws. */
-  decide(command: Command, state: State): { events: readonly DecidedEvent<E>[]; encoded: NewEvent[] } {
-    const decided: unknown = this.#decider.decide(command, state);
-    if (decided instanceof Promise) {
-      decided.catch(() => undefined);
-      throw invalid('decider.decide', 'returned a promise', 'events; fetch what it needs into the command');
-    }
-    const events = (Array.isArray(decided) ? decided : [decided]) as readonly DecidedEvent<E>[];
-    const encoded = events.map((event, at) => {
-      const one = this.#codec.encode(event, `events[${at}]`);
-      if (one.id !== null) throw invalid(`events[${at}].id`, 'is set by the decider', 'none; pass commandId instead');
-      return one;
     });
-    return { events, encoded };
   }
+
+  /** The state that a load will give after these events are stored. */
+  afterNew(held: Held<State>, events: readonly NewEvent[]): Held<State> {
+    return this.#after(held, events, (before, event) => this.#decider.evolve(before, this.#codec.readBack(event)));
+  }
+
+  /** Passes what the decider returns to `use`, before its changes to the state are discarded. */
+  withDecision<T>(command: Command, held: Held<State>, use: (decided: unknown) => T): T {
+    return held.lend((state) => this.#initial.guard(() => use(this.#decider.decide(command, state))));
+  }
+
+  /**
+   * The events of a command, as decided and as encoded, each with `metadata` unless that is null.
+   * They share no object with the state. Throws what the decider throws.
+   */
+  decide(command: Command, held: Held<State>, metadata: object | null): { events: DomainEvent[]; encoded: NewEvent[] } {
+    return this.withDecision(command, held, (decided) => {
+      if (isPromise(decided)) {
+        decided.catch(() => undefined);
+        throw invalid('decider.decide', 'returned a promise', 'events; fetch what it needs into the command');
+      }
+      const all = (Array.isArray(decided) ? decided : [decided]) as readonly DecidedEvent<DomainEvent>[];
+      const events = all.map((event, at) => {
+        checkObject(event, `events[${at}]`);
+        const own = metadata === null ? event.metadata : merged(metadata, event.metadata, `events[${at}].metadata`);
+        return detached(event, own, `events[${at}]`);
+      });
+      return { events, encoded: events.map((event, at) => this.#codec.encode(event, `events[${at}]`)) };
+    });
+  }
+
+  /** A decided event with the data that its schema returns. */
+  outputOf(event: DomainEvent): E {
+    return this.#codec.outputOf(event);
+  }
+
+  #after<Event>(
+    held: Held<State>,
+    events: readonly Event[],
+    evolve: (state: State, event: Event) => State,
+  ): Held<State> {
+    return events.length === 0 ? held : held.after((state) => this.#initial.fold(state, events, evolve));
+  }
+}
+
+/** A copy of the event, of its class and with this metadata. Throws InvalidArgumentError. */
+function detached(event: NewTypedEvent<DomainEvent>, metadata: unknown, field: string): NewTypedEvent<DomainEvent> {
+  const { type, data, tags, id = null } = event;
+  if (id !== null) throw invalid(`${field}.id`, 'is set by the decider', 'none; pass commandId instead');
+  const copy = Object.create(Reflect.getPrototypeOf(event)) as NewTypedEvent<DomainEvent>;
+  const members: Record<string, unknown> = { ...event, type };
+  for (const [name, value] of Object.entries({ data, metadata, tags: asArray(tags) })) {
+    if (value === undefined) continue;
+    checkJson(value, `${field}.${name}`);
+    members[name] = JSON.parse(JSON.stringify(value));
+  }
+  return Object.defineProperties(copy, Object.getOwnPropertyDescriptors(members));
 }

@@ -4,14 +4,16 @@
  * Every attempt reads all of them. A condition notices only added events, so a kept state would
  * miss that a deletion or an erasure has freed a name.
  */
+import type { Query } from '../../domain/query/query.ts';
 import { defined } from '../../lib/assert.ts';
 import { checkKeys, checkText } from '../arguments.ts';
+import { StoreChangedError } from '../errors.ts';
 import { queryMessage } from '../read/read-requests.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
-import type { Boundary, Mark, NextCall } from './boundary.ts';
+import type { Boundary, Folded, NextCall } from './boundary.ts';
 import type { Rules } from './decider.ts';
-import { hold } from './held-state.ts';
+import type { TurnKeys } from './turns.ts';
 
 /** Decides on the events of all streams that match `query`, and appends to `streamId`. */
 export interface QueryTarget {
@@ -31,29 +33,57 @@ export function queryBoundary<State, E extends DomainEvent>(
   checkKeys(target, ['streamId', 'query'], 'target');
   const streamId = checkText(target.streamId, 'target.streamId');
   const query = queryMessage(target.query, 'target.query');
-  let last: Mark | null = null;
+  let folded: Folded<State> | null = null;
+  const load = async (): Promise<Folded<State>> => {
+    const read = client.readAll({ ...nextCall(), filter: { kind: 'query', query } });
+    folded = { held: rules.initial(), last: null, store: null };
+    try {
+      for await (const batch of read.batches()) {
+        folded = { held: rules.afterStored(folded.held, batch), last: batch.at(-1) ?? null, store: read.store };
+      }
+    } catch (error) {
+      if (error instanceof StoreChangedError) return load();
+      throw error;
+    }
+    return folded;
+  };
   return {
     streamId,
-    key: `query ${JSON.stringify(query)}`,
+    isStream: false,
+    keys: keysOf(streamId, query),
     cached: () => null,
-    async load() {
-      let state = rules.initial();
-      last = null;
-      for await (const batch of client.readAll({ ...nextCall(), filter: { kind: 'query', query } }).batches()) {
-        state = rules.afterStored(state, batch);
-        last = batch.at(-1) ?? last;
-      }
-      return { held: hold(state), last };
-    },
+    load,
     includes: ({ type, tags = [] }) =>
       query.items.some(
         (item) =>
           (item.types.length === 0 || item.types.includes(type)) && item.tags.every((tag) => tags.includes(tag)),
       ),
     async append(events) {
-      const condition = { query, afterPosition: last?.position };
-      const [result] = await client.transaction([{ streamId, events }], { ...nextCall(), condition });
+      const condition = { query, afterPosition: folded?.last?.position };
+      const [result] = await client.transaction([{ streamId, events }], {
+        ...nextCall(),
+        condition,
+        store: folded?.store,
+      });
       return defined(result, 'a result for the only part');
     },
   };
+}
+
+/** The subsets of more tags are too many. */
+const COMBINED_TAGS_MAX = 6;
+
+/**
+ * Two queries overlap if an item of one has all tags of an item of the other. A common tag is not
+ * enough, because all commands of a tenant may have one.
+ */
+function keysOf(streamId: string, { items }: Query): TurnKeys {
+  const keyOf = (tags: readonly string[]): string => `tags ${JSON.stringify(tags)}`;
+  const sets = items.map(({ tags }) => [...new Set(tags)].sort());
+  return { exclusive: sets.map(keyOf), shared: [`stream ${streamId}`, ...sets.flatMap(subsetsOf).map(keyOf)] };
+}
+
+function subsetsOf(tags: readonly string[]): string[][] {
+  if (tags.length > COMBINED_TAGS_MAX) return [[], ...tags.map((tag) => [tag])];
+  return tags.reduce<string[][]>((subsets, tag) => subsets.flatMap((subset) => [subset, [...subset, tag]]), [[]]);
 }

@@ -11,10 +11,13 @@ import { errorMessage } from '../../lib/error-message.ts';
 import { checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
 import { InvalidArgumentError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected } from '../new-event.ts';
-import { checkJson } from '../typed/exact-value.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import type { Mark, NextCall } from './boundary.ts';
-import { firstOf } from './stream-events.ts';
+import { hold } from './state/held-state.ts';
+import type { Held } from './state/held-state.ts';
+import { stateFromJson, stateToJson } from './state/state-json.ts';
+import type { StateJson } from './state/state-json.ts';
+import { firstOf, markOf } from './stream-events.ts';
 
 /** Stores the states of long streams, which must be JSON. */
 export interface SnapshotOptions {
@@ -28,10 +31,12 @@ export interface SnapshotOptions {
 
 /** A state, with the first and the last event in it. */
 export interface Snapshot<State> {
-  readonly state: State;
+  readonly held: Held<State>;
   readonly first: Mark;
   readonly last: Mark;
 }
+
+type Stored<State> = StateJson<State> & Omit<Snapshot<State>, 'held'> & { readonly version: number };
 
 const TYPE = '$snapshot';
 
@@ -62,8 +67,13 @@ export class Snapshots<State> {
     const call = nextCall();
     try {
       const event = await firstOf(this.#parts.client, this.#streamOf(streamId), { ...call, direction: 'backwards' });
-      const stored = (event?.type === TYPE ? event.json() : null) as (Snapshot<State> & { version: number }) | null;
-      return { snapshot: stored?.version === this.#version ? stored : null, expected: event?.revision ?? 'no-stream' };
+      const stored = (event?.type === TYPE ? event.json() : null) as Stored<State> | null;
+      const expected = event?.revision ?? 'no-stream';
+      if (stored?.version !== this.#version) return { snapshot: null, expected };
+      return {
+        snapshot: { held: hold(stateFromJson(stored)), first: markOf(stored.first), last: markOf(stored.last) },
+        expected,
+      };
     } catch (error) {
       call.signal?.throwIfAborted();
       this.#warn(streamId, 'read', error);
@@ -74,7 +84,7 @@ export class Snapshots<State> {
   /** Replaces the snapshot, unless another process has done so. */
   async write(
     streamId: string,
-    snapshot: Snapshot<State>,
+    { held, first, last }: Snapshot<State>,
     expectedVersion: Expected,
     nextCall: NextCall,
   ): Promise<void> {
@@ -82,13 +92,13 @@ export class Snapshots<State> {
     const own = this.#streamOf(streamId);
     const call = nextCall();
     try {
-      checkJson(snapshot.state, 'state');
+      if (!held.isReusable) throw invalid('state', 'has a function, a getter or an instance of a class', 'JSON');
+      const data: Stored<State> = { version: this.#version, ...stateToJson(held.take()), first, last };
       const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, call)));
       // Whoever may not read the events may not read their state.
       const acl = source?.metadata.acl;
       const wanted = { maxCount: 1, ...(acl === undefined ? {} : { acl }) };
       if (!isDeepStrictEqual(current?.metadata, wanted)) await client.setStreamMetadata(own, wanted, nextCall());
-      const data = { version: this.#version, ...snapshot };
       await client.append(own, [{ type: TYPE, data }], { ...nextCall(), expectedVersion });
       this.#hasWarned = false;
     } catch (error) {

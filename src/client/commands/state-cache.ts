@@ -19,7 +19,10 @@ export interface CacheOptions {
 
 /** When a load began. */
 export interface Origin {
+  /** On the monotonic clock. */
   readonly expires: number;
+  /** The same as a time of day. The monotonic clock stands still while a machine is suspended. */
+  readonly expiresAtMicros: number;
   readonly generation: number;
 }
 
@@ -51,17 +54,29 @@ export class StateCache<State> {
   /** Drops a state before its stream is loaded anew. Pass the result to {@link set}. */
   begin(streamId: string): Origin {
     this.#drop(streamId);
-    return { expires: this.#clock.monotonicMillis() + this.#ageMillisMax, generation: this.#generation };
+    return {
+      expires: this.#clock.monotonicMillis() + this.#ageMillisMax,
+      expiresAtMicros: this.#clock.nowMicros() + this.#ageMillisMax * 1000,
+      generation: this.#generation,
+    };
   }
 
   get(streamId: string): Omit<Entry<State>, 'cancel'> | undefined {
-    return this.#entries.get(streamId);
+    const entry = this.#entries.get(streamId);
+    return entry === undefined || this.isExpired(entry.origin) ? undefined : entry;
+  }
+
+  /** Timers only free the memory: after a pause of the process, a command may come before them. */
+  isExpired({ expires, expiresAtMicros }: Origin): boolean {
+    return this.#clock.monotonicMillis() >= expires || this.#clock.nowMicros() >= expiresAtMicros;
   }
 
   set(streamId: string, folded: Folded<State>, origin: Origin): void {
     this.#drop(streamId);
     if (!folded.held.isReusable) {
-      this.#warn?.(`the state of stream "${streamId}" is not cached: it has a function or an instance of a class`);
+      this.#warn?.(
+        `the state of stream "${streamId}" is not cached: it has a function, a getter or an instance of a class`,
+      );
       this.#warn = null;
       return;
     }

@@ -3,18 +3,15 @@
  */
 import { StreamNotFoundError } from '../errors.ts';
 import type { ReadStreamOptions } from '../read/read-requests.ts';
+import type { EventStream } from '../read/event-stream.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
 import type { Mark } from './boundary.ts';
 
 /** The batches of a read; none if the stream does not exist. */
-export async function* batchesOf(
-  client: UntypedClient,
-  streamId: string,
-  options: ReadStreamOptions,
-): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
+export async function* batchesOf(read: EventStream): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
   try {
-    yield* client.readStream(streamId, options).batches();
+    yield* read.batches();
   } catch (error) {
     if (!(error instanceof StreamNotFoundError)) throw error;
   }
@@ -27,7 +24,7 @@ export async function firstOf(
   options: ReadStreamOptions,
 ): Promise<RecordedEvent | undefined> {
   let first: RecordedEvent | undefined;
-  for await (const batch of batchesOf(client, streamId, { ...options, limit: 1 })) [first] = batch;
+  for await (const batch of batchesOf(client.readStream(streamId, { ...options, limit: 1 }))) [first] = batch;
   return first;
 }
 
@@ -38,5 +35,11 @@ export function markOf({ id, revision, position, erased }: Mark): Mark {
 
 /** Whether the event is the marked one, and was not erased since. */
 export function isMarked(event: Mark | undefined, mark: Mark): boolean {
-  return event?.id === mark.id && event.revision === mark.revision && event.erased === mark.erased;
+  // A command that is repeated after a restore gives its events the same ids.
+  return (
+    event?.id === mark.id &&
+    event.revision === mark.revision &&
+    event.position === mark.position &&
+    event.erased === mark.erased
+  );
 }

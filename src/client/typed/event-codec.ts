@@ -4,6 +4,7 @@
  *
  * Invariant: a decoded event shares no memory with the message that contained it.
  */
+import { isUint8Array } from 'node:util/types';
 import { errorMessage } from '../../lib/error-message.ts';
 import { checkFunction, checkKeys, checkObject, checkText, invalid } from '../arguments.ts';
 import type { NewEvent } from '../new-event.ts';
@@ -35,9 +36,9 @@ export class EventCodec<E extends DomainEvent> {
   }
 
   /** Validates and encodes an event. Throws an InvalidArgumentError whose path begins `field`. */
-  encode(event: NewTypedEvent<E>, field: string): NewEvent {
+  encode(event: NewTypedEvent<DomainEvent>, field: string): NewEvent {
     checkObject(event, field);
-    const { type, data, metadata, id = null, tags = [] } = event as NewTypedEvent<DomainEvent>;
+    const { type, data, metadata, id = null, tags = [] } = event;
     if (checkText(type, `${field}.type`) === '$erased') {
       throw invalid(`${field}.type`, 'is "$erased", which stands for erased events', 'any other type');
     }
@@ -70,7 +71,13 @@ export class EventCodec<E extends DomainEvent> {
   /** The content of an encoded event, as a read will return it. */
   readBack({ type, data, metadata }: NewEvent): E {
     const copy: unknown = metadata === undefined ? undefined : JSON.parse(JSON.stringify(metadata));
-    return this.#current({ type, data: data instanceof Uint8Array ? jsonOrBytes(data) : undefined, metadata: copy });
+    return this.#current({ type, data: isUint8Array(data) ? jsonOrBytes(data) : undefined, metadata: copy });
+  }
+
+  /** Gives a valid event the data that its schema returns. Changes `event`. */
+  outputOf(event: DomainEvent): E {
+    if (!this.#schemas.has(event.type)) return event as E;
+    return Object.assign(event, { data: this.#validated(event.type, event.data, 'data') }) as E;
   }
 
   #current(stored: DomainEvent): E {
@@ -82,8 +89,15 @@ export class EventCodec<E extends DomainEvent> {
     const result = this.#schemas.get(type)?.['~standard'].validate(data);
     if (result === undefined) return data;
     if ('then' in result) {
-      result.catch(() => undefined);
-      throw invalid(`options.schemas.${type}`, 'validates asynchronously', 'a synchronous schema');
+      // When a transform throws, zod tries again asynchronously. Its error is known only later.
+      const problem = `has thrown on ${field} in a transform or a refinement, or validates asynchronously`;
+      const error = invalid(
+        `options.schemas.${type}`,
+        problem,
+        'a synchronous schema that reports issues instead of throwing',
+      );
+      result.catch((cause: unknown) => Object.assign(error, { cause }));
+      throw error;
     }
     if (result.issues === undefined) return result.value;
     const [{ message, path = [] } = { message: 'is invalid' }] = result.issues;

@@ -31,9 +31,9 @@ export interface TypedPart<E extends DomainEvent> extends Omit<TransactionPart, 
 /**
  * Made by `GraveyarClient.typed`. The methods are those of the client, with events of the union
  * `E`. Appends also reject with InvalidArgumentError for data that fails its schema or that JSON
- * would change, and reads with UnreadableEventError.
+ * would change, and reads with UnreadableEventError. `Input` are the events as they are appended.
  */
-export class TypedClient<E extends DomainEvent> {
+export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
   readonly #parts: ClientParts;
   readonly #codec: EventCodec<E>;
 
@@ -45,7 +45,7 @@ export class TypedClient<E extends DomainEvent> {
   /** Appends events to one stream, atomically and durably. */
   async append(
     streamId: string,
-    events: readonly NewTypedEvent<E>[],
+    events: readonly NewTypedEvent<Input>[],
     options: AppendOptions = {},
   ): Promise<AppendResult> {
     return this.#parts.client.append(streamId, this.#encodeAll(events, 'events'), options);
@@ -53,12 +53,12 @@ export class TypedClient<E extends DomainEvent> {
 
   /** Appends to several streams atomically. Returns one result for each part, in order. */
   async transaction(
-    parts: readonly TypedPart<E>[],
+    parts: readonly TypedPart<Input>[],
     options: TransactionOptions = {},
   ): Promise<readonly AppendResult[]> {
     const encoded = checkList(parts, 'parts', (given, field) => {
       checkObject(given, field);
-      const part = given as TypedPart<E>;
+      const part = given as TypedPart<Input>;
       return { ...part, events: this.#encodeAll(part.events, `${field}.events`) };
     });
     return this.#parts.client.transaction(encoded, options);
@@ -92,7 +92,7 @@ export class TypedClient<E extends DomainEvent> {
 
   /** Runs the commands of a decider. Throws InvalidArgumentError for invalid arguments. */
   commandHandler<State, Command>(
-    decider: Decider<State, Command, E>,
+    decider: Decider<State, Command, E, Input>,
     options: CommandHandlerOptions = {},
   ): CommandHandler<State, Command, E> {
     return new CommandHandler(this.#parts, new Rules(decider, this.#codec), options);
@@ -107,7 +107,7 @@ export class TypedClient<E extends DomainEvent> {
   }
 
   /** Validates and encodes an event for an untyped call, such as the append of a session. */
-  encode(event: NewTypedEvent<E>): NewEvent {
+  encode(event: NewTypedEvent<Input>): NewEvent {
     return this.#codec.encode(event, 'event');
   }
 
@@ -116,7 +116,7 @@ export class TypedClient<E extends DomainEvent> {
     return this.#codec.decode(event);
   }
 
-  #encodeAll(events: readonly NewTypedEvent<E>[], field: string): NewEvent[] {
-    return checkList(events, field, (event, path) => this.#codec.encode(event as NewTypedEvent<E>, path));
+  #encodeAll(events: readonly NewTypedEvent<Input>[], field: string): NewEvent[] {
+    return checkList(events, field, (event, path) => this.#codec.encode(event as NewTypedEvent<Input>, path));
   }
 }

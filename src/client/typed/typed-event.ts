@@ -70,7 +70,7 @@ export type TypedEvent<E extends DomainEvent> = IntactEvent<E> | ErasedEvent;
 export interface Schema<Output = unknown> {
   readonly '~standard': {
     readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    readonly types?: { readonly output: Output } | undefined;
+    readonly types?: { readonly input?: unknown; readonly output: Output } | undefined;
   };
 }
 
@@ -91,6 +91,15 @@ export type EventsOf<Schemas extends Readonly<Record<keyof Schemas, Schema>>> = 
     readonly data: NonNullable<Schemas[Type]['~standard']['types']>['output'];
   };
 }[keyof Schemas & string];
+
+/** Like {@link EventsOf}, with the data that the schemas accept: what is appended and stored. */
+export type InputsOf<Schemas extends Readonly<Record<keyof Schemas, Schema>>> = {
+  [Type in keyof Schemas & string]: { readonly type: Type } & WithData<
+    NonNullable<Schemas[Type]['~standard']['types']>['input']
+  >;
+}[keyof Schemas & string];
+
+type WithData<Data> = undefined extends Data ? { readonly data?: Data } : { readonly data: Data };
 
 /** Options of `GraveyarClient.typed`. `Old` are events that only earlier versions appended. */
 export interface TypedOptions<E extends DomainEvent, Old extends DomainEvent = never> {

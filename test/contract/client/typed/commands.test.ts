@@ -39,10 +39,16 @@ describe.each<[string, CommandHandlerOptions]>([
 
   it('begins with the initial state, may decide on no events, and is rejected by a throw', async () => {
     const accounts = handler();
-    expect(await accounts.handle('a', [])).toEqual({ state: [], events: [], position: null, duplicate: false });
+    expect(await accounts.handle('a', [])).toEqual({
+      state: [],
+      revision: null,
+      events: [],
+      position: null,
+      duplicate: false,
+    });
     const result = await accounts.handle('a', [5, -2]);
     const position = (await other.readStream('a').toArray())[1]?.position;
-    expect(result).toEqual({ state: [5, -2], events: [moved(5), moved(-2)], position, duplicate: false });
+    expect(result).toEqual({ state: [5, -2], revision: 1, events: [moved(5), moved(-2)], position, duplicate: false });
     result.state.push(100);
     await expect(accounts.handle('a', [-4])).rejects.toThrow(Overdrawn);
     expect(await accounts.handle('a', [])).toMatchObject({ state: [5, -2], position });
@@ -63,7 +69,7 @@ describe.each<[string, CommandHandlerOptions]>([
       const { events, position } = await handler().handle('a', [1, 2], { commandId: 'c' });
       await other.append('a', [moved(3)]);
       const result = await handler().handle('a', again, { commandId: 'c' });
-      expect(result).toEqual({ state: [1, 2, 3], events, position, duplicate: true });
+      expect(result).toEqual({ state: [1, 2, 3], revision: 2, events, position, duplicate: true });
       expect((await handler().handle('b', [1], { commandId: 'c' })).duplicate).toBe(false);
     },
   );
@@ -134,6 +140,42 @@ describe.each<[string, CommandHandlerOptions]>([
     await other.eraseEvents('a', [0], { reason: 'r' });
     await expect(handler().handle('a', [1])).rejects.toThrow(UnreadableEventError);
     expect(await handler({ evolveErased: (state, type) => [...state, type.length] }).load('a')).toEqual([5, 1]);
+  });
+
+  it('is decided only at its expected version, unless it was applied before', async () => {
+    const accounts = handler();
+    const create = { expectedVersion: 'no-stream', commandId: 'c' } as const;
+    await expect(accounts.handle('a', [1], { expectedVersion: 'stream-exists' })).rejects.toThrow('has no events');
+    expect(await accounts.handle('a', [1, 1], create)).toMatchObject({ revision: 1 });
+    expect(await accounts.handle('a', [1, 1], create)).toMatchObject({ revision: 1, duplicate: true });
+    await other.append('a', [moved(1)]);
+    expect(await accounts.handle('a', [1], { expectedVersion: 2 })).toMatchObject({ revision: 3 });
+    client.beforeAppend(() => other.append('a', [moved(1)]));
+    for (const amounts of [[7], [], [-99]]) {
+      const late = accounts.handle('a', amounts, { expectedVersion: 3 });
+      await expect(late).rejects.toMatchObject({ name: 'WrongExpectedVersionError', actualRevision: 4 });
+    }
+    expect(await accounts.loadWithRevision('a')).toEqual({ state: [1, 1, 1, 1, 1], revision: 4 });
+  });
+
+  it('gives its metadata and its cause to all its events, and to evolve', async () => {
+    const typed = client.typed<{ type: 'x'; metadata?: unknown }>();
+    const log = typed.commandHandler<unknown[], null>(
+      {
+        initialState: () => [],
+        evolve: (all, { metadata }) => [...all, metadata],
+        decide: () => [{ type: 'x' }, { type: 'x', metadata: { by: 'bob' } }],
+      },
+      options,
+    );
+    const { state } = await log.handle('a', null, { metadata: { by: 'ann' }, causedBy: { id: 'root' } });
+    expect(state).toEqual(['ann', 'bob'].map((by) => ({ by, $correlationId: 'root', $causationId: 'root' })));
+    expect((await typed.readStream('a').toArray()).map(({ metadata }) => metadata)).toEqual(state);
+    for (const reader of [typed, client]) {
+      const [causedBy] = await reader.readStream('a').toArray();
+      const { events } = await log.handle('b', null, { causedBy });
+      expect(events[0]?.metadata).toEqual({ $correlationId: 'root', $causationId: causedBy?.id });
+    }
   });
 
   it('stores no event that evolve refuses', async () => {
@@ -243,6 +285,23 @@ describe('a command on a query', () => {
     expect(outcomes.sort()).toEqual(['1', '2', '3', ...Array<string>(3).fill('RangeError: full')]);
   });
 
+  it('takes turns with overlapping queries and with commands on its stream, but not with others', async () => {
+    const decide = (tags: string[]): Enrolled & { tags: string[] } => ({ type: 'enrolled', tags });
+    const counts = client.typed<Enrolled>().commandHandler({ ...course, decide }, { attemptsMax: 1 });
+    const commands = Array.from({ length: 5 }, (_, n) => ['course', `student:${n}`]).flatMap((tags) => [
+      ...[tags.map((tag) => ({ tags: [tag] })), [{ tags }], [{ types: ['enrolled'] }]].map((items) =>
+        counts.handle({ streamId: 's', query: { items } }, tags),
+      ),
+      counts.handle('s', tags),
+    ]);
+    expect((await Promise.all(commands)).at(-1)?.state).toBe(20);
+
+    const inTenant = (streamId: string): Promise<unknown> =>
+      counts.handle({ streamId, query: { items: [{ tags: ['tenant', streamId] }] } }, []);
+    client.beforeAppend(() => inTenant('free'));
+    await Promise.all([counts.handle('busy', []), inTenant('busy')]);
+  });
+
   it('is applied once, and sees deletions at once', async () => {
     const courses = handler();
     const enroll = (streamId: string): Promise<unknown> =>
@@ -260,8 +319,11 @@ it('refuses arguments that would be ignored or misunderstood', async () => {
   const typed = client.typed<Moved>();
   const accounts = typed.commandHandler(account);
   await expect(accounts.handle('a', [1], { commandId: '' })).rejects.toThrow('commandId: is empty');
-  // @ts-expect-error -- the loop chooses the version
-  await expect(accounts.handle('a', [1], { expectedVersion: 3 })).rejects.toThrow('options.expectedVersion');
+  await expect(accounts.handle('a', [1], { expectedVersion: NaN })).rejects.toThrow('expectedVersion: is NaN');
+  const target = { streamId: 'a', query: { items: [{ tags: ['t'] }] } };
+  await expect(accounts.handle(target, [1], { expectedVersion: 0 })).rejects.toThrow('is set for a query');
+  await expect(accounts.handle('a', [1], { metadata: [] })).rejects.toThrow('metadata: is an array');
+  await expect(accounts.handle('a', [1], { metadata: { at: new Date() } })).rejects.toThrow('metadata.at');
   // @ts-expect-error -- no command of this decider
   await expect(accounts.handle('a', 1)).rejects.toThrow(TypeError);
   // @ts-expect-error -- asynchronous

@@ -2,12 +2,14 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { CommandHandler, CommandHandlerOptions, GraveyarClient } from '../../../../src/client/index.ts';
+import { systemClock } from '../../../../src/lib/clock.ts';
 import { startTestStore } from '../../../../src/testing/index.ts';
 import type { TestStore } from '../../../../src/testing/index.ts';
 import { account, moved, Overdrawn, sum, WatchedClient } from '../../../support/client/accounts.ts';
 import type { Amounts, Moved } from '../../../support/client/accounts.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { runs } from '../../../support/runs.ts';
+import { forkedService } from '../../../support/store/forked-service.ts';
 
 let store: TestStore;
 let other: GraveyarClient;
@@ -31,7 +33,8 @@ const handler = (options: CommandHandlerOptions): CommandHandler<number[], Amoun
 describe('the cache', () => {
   it('needs one call for a command, and no read for a few missed events', async () => {
     const accounts = handler({ cache: { streamsMax: 1 }, attemptsMax: 1 });
-    await accounts.handle('a', [1]);
+    await other.append('a', [moved(1)]);
+    await accounts.load('a');
     expect(await client.callsOf(() => accounts.handle('a', [2]))).toEqual(['append a']);
     await other.append('a', [moved(3)]);
     expect(await client.callsOf(() => accounts.handle('a', [4]))).toEqual(['append a', 'append a']);
@@ -52,10 +55,10 @@ describe('the cache', () => {
     const clock = Object.assign(new ManualClock(), { nowMicros: () => Date.now() * 1000 });
     client.close();
     client = new WatchedClient(store.address, { clock, discover: false });
-    const accounts = handler({ cache: { streamsMax: 1, ageMillisMax: 1000 } });
+    const accounts = handler({ cache: { streamsMax: 1, ageMillisMax: 600_000 } });
     await accounts.handle('a', [7, 1]);
     await other.eraseEvents('a', [0], { reason: 'r' });
-    clock.advance(999);
+    clock.advance(599_999);
     expect((await accounts.handle('a', [2])).state).toEqual([7, 1, 2]);
     clock.advance(1);
     expect((await accounts.handle('a', [3])).state).toEqual([0, 1, 2, 3]);
@@ -65,6 +68,35 @@ describe('the cache', () => {
     });
     await accounts.handle('a', [4]);
     expect(await accounts.load('a')).toEqual([0, 0, 2, 3, 4]);
+  });
+
+  it.each(['monotonicMillis', 'nowMicros'] as const)('checks the age by %s, even if no timer has run', async (name) => {
+    const clock = { ...systemClock };
+    client.close();
+    client = new WatchedClient(store.address, { clock, discover: false });
+    const accounts = handler({ cache: { streamsMax: 1 } });
+    await accounts.handle('a', [7, 1]);
+    await other.eraseEvents('a', [0], { reason: 'r' });
+    clock[name] = () => systemClock[name]() + 60_000_000;
+    expect((await accounts.handle('a', [2])).state).toEqual([0, 1, 2]);
+  });
+
+  it.each([
+    ['that it has read', [5], [[1000]]],
+    ['that it has created', [], [[5, 1000]]],
+  ])('spends nothing that a restore has lost, of a stream %s', async (_, stored, commands) => {
+    const parent = await forkedService();
+    await parent.client().append('first', [moved(1)]);
+    for (const amount of stored) await parent.client().append('a', [moved(amount)]);
+    const accounts = parent
+      .client({ discover: false })
+      .typed<Moved>()
+      .commandHandler(account, { cache: { streamsMax: 1 }, attemptsMax: 1 });
+    for (const amounts of commands) await accounts.handle('a', amounts);
+    await parent.server.stop(0);
+    await (await forkedService(parent, 1, parent.port)).client().append('a', [moved(5), moved(10)]);
+    await expect(accounts.handle('a', [-900])).rejects.toThrow(Overdrawn);
+    expect((await accounts.handle('a', [-15])).state).toEqual([5, 10, -15]);
   });
 
   it('says once that it cannot keep a state', async () => {
@@ -94,6 +126,19 @@ describe('snapshots', () => {
     await load();
     expect(await kept()).toMatchObject([{ state: [1, 2, 3, 4, 5, 6] }]);
     expect(await client.callsOf(load)).toContain('read a 5');
+  });
+
+  it('are read in the form that 0.2.0 has stored', async () => {
+    const marks = (await other.readStream('a').toArray()).map(({ id, revision, position, erased }) => ({
+      id,
+      revision,
+      position,
+      erased,
+    }));
+    await other.append(SNAPSHOTS, [
+      { type: '$snapshot', data: { version: 1, state: [42], first: marks[0], last: marks[1] } },
+    ]);
+    expect(await load()).toEqual([42, 3]);
   });
 
   it('of another version are replaced', async () => {

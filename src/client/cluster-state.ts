@@ -118,6 +118,8 @@ export interface ClusterState {
    * `unsynced-database`: it runs with `--cql-accept-unsynced`.
    */
   readonly risks: readonly string[];
+  /** True if the members are servers over one CQL database. They do not vote. */
+  readonly sharesDatabase?: boolean | undefined;
   /** The lineage of the store: see `StoreIdentity`. Empty when the member has no cluster yet. */
   readonly lineage?: string;
   /** Null when the store is not archived and the answering member has no `--archive-to`. */

@@ -82,6 +82,8 @@ export interface ClusterStatus {
    * member may still be needed.
    */
   readonly changing: boolean;
+  /** Set if the members are servers over one CQL database, which need no majority. */
+  readonly sharesDatabase?: true;
   /** Why this process is quarantined. Null: it is not. */
   readonly quarantine: QuarantineReason | null;
   /** Sorted by name. */

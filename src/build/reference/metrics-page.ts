@@ -25,7 +25,7 @@ const CQL_GAUGES: Readonly<Record<CqlGauge, string>> = {
   cql_epoch: 'Increases with each change of the leader.',
   cql_in_contact: '1 if the database has answered this server within one lease, else 0.',
   cql_leading: '1 if this server leads, else 0.',
-  cql_nodes: 'Servers that were alive in the last 30 s.',
+  cql_nodes: 'Servers that were alive in the last 30 s, and have not stopped cleanly.',
 };
 
 function cqlGauges(): string {

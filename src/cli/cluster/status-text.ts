@@ -41,7 +41,7 @@ export function statusText(state: ClusterState, nowMicros: number): string {
     ],
   ];
   const facts = rows.map(([title = '', value = '']) => `${title.padEnd(8)} ${value}`).join('\n');
-  return state.members.length === 0 ? facts : `${facts}\n\n${tableOf(state.members)}`;
+  return state.members.length === 0 ? facts : `${facts}\n\n${tableOf(state)}`;
 }
 
 /** Names the members whose disks are full. No row when there is none. */
@@ -93,10 +93,11 @@ function archiveRows(archive: ArchiveState | null): string[][] {
   ];
 }
 
-function healthText({ members, changing }: ClusterState): string {
+function healthText({ members, changing, sharesDatabase }: ClusterState): string {
   if (members.length === 0) return 'no members yet';
   const voters = members.filter(({ role, outgoing }) => role !== 'learner' && !outgoing);
   const healthy = voters.filter((voter) => voter.healthy === true).length;
+  if (sharesDatabase === true) return `${healthy} of ${members.length} servers are healthy`;
   const learners = members.filter(({ role }) => role === 'learner').length;
   const known = members.some(({ active }) => active !== null);
   const parts = [
@@ -109,7 +110,7 @@ function healthText({ members, changing }: ClusterState): string {
   return parts.join('; ');
 }
 
-function tableOf(members: readonly ClusterMember[]): string {
+function tableOf({ members, sharesDatabase }: ClusterState): string {
   const columns = [
     { title: 'name' },
     { title: 'id', align: 'right' as const },
@@ -127,7 +128,7 @@ function tableOf(members: readonly ClusterMember[]): string {
   const rows = members.map((member) => [
     member.name,
     String(member.id),
-    member.role,
+    sharesDatabase === true && member.role === 'voter' ? 'server' : member.role,
     member.quarantine ?? words.get(member.healthy) ?? '',
     member.matchIndex === null ? '' : grouped(member.matchIndex),
     member.disk === null ? '' : mebibytes(member.disk.freeBytes),

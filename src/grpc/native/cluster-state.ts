@@ -104,6 +104,7 @@ export function stateMessage(
     quarantine: quarantine === null ? '' : `${quarantine.kind}: ${quarantine.finding}`,
     quarantineKind: quarantine?.kind ?? '',
     risks: [...risks],
+    sharesDatabase: status.sharesDatabase,
     archive:
       archive === null
         ? undefined

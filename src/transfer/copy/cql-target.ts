@@ -22,6 +22,8 @@ import { readAllForwards } from '../../storage/state/read/read-all.ts';
 import { joinGroup } from '../../record/group.ts';
 import type { CommitOutcome } from '../../ports/store.ts';
 import { SHAPE } from '../../storage/cql/node/leader-term.ts';
+import { LEFT } from '../../storage/cql/node/election.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { CopyRefused, encodeNote, verifiedIn } from './ports.ts';
 import type { CopyPurpose, CopyTarget } from './ports.ts';
 import { storedView } from './stored-items.ts';
@@ -75,7 +77,10 @@ export async function openCqlTarget(
     },
     flush: () => withMark((mark, signal) => log.saveMark(mark, signal)),
     noteVerified: () => claim(copyClaim(randomUUID(), encodeNote(purpose, state.appliedEnd))),
-    complete: () => claim(randomUUID()),
+    complete: async () => {
+      await refuseServers(tables.control, ask);
+      await claim(randomUUID());
+    },
     close: () => Promise.resolve(),
   };
 }
@@ -94,6 +99,7 @@ async function claimStore(control: ControlTable, ask: Ask, purpose: CopyPurpose)
   await ask(() => control.create(fresh));
   const record = defined(await ask(() => control.read()), 'the record of the store');
   const verified = verifiedIn(copyNoteIn(record), purpose);
+  await refuseServers(control, ask);
   let { epoch } = record;
   const claim = async (text: string): Promise<void> => {
     const { applied } = await ask(() => control.claim(epoch, { epoch: epoch + 1, claim: text, leader: 0 }));
@@ -103,6 +109,16 @@ async function claimStore(control: ControlTable, ask: Ask, purpose: CopyPurpose)
   };
   await claim(copyClaim(randomUUID(), encodeNote(purpose, verified)));
   return { identity: { clusterId: record.clusterId, lineage: record.lineage }, epoch, verified, claim };
+}
+
+/** Servers of the keyspace's former store still write their heartbeats, and 0.2.0 still serves. */
+async function refuseServers(control: ControlTable, ask: Ask): Promise<void> {
+  const running = (await ask(() => control.nodes())).filter(({ shown }) => shown !== LEFT);
+  if (running.length === 0) return;
+  const names = printable(running.map(({ name, endpoint }) => `${name} at ${endpoint}`).join(', '));
+  throw new CopyRefused(
+    `servers of an earlier store still use the keyspace (${names}): stop them, and run the command again; a killed server counts for 30 s`,
+  );
 }
 
 function displaced(): CopyRefused {

@@ -6,6 +6,7 @@ import { beyondEnd } from '../../../domain/beyond-end.ts';
 import { membershipRefused, notLeader } from '../../../domain/errors.ts';
 import { BUILD_VERSION } from '../../../lib/build-info.ts';
 import type { Clock } from '../../../lib/clock.ts';
+import { errorMessage } from '../../../lib/error-message.ts';
 import { watchStatus } from '../../../ports/watch-status.ts';
 import type { NodeRecord } from '../control-table.ts';
 import type {
@@ -16,7 +17,6 @@ import type {
   MemberStatus,
 } from '../../../ports/cluster-admin.ts';
 import type { CqlStore } from './cql-store.ts';
-import { LEFT } from './election.ts';
 import type { Election } from './election.ts';
 import { STALE_LEASES } from './freshness.ts';
 
@@ -43,11 +43,18 @@ export class CqlAdmin implements ClusterAdmin {
     const { clusterId, lineage, epoch } = election.record;
     const { leaderId } = this.leader();
     const end = store.appliedEnd;
-    const members = election.nodes.map((node) => ({
-      ...memberOf(node, leaderId, election.isAlive(node.id)),
-      version: node.id === id ? BUILD_VERSION : undefined,
-      reclaimRemaining: node.id === id ? store.reclaimRemaining : 0,
-    }));
+    const { lost } = election.history;
+    const alive = election.nodes.filter((node) => election.isAlive(node.id));
+    // Each start has a new id, so a server that was killed and restarted has two rows for a while.
+    const isRestarted = (node: NodeRecord): boolean =>
+      !alive.includes(node) && alive.some(({ name, endpoint }) => name === node.name && endpoint === node.endpoint);
+    const members = election.nodes
+      .filter((node) => !isRestarted(node))
+      .map((node) => ({
+        ...memberOf(node, leaderId, election.isAlive(node.id)),
+        version: node.id === id ? BUILD_VERSION : undefined,
+        reclaimRemaining: node.id === id ? store.reclaimRemaining : 0,
+      }));
     return {
       clusterId,
       lineage,
@@ -61,7 +68,8 @@ export class CqlAdmin implements ClusterAdmin {
       appliedEnd: end,
       newestEventAt: store.newestEventAt,
       changing: false,
-      quarantine: null,
+      quarantine: lost.aborted ? { kind: 'set-back', finding: errorMessage(lost.reason) } : null,
+      sharesDatabase: true,
       members: members.sort(byName),
     };
   }
@@ -132,7 +140,7 @@ export class CqlAdmin implements ClusterAdmin {
     if (position >= store.appliedEnd) throw beyondEnd(null, position, store.appliedEnd);
     const isErased = position < (await store.erasedThrough());
     const members = election.nodes
-      .filter(({ id, shown }) => shown === null || (shown !== LEFT && election.isAlive(id, STALE_LEASES + 1)))
+      .filter(({ id, shown }) => shown === null || election.isAlive(id, STALE_LEASES + 1))
       .map(({ id, name, shown }) => {
         return { id, name, done: isErased && (id === own || position < (shown ?? 0)), active: election.isAlive(id) };
       });

@@ -99,7 +99,7 @@ export class CqlLeadership {
     await this.#takingOver;
     await this.#term?.close().catch(() => undefined);
     // Without contact the lease has expired, and waiting for an answer would only delay shutdown.
-    if (!election.isInContact) return;
+    if (!election.isInContact && !election.history.lost.aborted) return;
     const expired = (): Error => new Error('the database does not answer');
     await withDeadline(clock, millis, closed, expired, (own) => election.resign(own)).catch(() => undefined);
   }

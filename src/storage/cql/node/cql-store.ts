@@ -11,6 +11,7 @@ import type { StoreError } from '../../../domain/errors.ts';
 import { tooManyErasures } from '../../../domain/removal/erasure-limit.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { assert } from '../../../lib/assert.ts';
+import { onAbort } from '../../../lib/flow/abort.ts';
 import { unlessAborted, withAnySignal, withDeadline } from '../../../lib/flow/deadline.ts';
 import type { CqlTables } from '../control-table.ts';
 import { failWithDatabaseAdvice, withDatabaseAdvice } from '../database-damage.ts';
@@ -65,7 +66,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   readonly failed: Promise<never>;
   readonly #parts: CqlStoreParts;
   readonly #follower: LogFollower;
-  /** Aborted when closing begins: this node does not begin to lead any more. */
+  /** Aborted when closing begins or the history is lost: this node no longer begins to lead. */
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   #rejectFailed!: (error: unknown) => void;
@@ -78,7 +79,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   constructor(parts: CqlStoreParts) {
     super(parts.followed);
     this.#parts = parts;
-    this.#follower = new LogFollower(parts);
+    this.#follower = new LogFollower({ ...parts, verify: () => this.#verify() });
     this.failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
     });
@@ -97,7 +98,15 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
       await this.#freshness.follow(() => (this.leads ? Promise.resolve() : this.#follower.follow()));
       await this.#follower.forgetErasures();
     };
+    const { lost, replaced } = parts.election.history;
+    onAbort(lost, () => this.#stopServing(lost.reason as StoreError));
+    // The process ends with the failure, so this node first takes itself off the list of nodes.
+    onAbort(
+      replaced,
+      () => void this.#leadership.resign(parts.leaseMillis).then(() => this.#rejectFailed(replaced.reason)),
+    );
     this.#loops = Promise.all([
+      this.#every(parts.lookMillis, 'check the end of the log', () => this.#readEnd()),
       this.#every(parts.lookMillis, 'look up the leader', look),
       this.#every(parts.followMillis, 'follow the log', follow),
     ]);
@@ -160,6 +169,8 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     const needsNoIds = !this.leads && [...need.streams.values()].every((ids) => ids.length === 0);
     if (needsNoIds) return this.state.factsOf([...need.streams.keys()]).catch(failWithDatabaseAdvice);
     if (term === null) throw notLeader(this.#parts.election.hint);
+    // After a pause of this process, another store may happen to meet the condition of a commit.
+    if (!this.#parts.election.isInContact) await this.#verify();
     try {
       return await term.state.loadForDecision(need);
     } catch (error) {
@@ -207,7 +218,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   async awaitLinearizable(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     this.#assertServing();
-    const end = await unlessAborted(signal, () => this.#follower.readEnd()).catch(failWithDatabaseAdvice);
+    const end = await unlessAborted(signal, () => this.#readEnd()).catch(failWithDatabaseAdvice);
     await this.waitForApplied(end, signal);
     this.#caughtUp = true;
   }
@@ -245,11 +256,36 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   protected override assertReadable(): void {
+    this.#parts.election.history.lost.throwIfAborted();
     this.#freshness.assertFresh();
   }
 
   protected override readFailed(error: unknown): unknown {
     return withDatabaseAdvice(error);
+  }
+
+  #verify(): Promise<unknown> {
+    return this.#parts.ask(() => this.#parts.election.verify());
+  }
+
+  /** The end of the log. Rejects if the log lacks events that this node has shown. */
+  async #readEnd(): Promise<number> {
+    const shown = this.appliedEnd;
+    const end = await this.#follower.readEnd();
+    // The record tells whether the keyspace is empty, or has another store.
+    if (end < shown) await this.#verify();
+    this.#parts.election.history.checkEnd(shown, end);
+    return end;
+  }
+
+  #stopServing(reason: StoreError): void {
+    this.#parts.logger.error('this server no longer serves', { reason: reason.message });
+    this.#closing.abort(reason);
+    this.#leadership.term?.end(reason);
+    // This ends the reads in progress, which would continue in the other history.
+    this.state.consistentFrom = Infinity;
+    this.state.fail(reason);
+    this.#parts.election.changed();
   }
 
   async #end(): Promise<void> {
@@ -268,13 +304,13 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   }
 
   /** Runs `work` again and again until the store is closed. A bug fails the store. */
-  #every(pauseMillis: number, purpose: string, work: () => Promise<void>): Promise<void> {
+  #every(pauseMillis: number, purpose: string, work: () => Promise<unknown>): Promise<void> {
     const { clock, logger } = this.#parts;
     const task = { task: `use the database to ${purpose}`, clock, logger, signal: this.#closed.signal, pauseMillis };
     return keepRepeating(task, () => work().catch(failWithDatabaseAdvice)).catch(this.#rejectFailed);
   }
 
   #assertServing(): void {
-    if (this.#closing.signal.aborted) throw notServing(CLOSED);
+    this.#closing.signal.throwIfAborted();
   }
 }

@@ -9,6 +9,7 @@ import type { ControlTable, NodeRecord, StoreRecord } from '../control-table.ts'
 import { askWithin, untilAnswered } from '../until-answered.ts';
 import type { Retries } from '../until-answered.ts';
 import type { LeaderHint } from '../../../ports/cluster-admin.ts';
+import { HistoryWatch } from './history-watch.ts';
 
 /** What a node claims to show when it no longer serves reads. */
 export const LEFT = Number.MAX_SAFE_INTEGER;
@@ -25,6 +26,7 @@ export interface ElectionParts {
 }
 
 export class Election {
+  readonly history = new HistoryWatch();
   readonly #parts: ElectionParts;
   readonly #waiters = new ConditionWaiters();
   readonly #listeners = new Set<() => void>();
@@ -50,7 +52,7 @@ export class Election {
     return this.#record;
   }
 
-  /** The nodes that were alive lately. */
+  /** The nodes that were alive lately, without those that have stopped cleanly. */
   get nodes(): readonly NodeRecord[] {
     return this.#nodes;
   }
@@ -60,9 +62,9 @@ export class Election {
     return this.#now - (this.#beats.get(id)?.at ?? -Infinity) < leases * this.#parts.leaseMillis;
   }
 
-  /** Whether the database answers. */
+  /** Whether the database answers, and still has this node's store. */
   get isInContact(): boolean {
-    return this.#now - this.#contactAt < this.#parts.leaseMillis;
+    return !this.history.lost.aborted && this.#now - this.#contactAt < this.#parts.leaseMillis;
   }
 
   /** The leader as the others see it; `self` does not tell whether it may decide yet. */
@@ -86,21 +88,21 @@ export class Election {
     const ask = askWithin(retries, signal, leaseMillis);
     const own = this.#nextBeat();
     const [record, nodes] = await Promise.all([
-      ask(() => control.read()),
+      ask(() => this.verify()),
       ask(() => control.nodes()),
       ask(() => control.beat(own)),
     ]);
     // While this process did not look, the leader could not show that it lives.
     const wasBlind = this.#now - this.#contactAt > leaseMillis / 2;
     this.#contactAt = this.#now;
-    this.#nodes = nodes;
+    this.#nodes = nodes.filter(({ shown }) => shown !== LEFT);
     this.#beats = new Map(
       nodes.map(({ id, beat }) => {
         const known = this.#beats.get(id);
         return [id, known?.beat === beat ? known : { beat, at: this.#now }];
       }),
     );
-    if (record !== null) this.#adopt(record);
+    this.#adopt(record);
     const { epoch, leader } = this.#record;
     const beat = nodes.find(({ id }) => id === leader)?.beat ?? -1;
     const isNews = epoch !== this.#seen.epoch || beat !== this.#seen.beat;
@@ -111,6 +113,12 @@ export class Election {
     this.changed();
   }
 
+  /** Reads the record of the store. Rejects like the table, and like `HistoryWatch.checkRecord`. */
+  async verify(): Promise<StoreRecord> {
+    const known = this.#record;
+    return this.history.checkRecord(known, await this.#parts.control.read());
+  }
+
   /** Begins an epoch with this node as its leader. Null if another node was faster. */
   async claim(signal: AbortSignal): Promise<number | null> {
     return this.#claim(this.#parts.node.id, signal);
@@ -119,7 +127,15 @@ export class Election {
   /** Lets another node lead at once, if this one does. Nobody waits for this one afterwards. */
   async resign(signal: AbortSignal): Promise<void> {
     const { control, retries, node } = this.#parts;
-    if (this.#record.leader === node.id) await this.#claim(0, signal);
+    if (this.#record.leader === node.id) {
+      try {
+        // The condition of a claim is only the epoch, which another store may have too.
+        await untilAnswered(retries, signal, () => this.verify());
+        await this.#claim(0, signal);
+      } catch (error) {
+        if (error !== this.history.lost.reason) throw error;
+      }
+    }
     this.#hasLeft = true;
     const own = this.#nextBeat();
     await untilAnswered(retries, signal, () => control.beat(own));
@@ -157,9 +173,9 @@ export class Election {
     this.#contactAt = this.#now;
     if (!swapped.applied) {
       // An attempt without an answer may have been the one that took effect.
-      const record = await untilAnswered(retries, signal, () => control.read());
-      if (record?.claim !== claim.claim) {
-        if (record !== null) this.#adopt(record);
+      const record = await untilAnswered(retries, signal, () => this.verify());
+      if (record.claim !== claim.claim) {
+        this.#adopt(record);
         this.changed();
         return null;
       }

@@ -19,6 +19,8 @@ export interface FollowerParts {
   readonly pages: LogPages;
   readonly followed: FollowedState;
   readonly ask: Ask;
+  /** Rejects if the keyspace has another store by now, whose events must not be shown. */
+  readonly verify?: () => Promise<unknown>;
 }
 
 export class LogFollower {
@@ -54,7 +56,9 @@ export class LogFollower {
 
   async #follow(): Promise<void> {
     const { nextPosition } = await this.#parts.ask(() => readProgress(this.#parts.tables.state));
-    if (nextPosition > this.#parts.followed.end) await this.showUpTo(nextPosition);
+    if (nextPosition <= this.#parts.followed.end) return;
+    await this.#parts.verify?.();
+    await this.showUpTo(nextPosition);
   }
 
   /** Frees the memory of the erasures that the leader has carried out. */

@@ -74,6 +74,7 @@ export interface ClusterState {
   readonly events: number;
   readonly members: readonly Member[];
   readonly quarantine: string;
+  readonly sharesDatabase?: boolean;
   readonly risks: readonly string[];
   readonly archive?: {
     readonly target: string;

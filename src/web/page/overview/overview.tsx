@@ -147,6 +147,7 @@ function Members({ state, members }: Health): VNode | null {
     if (last === undefined) return '–';
     return matchIndex === undefined ? 'unknown' : counted(Math.max(0, last - matchIndex), 'entry', 'entries');
   };
+  const follower = state.sharesDatabase === true ? 'server' : 'voter';
   return (
     <Table
       label="Members"
@@ -159,7 +160,7 @@ function Members({ state, members }: Health): VNode | null {
           'lead',
         ],
         ['State', (member) => (members === null ? <Badge>unknown</Badge> : <MemberState {...member} />)],
-        ['Role', ({ role }) => (members === null && role === 'leader' ? 'voter' : role)],
+        ['Role', ({ role }) => (role === 'voter' || (members === null && role === 'leader') ? follower : role)],
         ['Address', ({ clientAddress }) => <Text of={clientAddress} />],
         ['Lag', lag, 'number'],
         ['Disk free', ({ disk }) => (disk ? size(disk.freeBytes) : '–'), 'number'],

@@ -43,7 +43,7 @@ export function problemsOf(health: Health): Problem[] {
   const { state, members, server, groups } = health;
   const problems = [
     ...ofCluster(health),
-    ...(members ?? []).flatMap(ofMember),
+    ...(members ?? []).flatMap((member) => ofMember(member, state)),
     ...ofArchive(state),
     ...ofCertificates(server),
     ...groups.flatMap(ofGroup).toSorted(badFirst).slice(0, GROUPS_MAX),
@@ -68,7 +68,9 @@ function ofCluster({ state, members, server }: Health): Problem[] {
     members === null &&
       bad(
         'There is no leader, so appends wait or fail',
-        `An election takes a few seconds. If it lasts longer, start the members that are down, and check the network between them: ${Math.floor(voters / 2) + 1} of ${counted(voters, 'voter')} must reach each other.`,
+        state.sharesDatabase === true
+          ? 'A takeover takes a few seconds. If it lasts longer, check the database and the log of this server.'
+          : `An election takes a few seconds. If it lasts longer, start the members that are down, and check the network between them: ${Math.floor(voters / 2) + 1} of ${counted(voters, 'voter')} must reach each other.`,
       ),
     notReady !== null &&
       (members !== null || state.quarantine !== '') &&
@@ -91,7 +93,10 @@ function ofCluster({ state, members, server }: Health): Problem[] {
   ].filter((problem) => problem !== false);
 }
 
-function ofMember({ name, quarantine, active, caughtUp, disk }: Member): Problem[] {
+function ofMember(
+  { name, quarantine, active, caughtUp, disk }: Member,
+  { sharesDatabase }: Health['state'],
+): Problem[] {
   if (quarantine === 'diverged-log') {
     const advice =
       'It may have acknowledged events that the others lack. Stop it, and copy its data directory before you let it rejoin.';
@@ -105,7 +110,7 @@ function ofMember({ name, quarantine, active, caughtUp, disk }: Member): Problem
     return [
       bad(
         `${name} does not answer`,
-        'The store works while a majority of the voters is up. Start this member, or check its log and its network.',
+        `The store works while ${sharesDatabase === true ? 'one server' : 'a majority of the voters'} is up. Start this member, or check its log and its network.`,
       ),
     ];
   }

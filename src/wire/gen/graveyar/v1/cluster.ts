@@ -194,7 +194,14 @@ export interface ClusterState {
    * The continuous archive. Not set when the store is not archived and the answering member has no
    * --archive-to.
    */
-  archive: ArchiveState | undefined;
+  archive:
+    | ArchiveState
+    | undefined;
+  /**
+   * True when the members are servers over one CQL database. They do not vote, whatever their role
+   * says, and any one of them can serve the store. Not set otherwise, and before 0.3.0.
+   */
+  sharesDatabase?: boolean | undefined;
 }
 
 /** The continuous archive (--archive-to), as one member sees it. */
@@ -785,6 +792,7 @@ function createBaseClusterState(): ClusterState {
     quarantineKind: "",
     risks: [],
     archive: undefined,
+    sharesDatabase: undefined,
   };
 }
 
@@ -840,6 +848,9 @@ export const ClusterState: MessageFns<ClusterState> = {
     }
     if (message.archive !== undefined) {
       ArchiveState.encode(message.archive, writer.uint32(138).fork()).join();
+    }
+    if (message.sharesDatabase !== undefined) {
+      writer.uint32(144).bool(message.sharesDatabase);
     }
     return writer;
   },
@@ -991,6 +1002,14 @@ export const ClusterState: MessageFns<ClusterState> = {
             }
 
             message.archive = ArchiveState.decode(reader, reader.uint32());
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.sharesDatabase = reader.bool();
             continue;
           }
         }

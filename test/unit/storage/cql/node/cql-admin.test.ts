@@ -2,6 +2,9 @@
 import { expect, it } from 'vitest';
 import { CqlAdmin } from '../../../../../src/storage/cql/node/cql-admin.ts';
 import { openCqlNode } from '../../../../../src/storage/cql/node/open-cql-node.ts';
+import { statusText } from '../../../../../src/cli/cluster/status-text.ts';
+import { stateOf } from '../../../../../src/client/cluster-state.ts';
+import { stateMessage } from '../../../../../src/grpc/native/cluster-state.ts';
 import { memoryTables } from '../../../../support/cql/memory-tables.ts';
 import { eventually } from '../../../../support/eventually.ts';
 
@@ -33,5 +36,13 @@ it('lists the nodes, names the leader, and refuses to change members', async () 
   // The next one takes over at once when the leader closes.
   await one.close();
   await eventually('the other node to lead', () => other.admin.leader().self);
+  await eventually('the closed node to leave the status', () => other.admin.status().members.length === 1);
+
+  // A killed server stays in the status, unless it has started again.
+  await tables.control.beat({ id: 1, name: 'b', endpoint: 'b:4000', beat: 1, shown: 0 });
+  await tables.control.beat({ id: 2, name: 'c', endpoint: 'c:4000', beat: 1, shown: 0 });
+  const text = (): string => statusText(stateOf(stateMessage(other.admin.status(), [], null)), 0);
+  await eventually('the silence to be noticed', () => text().includes('1 of 2 servers are healthy'));
+  expect(text()).not.toContain('voter');
   await other.close();
 });

@@ -259,7 +259,7 @@ export class GraveyarClient {
 
   /**
    * One page of streams. `pageToken` comes from the previous page; empty or missing for the first
-   * page.
+   * page. A page may be short or empty: only an empty `nextPageToken` ends the listing.
    */
   listStreamsPage(options: ListStreamsOptions & { readonly pageToken?: string } = {}): Promise<StreamPage> {
     const request = (): Uint8Array => {

@@ -146,7 +146,7 @@ export type SubscriptionMessage =
 
 export interface StreamPage {
   readonly streams: readonly StreamSummary[];
-  /** The last stream id of this page when another page follows, else null. */
+  /** The id after which the next page begins; null: none follows. Any page may be empty. */
   readonly next: string | null;
 }
 

@@ -215,9 +215,15 @@ export interface Store {
    * contains `from`, or the first after it. Backwards: starts at the append that contains `from`,
    * or the last before it. Reads a consistent snapshot of what is applied when the iteration
    * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
-   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it.
+   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it. If
+   * `needsSystem` is false, it may leave out system events, and is faster after many deletions.
    */
-  readAll(from: number, direction: ReadDirection, streamPrefix?: string): AsyncIterable<readonly StoredAppend[]>;
+  readAll(
+    from: number,
+    direction: ReadDirection,
+    streamPrefix?: string,
+    needsSystem?: boolean,
+  ): AsyncIterable<readonly StoredAppend[]>;
 
   /**
    * Like {@link readAll} for the appends of one stream, by revision. Empty if the stream does not
@@ -286,7 +292,12 @@ export interface Store {
    * `prefix`, starting after the id `after`, or from the first if it is null. System streams are
    * included only if `prefix` begins with `$`, or if they have inherited events.
    */
-  listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]>;
+  listStreams(
+    prefix: string,
+    after: string | null,
+    limit: number,
+    ends?: EndsListing,
+  ): Promise<readonly StreamSummary[]>;
 
   /** Values for metrics, by name, for example RocksDB sizes in bytes. */
   gauges(): Promise<ReadonlyMap<string, number>>;
@@ -302,3 +313,9 @@ export interface Store {
    */
   close(): Promise<void>;
 }
+
+/**
+ * Whether a listing ends although it has fewer streams than its limit. The store asks between two
+ * bounded steps, with the last id that it has examined, and the number of streams that it left out.
+ */
+export type EndsListing = (lastId: string, skipped: number) => boolean;

@@ -28,6 +28,7 @@ import type {
 } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
+import { subjectOf } from '../domain/removal/stream-metadata.ts';
 import { isAdministrator, mayTouch, mayTouchAll, mayTouchSome, NEEDS } from './decide.ts';
 import type { Rights, StreamNeed } from './decide.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
@@ -151,8 +152,8 @@ export class GuardedPipeline implements CallerPipeline {
     this.#checkSome();
     const found: StreamPage['streams'][number][] = [];
     let { after, consistency } = query;
-    for (;;) {
-      const wider = { ...query, after, consistency, limit: limits.pageSize };
+    for (let limit = Math.min(query.limit + 1, limits.pageSize); ; limit = limits.pageSize) {
+      const wider = { ...query, after, consistency, limit };
       const page = await this.#parts.pipeline.listStreams(wider, signal);
       const hidden = await this.visibility.hidden(() => page.streams.map(({ streamId }) => streamId));
       found.push(...page.streams.filter(({ streamId }) => !hidden.has(streamId)));
@@ -162,6 +163,11 @@ export class GuardedPipeline implements CallerPipeline {
         return { streams, next: defined(streams.at(-1), 'a page with streams').streamId };
       }
       if (page.next === null) return { streams: found, next: null };
+      if (page.streams.length < limit) {
+        // The page has run out of time among deleted streams. Their names are secret too.
+        const next = (await this.#hides(subjectOf(page.next) ?? page.next)) ? found.at(-1)?.streamId : page.next;
+        if (next !== undefined) return { streams: found, next };
+      }
       after = page.next;
       consistency = { kind: 'local' };
     }

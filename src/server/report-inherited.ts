@@ -17,11 +17,12 @@ const WARNING =
 /** Names the first hundred such streams that this member has applied. Never rejects. */
 export async function reportInherited(store: Pick<Store, 'listStreams'>, logger: Logger): Promise<void> {
   const streams: string[] = [];
+  const isPast = (id: string): boolean => id > SYSTEM_PREFIX && !id.startsWith(SYSTEM_PREFIX);
   try {
     let after: string | undefined = BEFORE_SYSTEM_IDS;
     while (after !== undefined && streams.length < NAMES_MAX) {
       // Without a prefix, a listing has only those system streams that have inherited events.
-      const ids: string[] = (await store.listStreams('', after, PAGE_SIZE)).map(({ streamId }) => streamId);
+      const ids: string[] = (await store.listStreams('', after, PAGE_SIZE, isPast)).map(({ streamId }) => streamId);
       streams.push(...ids.filter(isSystemStream));
       after = ids.at(-1)?.startsWith(SYSTEM_PREFIX) === true ? ids.at(-1) : undefined;
     }

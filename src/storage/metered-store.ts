@@ -53,7 +53,7 @@ export function meterReads(store: Store, budget: ByteBudget, clock: Clock): Stor
     loadStream: (load) => reads.load(() => store.loadStream(load)),
     loadQuery: (query, from, direction) => reads.load(() => store.loadQuery(query, from, direction)),
     isShortOfMemory: () => budget.waiting > 0,
-    readAll: (from, direction, streamPrefix) => metered(store.readAll(from, direction, streamPrefix)),
+    readAll: (...read) => metered(store.readAll(...read)),
     readStream: (streamId: string, from: number, direction: ReadDirection) =>
       metered(store.readStream(streamId, from, direction)),
     readQuery: (query: Query, from: number, direction: ReadDirection) =>

@@ -1,7 +1,7 @@
 /**
  * Decodes requests to list streams, and encodes the pages. A page token is opaque to clients: a
- * version byte and the last stream id of the previous page, in base64url. It is validated like any
- * input.
+ * version byte and the stream id at which the previous page ended, in base64url. It is validated
+ * like any input.
  */
 import { isUtf8 } from 'node:buffer';
 import { limits } from '../../domain/limits.ts';
@@ -59,7 +59,8 @@ function readToken(token: string, prefix: string): string {
   if (bytes[0] === TOKEN_VERSION && isUtf8(id)) {
     const streamId = id.toString('utf8');
     if (makeToken(streamId) === token && streamId.startsWith(prefix)) {
-      validateStreamId(streamId, () => 'page_token');
+      // The id of a metadata stream may be longer than the limit by its prefix.
+      validateStreamId(streamId.replace(/^\$\$(?=.)/su, ''), () => 'page_token');
       return streamId;
     }
   }

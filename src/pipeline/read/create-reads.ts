@@ -96,12 +96,12 @@ export function createReads(
     },
     catchUp: (signal) => (store.caughtUp ? null : awaitCatchUp(parts, signal)),
     ...eventReads(parts, loads, batches),
-    async listStreams({ prefix, after, limit, consistency }, signal) {
-      checkPageSize(limit);
+    async listStreams(query, signal) {
+      checkPageSize(query.limit);
       const operation = operations.begin(signal);
       try {
-        await consistent(consistency, operation.signal);
-        return await streamPage(store, prefix, after, limit);
+        await consistent(query.consistency, operation.signal);
+        return await streamPage(store, query, clock, operation.signal);
       } finally {
         operation.end();
       }
@@ -195,9 +195,26 @@ function checkPageSize(limit: number): void {
   });
 }
 
+/**
+ * A page of streams ends early after this time, so that callers get progress within their deadline.
+ * It must also have skipped this many, so that a slow moment alone never shortens a page.
+ */
+export const SHORT_PAGE = { millis: 250, skipped: 1000 };
+
 /** Reads one stream more than the page has, to know whether another page follows. */
-async function streamPage(store: Store, prefix: string, after: string | null, limit: number): Promise<StreamPage> {
-  const found = await store.listStreams(prefix, after, limit + 1);
+async function streamPage(
+  store: Store,
+  { prefix, after, limit }: Parameters<Reads['listStreams']>[0],
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<StreamPage> {
+  const end = clock.monotonicMillis() + SHORT_PAGE.millis;
+  let reached: string | null = null;
+  const found = await store.listStreams(prefix, after, limit + 1, (lastId, skipped) => {
+    if (signal.aborted || (skipped >= SHORT_PAGE.skipped && clock.monotonicMillis() >= end)) reached = lastId;
+    return reached !== null;
+  });
+  signal.throwIfAborted();
   const streams = found.slice(0, limit);
-  return { streams, next: found.length > limit ? (streams.at(-1)?.streamId ?? null) : null };
+  return { streams, next: found.length > limit ? (streams.at(-1)?.streamId ?? null) : reached };
 }

@@ -92,7 +92,7 @@ export async function planAllRead(
   const { includeSystem = false, visibility = null } = read;
   return {
     ...wholeScan,
-    ...openAll(store, filter, direction),
+    ...openAll(store, filter, direction, includeSystem),
     ...{ direction, from, limit, filter, includeSystem, visibility },
   };
 }
@@ -102,6 +102,7 @@ export function openAll(
   store: Store,
   filter: CompiledFilter | null,
   direction: ScanPlan['direction'],
+  needsSystem = true,
 ): Pick<ScanPlan, 'open' | 'isIndexed' | 'store'> {
   if (filter?.scope === 'query') {
     return { open: (from) => store.readQuery(filter.query, from, direction), isIndexed: true, store };
@@ -109,7 +110,11 @@ export function openAll(
   // The index of a stream does not contain its tombstone.
   const wanted = filter?.filter;
   const streamPrefix = wanted?.kind === 'stream-prefix' && wanted.showsTombstones !== true ? wanted.prefix : '';
-  return { open: (from) => store.readAll(from, direction, streamPrefix), isIndexed: streamPrefix !== '', store };
+  return {
+    open: (from) => store.readAll(from, direction, streamPrefix, needsSystem),
+    isIndexed: streamPrefix !== '',
+    store,
+  };
 }
 
 /** The first position to read. Below 0, or at least `end`, when there is none. */

@@ -10,17 +10,14 @@ import type { KeyRange } from '../state/keys.ts';
 import { RECORD_LENGTH_SIZE } from '../../record/group.ts';
 import { INLINE_PAGE_BYTES } from '../../record/page.ts';
 import { getKeys, scanKeys } from './keys/read-keys.ts';
+import type { ScannedTable } from './keys/read-keys.ts';
 import type { LogPages } from './log/log-pages.ts';
 import type { LogRow } from './log/log-table.ts';
-import type { StateTable } from './state-table.ts';
-import type { Ask } from './until-answered.ts';
 
 const EMPTY = new Uint8Array(0);
 
-export interface CqlReaderParts {
+export interface CqlReaderParts extends ScannedTable {
   readonly pages: LogPages;
-  readonly table: StateTable;
-  readonly ask: Ask;
 }
 
 export class CqlReader implements KeyValueReader {

@@ -20,6 +20,8 @@ import { RecentHeads } from '../state/recent-heads.ts';
 import { Retentions, retentionsIn } from '../state/retentions.ts';
 import { readHeads } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
+import { keyKinds, readStreamHeadKey } from '../state/keys.ts';
+import { encodeHead } from '../state/values.ts';
 import { headAfter } from '../state/write-group.ts';
 import { BatchingReader } from '../key-value/batching-reader.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
@@ -62,7 +64,11 @@ export class FollowedState {
     { retentions, erasures }: { readonly retentions: Retentions; readonly erasures: Erasures },
   ) {
     const { clock, pages } = parts;
-    const reader = new CqlReader({ ...parts, pages: pages.watched((end) => this.#untilVisible(end - 1)) });
+    const known = (key: Uint8Array): Uint8Array | undefined => {
+      const head = key[0] === keyKinds.streamHead ? this.#heads.get(readStreamHeadKey(key)) : undefined;
+      return head && encodeHead(head);
+    };
+    const reader = new CqlReader({ ...parts, known, pages: pages.watched((end) => this.#untilVisible(end - 1)) });
     this.#parts = parts;
     this.#reader = reader;
     this.#retentions = retentions;
@@ -71,6 +77,7 @@ export class FollowedState {
     this.#lastCreatedAt = lastCreatedAt;
     const applied = {
       reader: new BatchingReader(reader, BATCHES_MAX),
+      hasHistory: true,
       view: () => this.#view(),
       lastCreatedAt: () => this.#lastCreatedAt,
       untilVisible: (position: number) => this.#untilVisible(position),

@@ -13,7 +13,7 @@ import type { FoundStream } from './read/read-stream.ts';
 import { itemWith } from './state-view.ts';
 import type { StateView } from './state-view.ts';
 
-const HEADS_AT_ONCE = 2048;
+const HEADS_AT_ONCE = 1024;
 
 /** Whether the append is inherited. No retention applies to it. */
 export function isInherited(append: StoredAppend): boolean {
@@ -41,20 +41,49 @@ export async function* inheritedBackwards(
 }
 
 /**
- * The system streams that begin below `end` are those with inherited events; 0: there are none.
- * `isFinal`: the state has an event of the store's own, so `end` no longer changes.
+ * Learns which system streams have inherited events. Most stores have none, and listings may then
+ * skip the system streams, of which each deleted stream leaves one.
  */
-export async function findInherited(view: StateView): Promise<{ readonly end: number; readonly isFinal: boolean }> {
-  let end = 0;
-  let ownFrom = view.end;
-  for (let after: string | null = null; ;) {
+export class InheritedStreams {
+  readonly #mayArrive: boolean;
+  /** System streams that begin below this position are inherited. */
+  #end = 0;
+  /** System streams that begin at or after this position are the store's own. */
+  #ownFrom = Infinity;
+  /** The search has passed the ids up to this one. */
+  #after: string | null = null;
+  #isSearched = false;
+
+  /** `mayArrive`: whether the state may still get inherited events, from another member. */
+  constructor(mayArrive: boolean) {
+    this.#mayArrive = mayArrive;
+  }
+
+  /** Whether it is known for good that there are none. */
+  get areAbsent(): boolean {
+    return this.#isSearched && this.#end === 0;
+  }
+
+  /** Whether the system stream that begins at this position of the view has inherited events. */
+  async has(view: StateView, firstPosition: number): Promise<boolean> {
+    if (!this.#isSearched && firstPosition >= this.#end && firstPosition < this.#ownFrom) {
+      if (await isInheritedAt(view, firstPosition)) this.#end = Math.max(this.#end, firstPosition + 1);
+      else this.#ownFrom = Math.min(this.#ownFrom, firstPosition);
+    }
+    return firstPosition < this.#end;
+  }
+
+  /** Takes one bounded step towards knowing {@link areAbsent}. */
+  async search(view: StateView): Promise<void> {
+    if (this.#isSearched || this.#end > 0) return;
+    const after = this.#after;
     const streams = await listStreams(view.keyValue, SYSTEM_PREFIX, after, HEADS_AT_ONCE);
     for (const { streamId, firstPosition } of streams) {
-      after = streamId;
-      if (!isSystemStream(streamId) || firstPosition < end || firstPosition >= ownFrom) continue;
-      if (await isInheritedAt(view, firstPosition)) end = firstPosition + 1;
-      else ownFrom = firstPosition;
+      if (isSystemStream(streamId) && firstPosition < view.end) await this.has(view, firstPosition);
     }
-    if (streams.length < HEADS_AT_ONCE) return { end, isFinal: ownFrom < view.end };
+    // No inherited event follows one of the store's own. Until then, the step proves nothing.
+    if ((this.#mayArrive && this.#ownFrom >= view.end) || this.#after !== after) return;
+    this.#after = streams.at(-1)?.streamId ?? after;
+    this.#isSearched = streams.length < HEADS_AT_ONCE;
   }
 }

@@ -12,7 +12,14 @@ import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { EventReads } from './read/event-reads.ts';
 import type { EventState } from './event-state.ts';
-import type { ReadDirection, StreamDocument, StreamLoad, StreamPart, StreamSummary } from '../../ports/store.ts';
+import type {
+  EndsListing,
+  ReadDirection,
+  StreamDocument,
+  StreamLoad,
+  StreamPart,
+  StreamSummary,
+} from '../../ports/store.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 
@@ -49,8 +56,13 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     return this.#read(() => this.state.reads.positionOf(streamId, revision));
   }
 
-  readAll(from: number, direction: ReadDirection, streamPrefix?: string): AsyncIterable<readonly StoredAppend[]> {
-    return this.#chunks(() => this.state.reads.readAll(from, direction, streamPrefix));
+  readAll(
+    from: number,
+    direction: ReadDirection,
+    streamPrefix?: string,
+    needsSystem?: boolean,
+  ): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readAll(from, direction, streamPrefix, needsSystem));
   }
 
   readStream(streamId: string, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
@@ -93,8 +105,13 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     return this.#read(() => this.state.reads.positionAtTime(micros));
   }
 
-  listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]> {
-    return this.#read(() => this.state.reads.listStreams(prefix, after, limit));
+  listStreams(
+    prefix: string,
+    after: string | null,
+    limit: number,
+    ends?: EndsListing,
+  ): Promise<readonly StreamSummary[]> {
+    return this.#read(() => this.state.reads.listStreams(prefix, after, limit, ends));
   }
 
   async #read<T>(read: () => Promise<T>): Promise<T> {

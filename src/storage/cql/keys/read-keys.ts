@@ -12,6 +12,12 @@ import { mergeParts } from './merge-parts.ts';
 import { childFor, scanTree } from './spill-tree.ts';
 import type { AskedTable } from './spill-tree.ts';
 
+/** The table, with what the reader has in memory. */
+export interface ScannedTable extends AskedTable {
+  /** The value of a key, if it is known. A scan of ids otherwise reads a partition for each. */
+  readonly known?: (key: Uint8Array) => Uint8Array | undefined;
+}
+
 /** The values of the keys, in the same order; null for a missing one. */
 export async function getKeys(
   { table, ask }: AskedTable,
@@ -30,7 +36,7 @@ export async function getKeys(
 }
 
 /** The first entries of a range of one kind and, if its keys end in a number, of one prefix. */
-export async function scanKeys(asked: AskedTable, range: KeyRange, options: PartScan): Promise<KeyValueEntry[]> {
+export async function scanKeys(asked: ScannedTable, range: KeyRange, options: PartScan): Promise<KeyValueEntry[]> {
   if (isIdKey(range.gte) && asked.table.layout.schema === 3) return scanIds(asked, range, options);
   const implied = range.gte.subarray(0, impliedLength(range.gte));
   const rows = await scanRows(asked, range, options);
@@ -60,16 +66,18 @@ async function scanRows(asked: AskedTable, range: KeyRange, options: PartScan): 
 }
 
 /** Leaves out ids without a value: it is deleted, or not written yet. */
-async function scanIds(asked: AskedTable, range: KeyRange, options: PartScan): Promise<KeyValueEntry[]> {
+async function scanIds(asked: ScannedTable, range: KeyRange, options: PartScan): Promise<KeyValueEntry[]> {
   const found: KeyValueEntry[] = [];
   const kind = range.gte.subarray(0, 1);
   for (let left = range; found.length < options.limit;) {
     const limit = options.limit - found.length;
     const rows = await scanTree(asked, idTreeOf(kind), rowsOf(left), { ...options, limit, keysOnly: true });
     const keys = rows.map(({ row }) => Buffer.concat([kind, row]));
-    const values = await getKeys(asked, keys);
+    const known = keys.map((key) => asked.known?.(key));
+    const unknown = keys.filter((_, i) => known[i] === undefined);
+    const fetched = (await getKeys(asked, unknown)).values();
     for (const [i, key] of keys.entries()) {
-      const value = values[i] ?? null;
+      const value = known[i] ?? fetched.next().value ?? null;
       if (value !== null) found.push({ key, value: options.keysOnly ? value.subarray(0, 0) : value });
     }
     const last = keys[limit - 1];

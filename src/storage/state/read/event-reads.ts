@@ -22,13 +22,14 @@ import type { Clock } from '../../../lib/clock.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
-import type { ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store.ts';
+import type { EndsListing, ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
-import { findInherited, inheritedBackwards, isInheritedAt } from '../inherited.ts';
+import { inheritedBackwards, InheritedStreams, isInheritedAt } from '../inherited.ts';
 import { loadQuery } from '../load/load-query.ts';
 import { StreamLoads } from '../load/stream-loads.ts';
 import type { StateMemory } from '../load/stream-loads.ts';
+import { EmptyRanges } from './empty-ranges.ts';
 import { listStreams } from './list-streams.ts';
 import { newestMetadata } from './newest-metadata.ts';
 import { positionAtTime } from './position-at-time.ts';
@@ -48,12 +49,14 @@ const SYSTEM_RANGE = /^\$(?:\$|group-)/u;
 const RANGE_END = '\u{10ffff}\u{10ffff}';
 
 /** Stream heads that a listing reads at once, at least as many as a page of it has. */
-const HEADS_AT_ONCE = 2048;
+const HEADS_AT_ONCE = 1024;
 
 /** Access to the applied state. */
 export interface AppliedReader {
   /** For lookups of small values: concurrent ones share a multi-get. */
   readonly reader: KeyValueReader;
+  /** Set if the state gets only new events, and never copies old ones from another member. */
+  readonly hasHistory?: boolean;
   view(): StateView;
   /** When the newest event was created. Microseconds since the epoch. */
   lastCreatedAt(): number;
@@ -70,14 +73,15 @@ export class EventReads {
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
   readonly #clock: Clock;
-  /** See {@link findInherited}. Null: not known for good. */
-  #inheritedEnd: number | null = null;
+  readonly #inherited: InheritedStreams;
+  readonly #empty = new EmptyRanges();
 
   constructor(applied: AppliedReader, memory: StateMemory, clock: Clock) {
     this.#applied = applied;
     this.#retentions = memory.retentions;
     this.#erasures = memory.erasures;
     this.#clock = clock;
+    this.#inherited = new InheritedStreams(applied.hasHistory !== true);
     this.loads = new StreamLoads({
       ...memory,
       reader: applied.reader,
@@ -107,13 +111,19 @@ export class EventReads {
     return found === null ? null : found.place.firstPosition + revision - found.firstRevision;
   }
 
-  async *readAll(from: number, direction: ReadDirection, streamPrefix = ''): AsyncGenerator<readonly StoredAppend[]> {
+  async *readAll(
+    from: number,
+    direction: ReadDirection,
+    streamPrefix = '',
+    needsSystem = true,
+  ): AsyncGenerator<readonly StoredAppend[]> {
     const view = this.#applied.view();
+    const read = direction === 'forwards' ? readAllForwards : readAllBackwards;
+    const chunks = needsSystem ? read(view, from) : this.#empty.readAround(view, from, direction);
     if (streamPrefix !== '' && !streamPrefix.startsWith(SYSTEM_PREFIX)) {
-      yield* readPrefix(view, streamPrefix, from, direction);
+      yield* readPrefix(view, streamPrefix, from, direction, undefined, chunks);
       return;
     }
-    const chunks = direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from);
     for await (const chunk of chunks) yield await view.visible(recordsIn(chunk));
   }
 
@@ -159,28 +169,28 @@ export class EventReads {
     return positionAtTime(this.#applied.view(), micros);
   }
 
-  async listStreams(prefix: string, after: string | null, limit: number): Promise<readonly StreamSummary[]> {
+  async listStreams(
+    prefix: string,
+    after: string | null,
+    limit: number,
+    ends?: EndsListing,
+  ): Promise<readonly StreamSummary[]> {
     const found: StreamSummary[] = [];
-    // System streams are listed if they begin below this position. Null: none has come up yet.
-    let systemEnd = prefix.startsWith(SYSTEM_PREFIX) ? Infinity : null;
+    const hidesSystem = !prefix.startsWith(SYSTEM_PREFIX);
     let last = after;
+    let passed = 0;
     // There may be millions of deleted streams between two others.
-    for (let count = limit; found.length < limit; count = Math.min(2 * count, HEADS_AT_ONCE)) {
+    for (let count = limit; ; count = Math.min(2 * count, HEADS_AT_ONCE)) {
+      if (prefix === '') await this.#inherited.search(this.#applied.view());
       const some = await listStreams(this.#applied.view().keyValue, prefix, last, count);
-      await this.#applied.untilVisible(Math.max(-1, ...some.map(({ lastPosition }) => lastPosition)));
-      const retentions = await this.#retentions.of(some.map(({ streamId }) => streamId));
-      if (some.some(({ streamId }) => isSystemStream(streamId))) systemEnd ??= await this.#findInherited();
-      found.push(
-        ...some.filter(({ streamId, lastRevision, firstPosition }, i) => {
-          if (isSystemStream(streamId) && firstPosition >= (systemEnd ?? 0)) return false;
-          return streamExists(defined(retentions[i], 'a retention for each stream'), lastRevision);
-        }),
-      );
-      last = some.at(-1)?.streamId ?? last;
-      const range = systemEnd === 0 ? SYSTEM_RANGE.exec(last ?? '') : null;
+      found.push(...(await this.#listed(some, hidesSystem)));
+      if (some.length < count || found.length >= limit) break;
+      last = defined(some.at(-1), 'a stream').streamId;
+      passed += count;
+      if (ends?.(last, passed - found.length) === true) break;
+      const range = hidesSystem && this.#inherited.areAbsent ? SYSTEM_RANGE.exec(last) : null;
       // Never backwards: an id may go on after the same characters.
-      if (range !== null && last?.startsWith(range[0] + RANGE_END) === false) last = range[0] + RANGE_END;
-      if (some.length < count) break;
+      if (range !== null && !last.startsWith(range[0] + RANGE_END)) last = range[0] + RANGE_END;
     }
     return found.slice(0, limit);
   }
@@ -220,11 +230,17 @@ export class EventReads {
     return limited.length === 0 ? new Map() : visibleBounds([...new Set(limited)], this.#removalView());
   }
 
-  async #findInherited(): Promise<number> {
-    if (this.#inheritedEnd !== null) return this.#inheritedEnd;
-    const { end, isFinal } = await findInherited(this.#applied.view());
-    if (isFinal) this.#inheritedEnd = end;
-    return end;
+  async #listed(streams: readonly StreamSummary[], hidesSystem: boolean): Promise<readonly StreamSummary[]> {
+    await this.#applied.untilVisible(Math.max(-1, ...streams.map(({ lastPosition }) => lastPosition)));
+    const retentions = await this.#retentions.of(streams.map(({ streamId }) => streamId));
+    const view = this.#applied.view();
+    const listed: StreamSummary[] = [];
+    for (const [i, stream] of streams.entries()) {
+      const { streamId, firstPosition, lastRevision } = stream;
+      if (hidesSystem && isSystemStream(streamId) && !(await this.#inherited.has(view, firstPosition))) continue;
+      if (streamExists(defined(retentions[i], 'a retention for each stream'), lastRevision)) listed.push(stream);
+    }
+    return listed;
   }
 
   #batchingView(): StateView {

@@ -26,7 +26,8 @@ const PAGES_MAX = 32_768;
 
 /**
  * Yields at least the appends of these streams, in chunks that may be empty, starting at the append
- * that contains `from` or the nearest one in the direction. Not for system streams.
+ * that contains `from` or the nearest one in the direction. Not for system streams. `chunks` is
+ * the scan.
  */
 export async function* readPrefix(
   view: StateView,
@@ -34,12 +35,13 @@ export async function* readPrefix(
   from: number,
   direction: ReadDirection,
   pagesMax = PAGES_MAX,
+  chunks = direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from),
 ): AsyncGenerator<readonly StoredAppend[]> {
   const forwards = direction === 'forwards';
   const steps = indexedPages(view, prefix, forwards ? [from, view.end - 1] : [0, from]);
   const pages = new Set<number>();
   let scanned = 0;
-  for await (const items of forwards ? readAllForwards(view, from) : readAllBackwards(view, from)) {
+  for await (const items of chunks) {
     const records = recordsIn(items);
     yield await view.visible(records);
     for (const { count } of records) scanned += count;

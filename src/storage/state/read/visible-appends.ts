@@ -72,11 +72,12 @@ export async function visibleBounds(
   const counted = streamIds.filter((_, i) => retentions[i]?.maxCount !== null);
   const lastRevisions = counted.length === 0 ? [] : await removals.lastRevisions(counted);
   if (counted.length > 0) retentions = await removals.of(streamIds);
+  const lastOf = new Map(counted.map((streamId, i) => [streamId, lastRevisions[i]]));
   return new Map(
     streamIds.flatMap((streamId, i) => {
       const retention = retentions[i];
       if (retention === undefined) return [];
-      return [[streamId, visibleFrom(retention, lastRevisions[counted.indexOf(streamId)] ?? 0, now)] as const];
+      return [[streamId, visibleFrom(retention, lastOf.get(streamId) ?? 0, now)] as const];
     }),
   );
 }

@@ -24,13 +24,22 @@ interface StreamPage {
   readonly nextPageToken: string;
 }
 
+/** The store answers with empty pages while it passes many deleted streams. */
+async function firstWithStreams(query: Record<string, string | number>, signal: AbortSignal): Promise<StreamPage> {
+  let page = await get<StreamPage>('streams', query, signal);
+  while (page.streams.length === 0 && page.nextPageToken !== '') {
+    page = await get<StreamPage>('streams', { ...query, pageToken: page.nextPageToken }, signal);
+  }
+  return page;
+}
+
 /** The view. */
 export function Streams({ params }: Route): VNode {
   const [prefix, pageToken] = [params.get('prefix') ?? '', params.get('page') ?? ''];
   // The store lists only forwards, so the way back is that by which the user came.
   const [previous] = useState(new Map<string, string>());
   const query = { prefix, pageToken, pageSize: PAGE_STREAMS };
-  const loaded = useLoad((signal) => get<StreamPage>('streams', query, signal), query, POLL_MILLIS);
+  const loaded = useLoad((signal) => firstWithStreams(query, signal), query, POLL_MILLIS);
   const next = loaded.isStale ? '' : (loaded.value?.nextPageToken ?? '');
   if (next !== '') previous.set(next, pageToken);
   const pages = {
@@ -51,9 +60,10 @@ export function Streams({ params }: Route): VNode {
       </div>
       <Await on={loaded}>
         {({ streams }) => {
-          if (streams.length === 0 && prefix === '') return <FirstAppend title="There are no streams yet" />;
+          if (streams.length === 0 && prefix === '' && pageToken === '')
+            return <FirstAppend title="There are no streams yet" />;
           return streams.length === 0 ? (
-            <Empty title="No stream begins with this">
+            <Empty title={pageToken === '' ? 'No stream begins with this' : 'There are no more streams'}>
               <p>Case matters, and deleted streams are not listed.</p>
             </Empty>
           ) : (

@@ -664,7 +664,10 @@ export interface ListStreamsRequest {
 export interface ListStreamsResponse {
   /** Sorted by the bytes of their ids. */
   streams: StreamInfo[];
-  /** The page_token of the next page. Empty after the last page. */
+  /**
+   * The page_token of the next page. Empty after the last page. Among many deleted streams, a page
+   * may be short or empty although more follow.
+   */
   nextPageToken: string;
 }
 

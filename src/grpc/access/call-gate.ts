@@ -48,6 +48,8 @@ export class AdmittedCall {
    * `connection`: null when it has closed.
    */
   enter(connection: ClientConnection | null): void {
+    // Access must stay revocable, also by the operator, which shares the user admin with people.
+    if (this.#rule.needs === 'users') return;
     if (this.caller !== null && connection !== null) this.#stops.push(this.#access.enter(this.caller, connection));
   }
 

@@ -88,3 +88,16 @@ it('limits the connections of a user, until they close', async () => {
   first.close();
   await page;
 });
+
+it.each(['calls', 'connections'] as const)('lets an administrator at the limit of %s revoke access', async (name) => {
+  const { as, refused } = await withLimit(name, 1);
+  const ended = new AbortController();
+  await as().subscribe({}, { signal: ended.signal }).messages().next();
+  const { access } = as();
+  await access.setUser('ann', { roles: ['writer'] });
+  await access.revokeToken((await access.createToken('ann')).id);
+  expect(await access.tokens()).toEqual([]);
+  await access.removeUser('ann');
+  expect(refused).toEqual([]);
+  ended.abort();
+});

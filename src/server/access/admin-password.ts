@@ -26,10 +26,18 @@ export function keptPasswordFile(settings: PodSettings): string | null {
  * longer needs the file.
  */
 export function readAdminPassword(settings: PasswordSettings): string | null {
-  const { adminPassword, adminPasswordFile, dataDirectory } = settings;
+  try {
+    return readValidPassword(settings);
+  } catch (error) {
+    // A mistake in the Secret must not stop members. The leader logs the mistake, and takes the
+    // password once it is valid.
+    if (error instanceof CommandFailure && keptPasswordFile(settings) !== null) return null;
+    throw error;
+  }
+}
+
+function readValidPassword({ adminPassword, adminPasswordFile, dataDirectory }: PasswordSettings): string | null {
   const password = adminPassword ?? readSecretFile('--admin-password-file', adminPasswordFile, dataDirectory);
   if (password === null || Buffer.byteLength(password) >= limits.passwordBytesMin) return password;
-  // A mistake in the Secret must not stop members. The leader takes the password once it is valid.
-  if (keptPasswordFile(settings) !== null) return null;
   throw new CommandFailure(`the password of "admin" must have at least ${limits.passwordBytesMin} bytes`, EXIT.usage);
 }

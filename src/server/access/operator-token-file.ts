@@ -14,25 +14,29 @@ import type { Logger } from '../../telemetry/logger.ts';
 const FLAG = '--operator-token-file';
 const CHARACTERS_MIN = 32;
 
-/** Null: there is no such file in the settings. Throws a CommandFailure if it has no token. */
+/**
+ * Null: there is no such file in the settings. Throws a CommandFailure if it has no token, except
+ * in a pod: members serve without the operator, so a mistake in its Secret must not stop them.
+ */
 export function openOperatorToken(
-  { operatorTokenFile: path }: Pick<Settings, 'operatorTokenFile'>,
+  settings: Pick<Settings, 'operatorTokenFile' | 'kubernetesPod' | 'kubernetesPodIp'>,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): OperatorToken | null {
+  const { operatorTokenFile: path, kubernetesPod, kubernetesPodIp } = settings;
   if (path === null) return null;
-  let isFirst = true;
+  let isRequired = kubernetesPod === null && kubernetesPodIp === null;
   const read = (): string | null => {
     try {
       return readToken(path);
     } catch (error) {
       const { message } = error as Error;
-      if (isFirst) throw new CommandFailure(`${FLAG}: ${message}`, EXIT.usage, { cause: error });
-      logger.warn('cannot reload the operator token; the last one stays valid', { reason: message });
+      if (isRequired) throw new CommandFailure(`${FLAG}: ${message}`, EXIT.usage, { cause: error });
+      logger.warn('cannot read the operator token; an earlier one stays valid', { reason: message });
       return null;
     }
   };
   const token = new OperatorToken(read, clock);
-  isFirst = false;
+  isRequired = false;
   return token;
 }
 

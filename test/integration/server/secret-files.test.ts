@@ -9,6 +9,7 @@ import { systemClock as clock } from '../../../src/lib/clock.ts';
 import { readAdminPassword } from '../../../src/server/access/admin-password.ts';
 import { openOperatorToken } from '../../../src/server/access/operator-token-file.ts';
 import { silentLogger as logger } from '../../../src/telemetry/logger.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
 import { savedForms } from '../../support/saved-forms.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { testTls } from '../../support/test-certificate.ts';
@@ -27,11 +28,26 @@ it.each(savedForms(SECRET))('passwords and tokens may have %s', async (_, bytes)
   const noPod = { operatorTokenFile: null, kubernetesPod: null, kubernetesPodIp: null };
   expect(readAdminPassword({ ...noPod, adminPassword: null, adminPasswordFile: file, dataDirectory: '' })).toBe(SECRET);
   const shown = { authorization: `Bearer ${SECRET}`, address: '', certificateNames: () => [] };
-  const operator = openOperatorToken({ operatorTokenFile: file }, { clock, logger });
+  const operator = openOperatorToken({ ...noPod, operatorTokenFile: file }, { clock, logger });
   expect(operator?.recognize(shown)?.by).toBe('operator-token');
   const { credentials } = readCredentials({}, { GRAVEYAR_TOKEN_FILE: file });
   expect(typeof credentials === 'function' && (await credentials())).toEqual({ token: SECRET });
   expect(textIn({ data: { token: bytes.toString('base64') } }, 'token')).toBe(SECRET);
+});
+
+it.each(['short', '\0\xff\0'])('%j in a password or a token stops no pod of the operator', async (text) => {
+  const file = await fileWith(Buffer.from(text, 'latin1'));
+  const pod = { operatorTokenFile: file, kubernetesPod: 'a-1-0', kubernetesPodIp: null };
+  expect(readAdminPassword({ ...pod, adminPassword: null, adminPasswordFile: file, dataDirectory: '' })).toBeNull();
+  const parts = { clock: new ManualClock(), logger };
+  expect(() => openOperatorToken({ ...pod, kubernetesPod: null }, parts)).toThrow('--operator-token-file');
+  const operator = openOperatorToken(pod, parts);
+  const callerOf = (token: string): unknown =>
+    operator?.recognize({ authorization: `Bearer ${token}`, address: '', certificateNames: () => [] });
+  expect(callerOf(text)).toBeNull();
+  writeFileSync(file, SECRET);
+  parts.clock.advance(5_000);
+  expect(callerOf(SECRET)).toMatchObject({ by: 'operator-token' });
 });
 
 const PEM = `${testTls.cert.toString().trim()}\n${testTls.key.toString().trim()}`;

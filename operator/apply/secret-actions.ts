@@ -36,15 +36,33 @@ const SECRET_BYTES = 32;
 /** `write-secrets`. `now`: milliseconds since the epoch. */
 export async function writeSecrets(target: KubernetesTarget, now: number): Promise<void> {
   const { api, cluster, limits } = target;
-  const write = async (secret: Built<V1Secret>): Promise<void> => {
-    await writeObject<Secret>(api, secretKind, cluster, secret, limits);
-  };
   const current = await readSecrets(api, cluster, limits);
   const hosts = issuesCertificates(cluster) ? certificateHosts(cluster) : null;
   const tasks = new Set(secretTasks(observeSecrets(cluster, current), hosts, now));
-  if (tasks.has('set-owners') || tasks.has('set-metadata')) {
-    for (const secret of madeSecrets(cluster, current)) await setMetadata(target, secret);
+  // A change of owners needs more rights, so neither of the two changes may depend on the other.
+  try {
+    await writeContents(target, tasks, current, now);
+  } finally {
+    if (tasks.has('set-owners') || tasks.has('set-metadata')) {
+      const written = await readSecrets(api, cluster, limits);
+      for (const secret of madeSecrets(cluster, written)) await setMetadata(target, secret);
+    }
   }
+}
+
+/** A Secret that exists keeps its owners. */
+async function writeContents(
+  { api, cluster, limits }: KubernetesTarget,
+  tasks: ReadonlySet<SecretTask>,
+  current: SecretObjects,
+  now: number,
+): Promise<void> {
+  const write = async (secret: Built<V1Secret>): Promise<void> => {
+    const existing = Object.values(current).find((one) => one?.metadata?.name === secret.metadata.name);
+    const { ownerReferences = [] } = existing?.metadata ?? secret.metadata;
+    const metadata = { ...secret.metadata, ownerReferences };
+    await writeObject<Secret>(api, secretKind, cluster, { ...secret, metadata }, limits);
+  };
   if (tasks.has('create-password')) await write(adminSecret(cluster, randomText()));
   if (tasks.has('create-token')) await write(operatorSecret(cluster, randomText()));
   const name = `${cluster.metadata.namespace}/${cluster.metadata.name}`;
@@ -54,7 +72,7 @@ export async function writeSecrets(target: KubernetesTarget, now: number): Promi
   const certificate = tasks.has('issue-certificate')
     ? issueWithChain(authority.pair, {
         name: cluster.metadata.name,
-        hosts: hosts ?? [],
+        hosts: certificateHosts(cluster),
         purposes: ['server', 'client'],
         ...periodOf(CERTIFICATE_MILLIS, now, authority.pair),
       })

@@ -86,9 +86,13 @@ export async function writeUserSecret(
   }
   const { metadata = {} } = found;
   const isCurrent = has(found.data, data) && has(metadata.annotations, annotations) && has(metadata.labels, labels);
-  if (isCurrent && isDeepStrictEqual(metadata.ownerReferences, ownerReferences)) return;
-  const patch = { metadata: { resourceVersion: metadata.resourceVersion, labels, annotations, ownerReferences }, data };
-  await api.patch(secretKind, ref, patch, { ...limits, type: 'merge' });
+  const patch = (before: Secret, changed: object, rest: object = {}): Promise<Secret> => {
+    const change = { metadata: { resourceVersion: before.metadata?.resourceVersion, ...changed }, ...rest };
+    return api.patch(secretKind, ref, change, { ...limits, type: 'merge' });
+  };
+  const written = isCurrent ? found : await patch(found, { labels, annotations }, { data });
+  // A change of the owner needs more rights, so the token must not depend on it.
+  if (!isDeepStrictEqual(metadata.ownerReferences, ownerReferences)) await patch(written, { ownerReferences });
 }
 
 /** Null: the key must not exist, as in a merge patch. */

@@ -83,6 +83,14 @@ describe.each([
         .poll(() => plane.kubectl(['get', 'events', '--namespace', namespace]), SOON)
         .toContain(`graveyarcluster/${name}`);
       expect(await plane.api.find('/apis/coordination.k8s.io/v1/namespaces/shop/leases/keeper')).not.toBeNull();
+      const core = `/api/v1/namespaces/${namespace}`;
+      await plane.api.patch(`${core}/services/${name}-r`, { metadata: { ownerReferences: null } });
+      await plane.api.patch(path, { spec: { storage: { whenDeleted: 'Delete' } } });
+      for (const adopted of [`secrets/${name}-tls`, `services/${name}-r`]) {
+        await expect
+          .poll(() => plane.api.find(`${core}/${adopted}`), SOON)
+          .toMatchObject({ metadata: { ownerReferences: [{ name }] } });
+      }
     } catch (error) {
       throw new Error(`the operator's log:\n${log}`, { cause: error });
     } finally {

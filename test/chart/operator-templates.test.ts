@@ -62,11 +62,11 @@ const RIGHTS = [
     'policy/poddisruptionbudgets',
     'rbac.authorization.k8s.io/roles',
     'rbac.authorization.k8s.io/rolebindings',
-  ].flatMap((resource) => ['create', 'get', 'list', 'patch', 'watch'].map((verb) => `${resource} ${verb}`)),
+  ].flatMap((resource) => ['create', 'delete', 'get', 'list', 'patch', 'watch'].map((verb) => `${resource} ${verb}`)),
   ...['delete', 'get', 'list', 'patch', 'watch'].map((verb) => `/pods ${verb}`),
   ...['delete', 'list', 'patch', 'watch'].map((verb) => `/persistentvolumeclaims ${verb}`),
   ...['create', 'list', 'patch'].map((verb) => `/events ${verb}`),
-  ...['create', 'get', 'patch'].map((verb) => `/secrets ${verb}`),
+  ...['create', 'delete', 'get', 'patch'].map((verb) => `/secrets ${verb}`),
 ].sort();
 
 describe('the operator', () => {
@@ -146,7 +146,7 @@ describe('the operator', () => {
       const objects = await helm.template(CHART.operator, values);
       const rules = operatorRules(objects);
       expect(rights(rules).filter((right) => !RIGHTS.includes(right))).toEqual(
-        ['create', 'get', 'patch'].map((verb) => `/secrets ${verb} server,own`),
+        ['create', 'delete', 'get', 'patch'].map((verb) => `/secrets ${verb} server,own`),
       );
     }
   });

@@ -1,6 +1,7 @@
 {{/*
-Rights of the operator in the namespaces that it manages. It may only delete what a plan deletes:
-Kubernetes deletes everything else together with the GraveyarCluster that owns it.
+Rights of the operator in the namespaces that it manages. It deletes only StatefulSets, pods and
+claims. It may delete the other kinds because OpenShift (OwnerReferencesPermissionEnforcement)
+requires that right for changing the owner of an object.
 */}}
 {{- define "graveyar-db-operator.rules" -}}
 - apiGroups: [graveyar.dev]
@@ -14,17 +15,17 @@ Kubernetes deletes everything else together with the GraveyarCluster that owns i
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [apps]
   resources: [deployments]
-  verbs: [get, list, watch, create, patch]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: ['']
   resources: [services, serviceaccounts]
-  verbs: [get, list, watch, create, patch]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
-  verbs: [get, list, watch, create, patch]
+  verbs: [get, list, watch, create, patch, delete]
 # The operator can only grant rights that it has: members get, list and patch pods.
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [roles, rolebindings]
-  verbs: [get, list, watch, create, patch]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: ['']
   resources: [pods]
   verbs: [get, list, watch, patch, delete]
@@ -40,7 +41,7 @@ Kubernetes deletes everything else together with the GraveyarCluster that owns i
 # right to list or watch them cannot be limited to names.
 - apiGroups: ['']
   resources: [secrets]
-  verbs: [get, create, patch]
+  verbs: [get, create, patch, delete]
   {{- with uniq .Values.rbac.secretNames }}
   resourceNames:
     {{- toYaml . | nindent 4 }}

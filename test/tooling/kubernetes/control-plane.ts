@@ -201,6 +201,8 @@ export class ControlPlane {
       `--kubelet-client-key=${kubelets.key}`,
       '--kubelet-preferred-address-types=InternalIP',
       '--authorization-mode=Node,RBAC',
+      // As on OpenShift, changing the owner of an object needs the right to delete it.
+      '--enable-admission-plugins=OwnerReferencesPermissionEnforcement',
       '--allow-privileged=true',
       // Pods reach the API server through a Service, whose endpoint cannot be on loopback.
       ...(address === LOOPBACK ? ['--endpoint-reconciler-type=none'] : []),

@@ -107,11 +107,12 @@ export function canonicalHost(host: string): string {
 /** The hosts for which the operator's certificates must be valid. */
 export function certificateHosts({ metadata: { name, namespace }, spec }: GraveyarCluster): string[] {
   const { security, clusterDomain = 'cluster.local' } = spec;
-  const services = [readWriteServiceName(name), readServiceName(name)];
+  const services = [readWriteServiceName(name), readServiceName(name), peersServiceName(name)];
   return [
     // For port forwarding.
     ...['localhost', '127.0.0.1', '::1'],
     `*.${peersServiceName(name)}.${namespace}.svc`,
+    `*.${peersServiceName(name)}.${namespace}.svc.${clusterDomain}`,
     ...services.flatMap((service) =>
       ['', `.${namespace}`, `.${namespace}.svc`, `.${namespace}.svc.${clusterDomain}`].map((end) => service + end),
     ),

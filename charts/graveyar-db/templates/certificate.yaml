@@ -2,20 +2,21 @@
 {{- if .name }}
 {{- $cluster := include "graveyar-db.cluster" $ }}
 {{- $namespace := $.Release.Namespace }}
+{{- $domain := default "cluster.local" $.Values.clusterDomain }}
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: {{ $cluster }}-certificate
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "graveyar-db.labels" $ | nindent 4 }}
 spec:
   secretName: {{ $cluster }}-certificate
   issuerRef:
-    name: {{ .name }}
+    name: {{ .name | quote }}
     kind: {{ .kind }}
     group: {{ .group }}
-  commonName: {{ $cluster }}
+  commonName: {{ $cluster | quote }}
   privateKey:
     algorithm: ECDSA
     rotationPolicy: Always
@@ -24,8 +25,9 @@ spec:
   dnsNames:
     - localhost
     - '*.{{ $cluster }}-peers.{{ $namespace }}.svc'
-    {{- range $service := list "rw" "r" }}
-    {{- range $end := list "" (printf ".%s" $namespace) (printf ".%s.svc" $namespace) (printf ".%s.svc.%s" $namespace (default "cluster.local" $.Values.clusterDomain)) }}
+    - '*.{{ $cluster }}-peers.{{ $namespace }}.svc.{{ $domain }}'
+    {{- range $service := list "rw" "r" "peers" }}
+    {{- range $end := list "" (printf ".%s" $namespace) (printf ".%s.svc" $namespace) (printf ".%s.svc.%s" $namespace $domain) }}
     - {{ printf "%s-%s%s" $cluster $service $end }}
     {{- end }}
     {{- end }}

@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterSpecInput } from '../../../../operator/api/cluster-spec.ts';
 import { writeSecrets } from '../../../../operator/apply/secret-actions.ts';
+import { ApiError } from '../../../../operator/kubernetes/api-error.ts';
 import type { Kind } from '../../../../operator/kubernetes/kind.ts';
 import type { KubernetesObject, ObjectRef } from '../../../../operator/kubernetes/object.ts';
 import { observeSecrets, readSecrets } from '../../../../operator/observe/cluster-secrets.ts';
@@ -74,7 +75,8 @@ const isTrusted = (one: X509Certificate, authorities = trusted()): boolean =>
 describe('the Secrets', () => {
   it('contain a certificate for all members and clients, a password and a token', async () => {
     await write();
-    for (const host of ['localhost', 'orders-rw.shop.svc', 'orders-r', 'db.example']) {
+    const peers = ['orders-peers', 'orders-peers.shop.svc', 'orders-1-0.orders-peers.shop.svc.cluster.local'];
+    for (const host of [...peers, 'localhost', 'orders-rw.shop.svc', 'orders-r', 'db.example']) {
       expect(certificate().checkHost(host), host).toBeDefined();
     }
     for (const address of ['2001:db8::1', '10.0.0.1', '127.0.0.1', '::1'])
@@ -147,6 +149,16 @@ describe('the Secrets', () => {
       expect((await observe(spec)).secretTasks).toEqual([]);
     }
     expect(text('admin', 'password')).toBe(password);
+  });
+
+  it('get a new certificate although their owners may not be changed', async () => {
+    await write();
+    const old = certificate().fingerprint256;
+    api.patch = () => Promise.reject(new ApiError('FORBIDDEN', 'cannot set an ownerRef'));
+    const spec = { ...required, storage: { size: '1Gi', whenDeleted: 'Delete' } } as const;
+    await expect(write(NOW + 46 * DAY, spec)).rejects.toThrow('cannot set an ownerRef');
+    expect(certificate().fingerprint256).not.toBe(old);
+    expect(api.objects.get('shop/orders-tls')?.metadata?.ownerReferences).toEqual([]);
   });
 
   it('of an earlier release and an earlier cluster lose their owner, and are protected from Argo CD', async () => {

@@ -53,8 +53,8 @@ export function optionalTextSetting(description: string, placeholder: string): S
 /** One of `words`. */
 export function wordSetting<const W extends string>(description: string, words: readonly W[], fallback: W): Setting<W> {
   const rule = `must be one of ${words.join(', ')}`;
-  const schema = z.string({ error: rule }).transform((text, context): W => {
-    const word = parseWord(text, words);
+  const schema = z.union([z.string(), z.boolean()], { error: rule }).transform((raw, context): W => {
+    const word = parseWord(String(raw), words);
     if (word !== null) return word;
     context.addIssue(rule);
     return z.NEVER;

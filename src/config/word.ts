@@ -7,7 +7,10 @@
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   true: ['yes', 'on', '1'],
   false: ['no', 'off', '0'],
-  silent: ['off', 'none'],
+  // YAML reads `on` and `off` as booleans.
+  on: ['true', 'yes', '1'],
+  off: ['false', 'no', '0'],
+  silent: ['off', 'false', 'none'],
   fatal: ['critical'],
   warn: ['warning'],
   info: ['information'],

@@ -1,5 +1,7 @@
 // The names and notations of values that other charts have, and user ids.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { clusterWith } from '../support/operator/cluster-specs.ts';
+import { settingsOf } from '../support/operator/every-cluster.ts';
 import { one } from '../support/operator/rendered-objects.ts';
 import { CHART, Helm } from '../tooling/charts/helm.ts';
 
@@ -72,6 +74,19 @@ describe('the cluster', () => {
     });
   });
 
+  it('takes what YAML makes of on, off, 0 and an empty list', async () => {
+    const config = { web: true, logLevel: false, webHosts: [], auditRetention: 0 };
+    const spec = await specOf({ config, settings: { reclaimRate: 0, diskReserve: '1Gi' } });
+    expect(settingsOf(clusterWith(spec as object), 'orders-1')).toMatchObject({
+      web: 'on',
+      logLevel: 'silent',
+      webHosts: null,
+      auditRetention: 0,
+      reclaimRate: 0,
+      diskReserve: 1024 ** 3,
+    });
+  });
+
   it('passes common labels and the platform on to the operator', async () => {
     const spec = await specOf({ commonLabels: { team: 'shop' } }, ...OPENSHIFT);
     expect(spec).toMatchObject({ inheritedMetadata: { labels: { team: 'shop' } }, pod: { platformIds: true } });
@@ -107,6 +122,14 @@ describe.each([
     const objects = await helm.template(chart, values);
     expect(objects.filter(({ metadata }) => metadata.labels?.['team'] !== 'shop')).toEqual([]);
     expect(JSON.stringify(objects)).not.toMatch(/"(matchLabels|selector)":\{[^{}]*"team"/);
+  });
+
+  it('keeps names as text that YAML would read as another type', async () => {
+    const values = { fullnameOverride: 'null', serviceMonitor: { enabled: true } };
+    const objects = await helm.template(chart, values, '--namespace', '2026');
+    const text = JSON.stringify(objects.filter((object) => object.kind !== 'CustomResourceDefinition'));
+    expect(text).toContain('"name":"null","namespace":"2026"');
+    expect(text).not.toMatch(/[:[](2026|null)\b/);
   });
 
   it('does not ignore that it is disabled', async () => {

@@ -22,8 +22,8 @@ installed.
 {{- end -}}
 
 {{- define "graveyar-db-operator.selector" -}}
-app.kubernetes.io/name: {{ include "graveyar-db-operator.name" . }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/name: {{ include "graveyar-db-operator.name" . | quote }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
 {{- define "graveyar-db-operator.labels" -}}

@@ -2,7 +2,7 @@
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ include "graveyar-db-operator.fullname" . }}
+  name: {{ include "graveyar-db-operator.fullname" . | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
 rules:
@@ -11,17 +11,17 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ include "graveyar-db-operator.fullname" . }}
+  name: {{ include "graveyar-db-operator.fullname" . | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: {{ include "graveyar-db-operator.fullname" . }}
+  name: {{ include "graveyar-db-operator.fullname" . | quote }}
 subjects:
   - kind: ServiceAccount
-    name: {{ include "graveyar-db-operator.account" . }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ include "graveyar-db-operator.account" . | quote }}
+    namespace: {{ .Release.Namespace | quote }}
 ---
 # Whoever may edit a namespace may ask for users there. Each cluster says what they get.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -2,8 +2,8 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "graveyar-db-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "graveyar-db-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
 spec:

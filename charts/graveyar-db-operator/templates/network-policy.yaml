@@ -2,8 +2,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "graveyar-db-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "graveyar-db-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
 spec:

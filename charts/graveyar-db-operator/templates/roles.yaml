@@ -3,8 +3,8 @@
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ include "graveyar-db-operator.fullname" $ }}
-  namespace: {{ $namespace }}
+  name: {{ include "graveyar-db-operator.fullname" $ | quote }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" $ | nindent 4 }}
 rules:
@@ -13,18 +13,18 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ include "graveyar-db-operator.fullname" $ }}
-  namespace: {{ $namespace }}
+  name: {{ include "graveyar-db-operator.fullname" $ | quote }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" $ | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: {{ include "graveyar-db-operator.fullname" $ }}
+  name: {{ include "graveyar-db-operator.fullname" $ | quote }}
 subjects:
   - kind: ServiceAccount
-    name: {{ include "graveyar-db-operator.account" $ }}
-    namespace: {{ $.Release.Namespace }}
+    name: {{ include "graveyar-db-operator.account" $ | quote }}
+    namespace: {{ $.Release.Namespace | quote }}
 ---
 {{- end }}
 # Leader election with a Lease in the operator's namespace. The right to create
@@ -33,7 +33,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ include "graveyar-db-operator.fullname" . }}-election
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
 rules:
@@ -49,7 +49,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ include "graveyar-db-operator.fullname" . }}-election
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
 roleRef:
@@ -58,6 +58,6 @@ roleRef:
   name: {{ include "graveyar-db-operator.fullname" . }}-election
 subjects:
   - kind: ServiceAccount
-    name: {{ include "graveyar-db-operator.account" . }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ include "graveyar-db-operator.account" . | quote }}
+    namespace: {{ .Release.Namespace | quote }}
 {{- end }}

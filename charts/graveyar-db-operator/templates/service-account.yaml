@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "graveyar-db-operator.account" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "graveyar-db-operator.account" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}

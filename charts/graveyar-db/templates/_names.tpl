@@ -21,7 +21,7 @@ release installed.
 {{ end -}}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimSuffix "-" }}
 app.kubernetes.io/name: {{ .Chart.Name }}
-app.kubernetes.io/instance: {{ include "graveyar-db.cluster" . }}
+app.kubernetes.io/instance: {{ include "graveyar-db.cluster" . | quote }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
@@ -29,7 +29,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* The selector of the cluster's pods and Services. */}}
 {{- define "graveyar-db.selector" -}}
 app.kubernetes.io/name: graveyar-db
-graveyar.dev/cluster: {{ include "graveyar-db.cluster" . }}
+graveyar.dev/cluster: {{ include "graveyar-db.cluster" . | quote }}
 {{- end -}}
 
 {{/* The part `tls` of the spec: the values, or the certificate of cert-manager. */}}

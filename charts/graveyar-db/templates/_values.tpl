@@ -37,9 +37,13 @@ lists joined; in a conflict, the usual name wins.
 {{- if and (kindIs "float64" $amount) (ne (floor $amount) $amount) }}{{ $_ := set $amounts $name (toJson $amount) }}{{ end -}}
 {{- end -}}
 {{- end -}}
-{{- /* The server reads lists with commas, and maps as JSON. */ -}}
+{{- /* YAML reads the size 0 as a number. */ -}}
+{{- range $key, $size := pick ($values.settings | default dict) "reclaimRate" "diskReserve" -}}
+{{- $_ := set $values.settings $key (toString $size) -}}
+{{- end -}}
+{{- /* The server reads lists with commas, and maps as JSON. An empty one is not set. */ -}}
 {{- range $key, $value := $values.config -}}
-{{- if kindIs "invalid" $value }}{{ $_ := unset $values.config $key -}}
+{{- if has (toJson $value) (list "null" "[]" "{}") }}{{ $_ := unset $values.config $key -}}
 {{- else if kindIs "slice" $value }}{{ $_ := set $values.config $key (join "," $value) -}}
 {{- else if not (kindIs "string" $value) }}{{ $_ := set $values.config $key (toJson $value) -}}
 {{- end -}}

@@ -15,8 +15,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ $cluster }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $cluster | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- merge (dict) (default (dict) .Values.alerts.labels) (include "graveyar-db.labels" . | fromYaml) | toYaml | nindent 4 }}
 spec:

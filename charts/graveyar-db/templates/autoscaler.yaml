@@ -5,15 +5,15 @@
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
-  name: {{ include "graveyar-db.cluster" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "graveyar-db.cluster" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db.labels" . | nindent 4 }}
 spec:
   scaleTargetRef:
     apiVersion: graveyar.dev/v1alpha1
     kind: GraveyarCluster
-    name: {{ include "graveyar-db.cluster" . }}
+    name: {{ include "graveyar-db.cluster" . | quote }}
   minReplicas: {{ .Values.autoscaling.minReplicas }}
   maxReplicas: {{ .Values.autoscaling.maxReplicas }}
   metrics:

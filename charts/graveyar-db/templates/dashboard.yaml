@@ -14,7 +14,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $cluster }}-dashboard
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- merge (dict) (default (dict) .Values.dashboard.labels) (include "graveyar-db.labels" . | fromYaml) | toYaml | nindent 4 }}
 data:

@@ -2,8 +2,8 @@
 apiVersion: graveyar.dev/v1alpha1
 kind: GraveyarCluster
 metadata:
-  name: {{ include "graveyar-db.cluster" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "graveyar-db.cluster" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db.labels" . | nindent 4 }}
   {{- $annotations := deepCopy .Values.annotations }}

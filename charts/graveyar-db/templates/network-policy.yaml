@@ -2,8 +2,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "graveyar-db.cluster" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "graveyar-db.cluster" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "graveyar-db.labels" . | nindent 4 }}
 spec:
@@ -45,7 +45,7 @@ spec:
         {{- if $.Values.test.enabled }}
         - podSelector:
             matchLabels:
-              graveyar.dev/test-of: {{ include "graveyar-db.cluster" $ }}
+              graveyar.dev/test-of: {{ include "graveyar-db.cluster" $ | quote }}
         {{- end }}
       {{- end }}
     - ports:

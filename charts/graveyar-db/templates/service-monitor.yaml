@@ -2,8 +2,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "graveyar-db.cluster" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "graveyar-db.cluster" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- merge (dict) .Values.serviceMonitor.labels (include "graveyar-db.labels" . | fromYaml) | toYaml | nindent 4 }}
 spec:
@@ -13,7 +13,7 @@ spec:
       # The headless Service, which includes members that are not ready.
       graveyar.dev/service: peers
   namespaceSelector:
-    matchNames: [{{ .Release.Namespace }}]
+    matchNames: [{{ .Release.Namespace | quote }}]
   endpoints:
     - port: metrics
       path: /metrics

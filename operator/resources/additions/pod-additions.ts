@@ -5,6 +5,7 @@
  */
 import type { V1Container, V1PodSecurityContext, V1PodSpec, V1Volume } from '@kubernetes/client-node';
 import { flagOf } from '../../../src/config/setting.ts';
+import { SETTING_KEYS, settingOf } from '../../../src/config/settings.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import type { Plain } from '../built-object.ts';
 
@@ -72,8 +73,15 @@ function withConfig(cluster: GraveyarCluster, container: Container): Container {
   const given = Object.entries(cluster.spec.config ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   const kept = args.filter((arg) => !given.some(([key]) => arg.split('=', 1)[0] === flagOf(key)));
   // Kubernetes expands `$(NAME)` in arguments, and turns `$$` into `$`.
-  const flags = given.map(([key, value]) => `${flagOf(key)}=${String(value).replaceAll('$', () => '$$')}`);
+  const flags = given.map(([key, value]) => `${flagOf(key)}=${textOf(key, String(value)).replaceAll('$', () => '$$')}`);
   const containerPort = kurrentPortOf(cluster);
   const second = containerPort === null ? [] : [{ name: 'kurrent', containerPort, protocol: 'TCP' }];
   return { ...container, args: [...kept, ...flags], ports: [...ports, ...second] };
+}
+
+/** Replaces a synonym by its word, because the image may be too old to read `true` as `on`. */
+function textOf(key: string, text: string): string {
+  const [setting] = SETTING_KEYS.filter((known) => known === key).map(settingOf);
+  const word = setting?.placeholder === '<word>' ? setting.schema.safeParse(text).data : undefined;
+  return typeof word === 'string' ? word : text;
 }

@@ -25,6 +25,16 @@ const servers = z.int().min(1).max(CQL_SERVERS_MAX);
 
 const pod = spec.pod.unwrap().shape;
 const scheduling = spec.scheduling.unwrap().shape;
+const settings = spec.settings.unwrap();
+
+/** YAML reads the size 0 as a number. */
+function orZero(size: z.ZodExactOptional<z.ZodString>): z.ZodExactOptional {
+  const text = size.unwrap();
+  return z
+    .union([text, z.int().min(0).max(0)])
+    .describe(text.description ?? '')
+    .exactOptional();
+}
 
 /** `templates/_values.tpl` folds them into the other values. */
 const aliases = {
@@ -88,7 +98,10 @@ export const clusterValues = z
       })
       .describe('Certificates from cert-manager.'),
     scheduling: spec.scheduling,
-    settings: spec.settings,
+    settings: settings
+      .extend({ reclaimRate: orZero(settings.shape.reclaimRate), diskReserve: orZero(settings.shape.diskReserve) })
+      .prefault({})
+      .describe(spec.settings.description ?? ''),
     config: z
       .record(z.string(), z.unknown())
       .describe(`${spec.config.unwrap().description ?? ''} Lists and maps may be written as YAML.`)

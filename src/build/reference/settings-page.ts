@@ -12,7 +12,7 @@ An empty variable is not set. An unknown \`GRAVEYAR_\` variable is a warning, or
 
 - Durations need a unit: \`250ms\`, \`1h30m\`, \`30d\`, \`2 weeks\`. A year has 365 days; there are no months.
 - Sizes are powers of 1,024 with an i (\`2Gi\`, \`2GiB\`), and of 1,000 without (\`2 GB\`).
-- Units and words may have any case. \`yes\`, \`on\` and \`1\` mean \`true\`.`;
+- Units and words may have any case. \`true\`, \`yes\`, \`on\` and \`1\` mean the same, and so do their opposites.`;
 
 export function settingsPage(): string {
   const rows = SETTING_KEYS.map((key) => {

@@ -12,7 +12,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ $cluster }}-test
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- $own := dict "graveyar.dev/test-of" $cluster "app.kubernetes.io/component" "test" }}
     {{- merge $own (include "graveyar-db.labels" . | fromYaml) (default dict ($values.inheritedMetadata).labels) | toYaml | nindent 4 }}
@@ -55,14 +55,14 @@ spec:
   volumes:
     - name: authority
       secret:
-        secretName: {{ $authority }}
+        secretName: {{ $authority | quote }}
         items:
           - key: ca.crt
             path: ca.crt
     {{- if $identity }}
     - name: identity
       secret:
-        secretName: {{ $identity }}
+        secretName: {{ $identity | quote }}
         items:
           - key: tls.crt
             path: tls.crt

@@ -40,6 +40,11 @@ describe.each<[string, Spec]>([
     expect(args).not.toContain('--log-level=info');
   });
 
+  it('gets words as earlier images know them, whatever YAML has made of them', () => {
+    const { args } = podWith({ config: { web: 'true', logLevel: 'false', jwtUserClaim: 'true' } }).container;
+    expect(args).toEqual(expect.arrayContaining(['--web=on', '--log-level=silent', '--jwt-user-claim=true']));
+  });
+
   it('has no flag of the operator that config could override by mistake', () => {
     const tls = { client: { secretName: 'a', clientAuthoritySecretName: 'b', operatorSecretName: 'c' } };
     const modes = (['Preferred', 'Required'] as const).map((mode) => podWith({ tls, security: { mode } }));

@@ -22,6 +22,7 @@ import { ClusterCaches } from './observe/cluster-caches.ts';
 import type { ClusterCachesOptions } from './observe/cluster-caches.ts';
 import { MemberPool } from './observe/members/member-pool.ts';
 import { MemberTlsSource } from './observe/members/member-tls.ts';
+import { OptionalSecrets } from './observe/optional-secrets.ts';
 import { MissingPods } from './observe/missing-pods.ts';
 import { OperatorMetrics } from './operator-metrics.ts';
 import { FIELD_MANAGER } from './resources/names.ts';
@@ -150,8 +151,12 @@ function assemble(settings: OperatorSettings, environment: OperatorEnvironment, 
     connections: () => pool.size,
     isLeading: () => election.isHeld,
   });
-  const reconciler = new Reconciler(options);
   const users = { controller: ofUsers, caches: userCaches, reconciler: new UserReconciler(options, userCaches) };
+  const reconciler = new Reconciler({
+    ...options,
+    optionalSecrets: new OptionalSecrets(api, clock),
+    accessOf: (key, cluster) => users.reconciler.accessOf(key, cluster),
+  });
   return { connection, election, pool, controller, caches, metrics, recorder, reconciler, users };
 }
 

@@ -67,7 +67,7 @@ export const fromBackup = archivePlace
       .exactOptional(),
   })
   .describe(
-    'Restores an archive, under the cluster id that it has. Its credentials and endpoint can be corrected at any time.',
+    'Restores an archive, under the cluster id that it has. Its credentials and endpoint can be corrected at any time, and the other fields while the restore fails.',
   );
 
 /** Where an archive is, and how to get at it. */

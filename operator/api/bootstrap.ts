@@ -2,7 +2,7 @@
  * `spec.bootstrap` of a GraveyarCluster, its record in the status, and the rules for changing it.
  *
  * Invariant: once the operator has begun with a source, the API server accepts no other one,
- * because it would have no effect.
+ * because it would have no effect. The exception is a restore that fails, which begins again.
  */
 import { z } from 'zod';
 import { fromBackup } from './backup.ts';
@@ -59,13 +59,14 @@ const SAME_BACKUP = ['target', 'time', 'lineage'].map((field) => same(`fromBacku
 /** Helm repeats the field in a rollback. */
 const IS_RECORDED = `${inStatus('bootstrap')} && ${same('fromVolumes')} && (!has(self.spec.bootstrap.fromBackup) || has(self.status.bootstrap.fromBackup) && ${SAME_BACKUP})`;
 const HAS_BEGUN = `(${inStatus('forkMember')} || ${inStatus('clusterId')})`;
+const IS_CORRECTION = `${inStatus('restoreFailed')} && has(self.spec.bootstrap.fromBackup)`;
 
 /** Rules for the whole object. */
 export const BOOTSTRAP_RULES = [
   {
-    rule: `!has(self.spec.bootstrap) || has(oldSelf.spec.bootstrap) && (!${HAS_BEGUN} || self.spec.bootstrap == oldSelf.spec.bootstrap) || ${IS_RECORDED}`,
+    rule: `!has(self.spec.bootstrap) || has(oldSelf.spec.bootstrap) && (!${HAS_BEGUN} || self.spec.bootstrap == oldSelf.spec.bootstrap) || ${IS_RECORDED} || ${IS_CORRECTION}`,
     message:
-      'bootstrap is immutable once the operator has begun, and cannot be added later: to start from other volumes or another backup, delete the GraveyarCluster and create it again',
+      'bootstrap is immutable once the operator has begun, unless its restore fails, and cannot be added later: to start from other volumes or another backup, delete the GraveyarCluster and create it again',
   },
   {
     rule: `has(self.spec.bootstrap) || !has(oldSelf.spec.bootstrap) || !${HAS_BEGUN} || ${inStatus('clusterId')} && ${inStatus('bootstrap')}`,

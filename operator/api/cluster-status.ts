@@ -50,6 +50,14 @@ const backup = z.object({
   restorableTo: z.string().max(40).describe('Time of the newest archived event, updated about once a minute.'),
 });
 
+const secretList = z.array(z.string().max(253));
+
+const optionalSecrets = z.object({
+  awaited: secretList.describe('Unusable Secrets that pods read only when they start.'),
+  withheld: secretList.describe('Those of them that pods do not get, because no container could start with them.'),
+  repairs: z.int().nonnegative().describe('How often members were restarted because such a Secret had become usable.'),
+});
+
 const condition = z.object({
   type: z
     .string()
@@ -111,6 +119,10 @@ export const clusterStatus = z
     bootstrap: bootstrapSource
       .describe('What the cluster was created from. It stays when spec.bootstrap is removed.')
       .exactOptional(),
+    restoreFailed: z
+      .boolean()
+      .describe('Set while the restore fails. All of spec.bootstrap.fromBackup can then be corrected.')
+      .exactOptional(),
     leader: z.string().max(63).describe('Name of the leader.').exactOptional(),
     replicas: z.int().nonnegative().meta({ format: 'int32' }).describe('Number of voting members.').exactOptional(),
     readyReplicas: z
@@ -138,6 +150,14 @@ export const clusterStatus = z
       .describe(
         'What spec.backup can restore. The condition Archiving names gaps. Not set until there is such a moment.',
       )
+      .exactOptional(),
+    optionalSecrets: optionalSecrets
+      .describe('The Secrets of backup, env, envFrom and volumes. Not set until one of them is unusable.')
+      .exactOptional(),
+    accessHash: z
+      .string()
+      .max(64)
+      .describe('Hash of the tokens and grants of GraveyarUsers that the store has got. Not set without tokens.')
       .exactOptional(),
     lastValidSpec: z
       .string()

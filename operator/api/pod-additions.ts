@@ -14,7 +14,9 @@ const id = (description: string) => z.int().min(0).max(2_147_483_647).describe(d
 const uniqueBy = (key: string) => ({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': [key] });
 
 const name = secretName.describe('Name of the object, in the same namespace.');
-const optional = flag('Whether pods start without it.');
+const optional = flag(
+  'Whether pods start without it. Default: false for a ConfigMap; a Secret may be missing, which the status reports.',
+);
 const keyOfObject = z.object({ name, key: text('Key in the object.'), optional });
 
 export const env = z

@@ -35,6 +35,7 @@ import type { MemberTlsSource } from '../observe/members/member-tls.ts';
 import type { MissingPods } from '../observe/missing-pods.ts';
 import { observeCluster } from '../observe/observe-cluster.ts';
 import { observeCql } from '../observe/observe-cql.ts';
+import type { OptionalSecrets } from '../observe/optional-secrets.ts';
 import type { Plan, Step, Upkeep } from '../plan/action.ts';
 import { planCql } from '../plan/cql/cql-plan.ts';
 import { planForInvalid } from '../plan/invalid-object.ts';
@@ -48,12 +49,22 @@ export interface ReconcileObserver {
   acted(kind: string, outcome: 'done' | 'failed'): void;
 }
 
+/** How far the store follows the GraveyarUsers of its cluster. */
+export interface AppliedAccess {
+  /** `status.accessHash`; null: not set. */
+  readonly hash: string | null;
+  /** Why a change that may take access away is overdue; null: none is. */
+  readonly overdue: string | null;
+}
+
 export interface ReconcilerOptions {
   readonly api: KubernetesApi;
   readonly caches: ClusterCaches;
   readonly pool: MemberPool;
   readonly tls: MemberTlsSource;
   readonly secrets: ClusterSecrets;
+  readonly optionalSecrets: OptionalSecrets;
+  readonly accessOf: (key: string, cluster: GraveyarCluster) => AppliedAccess;
   readonly missingPods: MissingPods;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
@@ -90,6 +101,8 @@ export type Outcome =
 /** A plan, and what it was made from. */
 interface Look {
   readonly cluster: GraveyarCluster;
+  /** The status that the API server has. */
+  readonly stored: ClusterStatus;
   readonly objects: ClusterObjects;
   readonly members: ReadonlyMap<string, MemberTarget | null>;
   readonly plan: Plan;
@@ -140,7 +153,11 @@ export class Reconciler {
 
   async #look(key: string, known: ClusterObjects, signal: AbortSignal): Promise<Look> {
     const { api, clock, missingPods } = this.#options;
-    const { cluster, specError } = validCluster(known.cluster);
+    const { cluster: valid, specError } = validCluster(known.cluster);
+    const optional = await this.#options.optionalSecrets.of(valid, { signal });
+    const access = this.#options.accessOf(key, valid);
+    // The pod template depends on this part of the status.
+    const cluster = { ...valid, status: { ...valid.status, ...optional.status } };
     const { objects, unlabelled, strayClaims } = await findUnlabelled(api, cluster, known, { signal });
     const statuses = await fetchMemberStatuses(this.#options, key, cluster, objects, { signal });
     const found = await this.#options.secrets.of(cluster, { signal });
@@ -152,6 +169,8 @@ export class Reconciler {
       secretError: statuses.secretError ?? found.error,
       secrets: found.secrets,
       authorities: await readAuthorities(api, cluster, { signal }),
+      unusableSecrets: optional.unusable,
+      overdueRevocation: access.overdue,
       specError,
       unlabelled,
       strayClaims,
@@ -161,13 +180,17 @@ export class Reconciler {
     const { cql } = cluster.spec.storage;
     const planned =
       cql === undefined ? plan(observed) : planCql(observeCql(cluster, cql, objects, observed, podErrors));
-    const status = withLastValidSpec(planned.status, cluster);
-    return { cluster, objects, members: statuses.targets, plan: { ...planned, status } };
+    const status = {
+      ...withLastValidSpec(planned.status, cluster),
+      ...optional.status,
+      ...(access.hash === null ? {} : { accessHash: access.hash }),
+    };
+    return { cluster, stored: valid.status ?? {}, objects, members: statuses.targets, plan: { ...planned, status } };
   }
 
   async #carryOut(key: string, look: Look, signals: ReconcileSignals): Promise<Outcome> {
     const { recorder } = this.#options;
-    const { cluster, plan: now } = look;
+    const { stored, plan: now } = look;
     const isStopping = (): boolean => signals.stopping.aborted;
     const done: Outcome = { kind: 'done', stepped: false, requeueAfterMillis: now.requeueAfterMillis };
     if (isStopping()) return done;
@@ -178,8 +201,8 @@ export class Reconciler {
       );
       return failure === null;
     };
-    const differs = !isDeepStrictEqual(now.status, cluster.status ?? {});
-    const isNews = differs && !isDeepStrictEqual(withoutProgress(now.status), withoutProgress(cluster.status ?? {}));
+    const differs = !isDeepStrictEqual(now.status, stored);
+    const isNews = differs && !isDeepStrictEqual(withoutProgress(now.status), withoutProgress(stored));
     if (isNews && !(await writeStatus())) return { kind: 'failed' };
     for (const event of now.events) recorder.record(look.objects.cluster, event);
     const failures: ObservedFailure[] = [];

@@ -35,10 +35,12 @@ interface Known {
   readonly rereadAt: number;
 }
 
-const REREAD_MILLIS = 60_000;
+/** How long the contents of Secrets count as current. */
+export const REREAD_MILLIS = 60_000;
 /** While somebody is expected to correct one. */
-const CORRECTION_MILLIS = 5_000;
-const REMEMBERED_MAX = 1000;
+export const CORRECTION_MILLIS = 5_000;
+/** The number of clusters whose Secrets are remembered. */
+export const REMEMBERED_MAX = 1000;
 
 /** The Secrets of all clusters. */
 export class ClusterSecrets {

@@ -6,6 +6,7 @@ import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { isPaused, volumeSizeOf } from '../api/graveyar-cluster.ts';
 import type { KubernetesObject } from '../kubernetes/object.ts';
 import type { Answer, Observed, ObservedFailure, ObservedUnlabelled } from '../plan/observed.ts';
+import { inWordsOfValues } from '../resources/archive-advice.ts';
 import { claimName, memberNames } from '../resources/names.ts';
 import { templateHash } from '../resources/pod-template.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
@@ -20,7 +21,7 @@ import { observeSecurity } from './members/observe-security.ts';
 import type { ReadSecrets } from './members/observe-security.ts';
 
 /** Everything besides the Kubernetes objects. */
-export interface Circumstances extends ReadSecrets {
+export interface Circumstances extends ReadSecrets, Pick<Observed, 'unusableSecrets' | 'overdueRevocation'> {
   readonly freshClusterId: string;
   readonly answers: ReadonlyMap<string, Answer>;
   readonly secretError: string | null;
@@ -46,6 +47,8 @@ export function observeCluster(
     unlabelled,
     strayClaims,
     lastFailures,
+    unusableSecrets = [],
+    overdueRevocation = null,
     ...read
   }: Circumstances,
 ): Observed {
@@ -91,11 +94,18 @@ export function observeCluster(
       claim: claim.metadata?.name ?? '',
       uid: claim.metadata?.uid ?? '',
     })),
-    answers,
+    answers: new Map([...answers].map(([name, answer]) => [name, withAdvice(cluster, answer)])),
+    unusableSecrets,
+    overdueRevocation,
     ...observeSecurity(cluster, objects, { ...read, now }),
     secretError,
     lastFailures,
   };
+}
+
+function withAdvice({ spec: { backup } }: GraveyarCluster, answer: Answer): Answer {
+  if (backup === undefined || answer.kind !== 'member' || typeof answer.archive?.error !== 'string') return answer;
+  return { ...answer, archive: { ...answer.archive, error: inWordsOfValues(answer.archive.error, 'backup', backup) } };
 }
 
 function copiesOf({ metadata: { name }, spec, status }: GraveyarCluster): string[] {

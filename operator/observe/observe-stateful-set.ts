@@ -4,6 +4,7 @@
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ownsAll } from '../kubernetes/field-ownership.ts';
 import type { ObservedPod, ObservedStatefulSet } from '../plan/observed.ts';
+import { inWordsOfValues } from '../resources/archive-advice.ts';
 import { CLASS_ANNOTATION, classNameOf, memberStatefulSet } from '../resources/member-stateful-set.ts';
 import { FIELD_MANAGER, LABEL, LEADER_ROLE, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
 import { templateHash, unhashedTemplate } from '../resources/pod-template.ts';
@@ -45,11 +46,14 @@ export function observePod(
   set: StatefulSet | undefined,
   context?: PodContext,
 ): ObservedPod {
+  const { error, ...state } = podStateOf(pod, context);
+  const source = state.restoreFailed === true ? cluster.spec.bootstrap?.fromBackup : undefined;
   return {
     member: memberOf(pod),
     uid: pod.metadata?.uid ?? '',
     deleting: pod.metadata?.deletionTimestamp !== undefined,
-    ...podStateOf(pod, context),
+    ...state,
+    error: source === undefined || error === null ? error : inWordsOfValues(error, 'bootstrap.fromBackup', source),
     templateHash: hashOf(pod),
     oldRevision: set !== undefined && !isDrifted(cluster, set) && isOldRevision(pod, set),
     leaderLabel: pod.metadata?.labels?.[LABEL.role] === LEADER_ROLE,

@@ -19,7 +19,7 @@ export interface PodContext {
   readonly podErrors: ReadonlyMap<string, string>;
 }
 
-type State = Pick<ObservedPod, 'state' | 'error' | 'overdue'>;
+type State = Pick<ObservedPod, 'state' | 'error' | 'overdue' | 'restoreFailed'>;
 
 /** The state, and the error if the pod does not run. */
 export function podStateOf(pod: Pod, context?: PodContext): State {
@@ -65,9 +65,12 @@ export function isInitContainer({ name }: { readonly name?: string }): boolean {
 }
 
 /** The state of a pod that is still creating a cluster from `spec.bootstrap`, or cannot. */
-function forkStateOf({ state = {}, lastState = {} }: ContainerStatus): State {
+function forkStateOf({ name, state = {}, lastState = {} }: ContainerStatus): State {
   const ended = state.terminated ?? lastState.terminated;
-  if (ended !== undefined) return { state: 'failing', error: describeEnd(ended) };
+  if (ended !== undefined) {
+    const isOfRestore = name === INIT_CONTAINER.restore && ended.exitCode !== 0;
+    return { state: 'failing', error: describeEnd(ended), ...(isOfRestore ? { restoreFailed: true } : {}) };
+  }
   const { reason = '', message } = state.waiting ?? {};
   return STARTING.has(reason)
     ? { state: 'starting', error: null }

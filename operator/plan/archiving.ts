@@ -10,7 +10,7 @@ const WINDOW_MILLIS = 60_000;
 /** The archive is normally at most ten seconds behind. */
 export const BEHIND_MILLIS = 60_000;
 
-type Looked = Pick<Observed, 'now' | 'resource'>;
+type Looked = Pick<Observed, 'now' | 'resource' | 'unusableSecrets'>;
 
 /** The last known window stays while no leader answers: that is when users need it. */
 export function backupStatus({ now, resource }: Looked, leader: Answer | undefined): Pick<ClusterStatus, 'backup'> {
@@ -27,11 +27,19 @@ export function backupStatus({ now, resource }: Looked, leader: Answer | undefin
 }
 
 /** None without `spec.backup`. `available`: the condition that says why no leader answers. */
-export function archivingVerdicts({ resource }: Looked, leader: Answer | undefined, available: Verdict): Verdicts {
-  if (!resource.archives) return [];
-  if (leader?.kind === 'member') return [['Archiving', verdictOf(leader.archive)]];
-  if (available.status !== 'True') return [['Archiving', available]];
-  return [['Archiving', { status: 'Unknown', reason: 'MembersUnreachable', message: 'no server reports its status' }]];
+export function archivingVerdicts(looked: Looked, leader: Answer | undefined, available: Verdict): Verdicts {
+  if (!looked.resource.archives) return [];
+  const verdict = leader?.kind === 'member' ? verdictOf(leader.archive) : withoutLeader(available);
+  const secrets = (looked.unusableSecrets ?? []).filter(({ isOfBackup }) => isOfBackup);
+  const message = [...secrets, verdict].map((one) => one.message).join(' | ');
+  // A leader that has read the Secret earlier goes on archiving.
+  const reason = secrets.length > 0 && verdict.status === 'False' ? 'SecretUnusable' : verdict.reason;
+  return [['Archiving', { ...verdict, reason, message }]];
+}
+
+function withoutLeader(available: Verdict): Verdict {
+  if (available.status !== 'True') return available;
+  return { status: 'Unknown', reason: 'MembersUnreachable', message: 'no server reports its status' };
 }
 
 /** Messages have no ages or counts, which would change the status with every query. */

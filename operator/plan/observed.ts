@@ -110,6 +110,8 @@ export interface ObservedPod {
   readonly error: string | null;
   /** Set if it is `running`, and has had the time that a start takes. */
   readonly overdue?: true;
+  /** Set if its restore has failed and has not succeeded since, so its server has never run. */
+  readonly restoreFailed?: true;
   /** The template that it was created from, by the same annotation. Null counts as outdated. */
   readonly templateHash: string | null;
   /**
@@ -267,6 +269,13 @@ export interface ObservedFirstRelease {
   readonly isStopAllowed: boolean;
 }
 
+/** A Secret that is missing or broken, and without which members serve. */
+export interface UnusableSecret {
+  readonly isOfBackup: boolean;
+  /** Names the Secret, its field and the cause. */
+  readonly message: string;
+}
+
 /** Everything that is observed of a cluster. */
 export interface Observed {
   /** Time of the observation, RFC 3339 with whole seconds (`2026-05-04T03:02:01Z`). */
@@ -300,6 +309,10 @@ export interface Observed {
   readonly lacksSecrets: boolean;
   /** What the user must correct in a Secret; null: nothing. */
   readonly secretProblem: Problem | null;
+  /** Not set: there are none. */
+  readonly unusableSecrets?: readonly UnusableSecret[];
+  /** Why a change of GraveyarUsers has not reached the store in time. Null or not set: all have. */
+  readonly overdueRevocation?: string | null;
   /** The next `status.tls`, and what is left to do for `spec.tls`. Null: members use no TLS. */
   readonly certificates: { readonly status: TlsStatus; readonly pending: string | null } | null;
   /**

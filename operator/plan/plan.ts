@@ -22,7 +22,7 @@ import { awaitConfChange, createMissing } from './steps/missing-stateful-sets.ts
 import type { Observed } from './observed.ts';
 import { slotsOf } from './slot.ts';
 import { problemsOf } from './problem.ts';
-import { endFork } from './steps/restore.ts';
+import { correctRestore, endFork } from './steps/restore.ts';
 import { updateUnhealthy, updateHealthy } from './steps/rolling-update.ts';
 import type { Rules } from './rules.ts';
 import { RULES } from './rules.ts';
@@ -86,7 +86,7 @@ function decide(situation: Situation, clusterId: string | null, view: ClusterVie
   if (isPreparingFork(situation.observed)) return prepareFork(situation);
   const waiting = awaitSecrets(situation) ?? fullStop(situation);
   if (waiting !== null) return { intent: waiting, decided: null };
-  if (clusterId === null) return bootstrap(situation);
+  if (clusterId === null) return correctRestore(situation) ?? bootstrap(situation);
   const ending = endFork(situation);
   if (ending !== null) return { intent: ending, decided: null };
   if (view === null) return { intent: withoutLeader(situation, clusterId), decided: null };

@@ -10,7 +10,7 @@ import { isPreparingFork } from './fork/prepare-fork.ts';
 import { clusterIdsOf } from './steps/bootstrap.ts';
 import { fullStopRefusal } from './steps/full-stop.ts';
 import { isReplaceable } from './steps/lost-volume.ts';
-import { restoreFailure } from './steps/restore.ts';
+import { lateCorrection, restoreFailure } from './steps/restore.ts';
 import { lacksVolumes, quorumLost, RESTORE } from './report/quorum-lost.ts';
 import { answerIn, isFailing, isForeign, unavailableReason } from './slot.ts';
 
@@ -46,6 +46,8 @@ export function problemsOf(
     view === null && clusterId !== null && isFormed(situation.observed.resource.status)
       ? null
       : mutePods(situation, voters),
+    lateCorrection(situation),
+    ...featureProblems(situation.observed),
   ];
   return found.filter((problem) => problem !== null);
 }
@@ -54,6 +56,19 @@ export function problemsOf(
 export function invalidSpec({ resource: { specError } }: Pick<Situation['observed'], 'resource'>): Problem | null {
   if (specError === undefined) return null;
   return { reason: 'InvalidObject', message: `${specError}. The cluster keeps its last valid spec`, lasts: true };
+}
+
+/** What is wrong although the store may serve. The condition Archiving reports `spec.backup`. */
+export function featureProblems({
+  overdueRevocation = null,
+  unusableSecrets = [],
+}: Pick<Situation['observed'], 'overdueRevocation' | 'unusableSecrets'>): Problem[] {
+  const secrets = unusableSecrets.flatMap(({ isOfBackup, message }) =>
+    isOfBackup ? [] : [{ reason: 'SecretUnusable', message }],
+  );
+  if (overdueRevocation === null) return secrets;
+  const message = `tokens and grants that were taken away may still be valid, because a change of a GraveyarUser, its Secret or spec.access has not reached the cluster: ${overdueRevocation}`;
+  return [{ reason: 'RevocationOverdue', message }, ...secrets];
 }
 
 /** The observed failures, for either engine. */

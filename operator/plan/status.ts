@@ -12,6 +12,7 @@ import type { Decided } from './steps/bootstrap.ts';
 import { conditionsOf } from './conditions.ts';
 import type { Intent, Situation } from './concern.ts';
 import type { Slots } from './slot.ts';
+import { isCorrectable } from './steps/restore.ts';
 import { reachedSize } from './volume-size.ts';
 
 /** The limit of the schema. */
@@ -40,6 +41,7 @@ export function statusOf(
     ...(isFormed(resource.status) || reportsData(situation, view) ? { formed: true } : {}),
     ...(isForking ? { forkMember, ...(forkVolume === undefined ? {} : { forkVolume }) } : {}),
     ...(bootstrap === undefined ? {} : { bootstrap }),
+    ...(isCorrectable(situation) ? { restoreFailed: true } : {}),
     ...(decided ?? {}),
     ...(view === null ? {} : { leader: view.leader.name }),
     replicas: view?.voters.length ?? replicas ?? 0,

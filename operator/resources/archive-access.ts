@@ -1,11 +1,15 @@
 /**
  * What a container needs to reach an archive: the URL, the credentials, the key and the authority.
  * A pod may archive to one place and restore from another, so each use has its own volumes.
+ * All Secrets are optional, because no failure of an archive may keep a member from starting.
  */
 import type { V1EnvVar, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import type { ArchivePlace } from '../api/backup.ts';
 import type { Plain } from './built-object.ts';
 import { SECRET_MODE } from './security.ts';
+
+/** The keys of the Secret with the credentials. */
+export const CREDENTIAL_KEYS = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
 
 export interface ArchiveAccess {
   /** The target as the server and the command line take it. */
@@ -45,8 +49,7 @@ function urlOf({ target, endpoint, region, pathStyle }: ArchivePlace): string {
 
 function credentials(name: string | undefined): Plain<V1EnvVar>[] {
   if (name === undefined) return [];
-  const keys = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
-  return keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key } } }));
+  return CREDENTIAL_KEYS.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key, optional: true } } }));
 }
 
 interface SecretFile {
@@ -58,8 +61,6 @@ interface SecretFile {
 function secretFile(name: string, secretName: string | undefined, key: string): SecretFile | null {
   if (secretName === undefined) return null;
   const mountPath = `/etc/graveyar/${name}`;
-  // Optional, so that the program reports a missing file. A pod would wait without a reason in its
-  // status.
   const secret = { secretName, defaultMode: SECRET_MODE, items: [{ key, path: key }], optional: true };
   return { path: `${mountPath}/${key}`, mount: { name, mountPath, readOnly: true }, volume: { name, secret } };
 }

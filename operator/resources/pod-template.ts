@@ -28,6 +28,9 @@ export interface PodTemplate {
  */
 const SHUTDOWN_MARGIN_SECONDS = 10;
 
+/** Changes the template, so that pods restart and read a Secret that has become usable. */
+const REPAIRS_ANNOTATION = 'graveyar.dev/secret-repairs';
+
 /** The template of this member's pod. */
 export function podTemplate(cluster: GraveyarCluster, member: string): PodTemplate {
   const { metadata, spec } = unhashedTemplate(cluster, member);
@@ -55,7 +58,11 @@ export function unhashedTemplate(cluster: GraveyarCluster, member: string): PodT
 export function podMetadata(cluster: GraveyarCluster, own: Record<string, string> = {}): PodTemplate['metadata'] {
   const { metadata, spec } = cluster;
   const labels = { ...clusterLabels(metadata.name), ...own };
-  const { annotations } = trustBundles(cluster);
+  const { repairs = 0 } = cluster.status?.optionalSecrets ?? {};
+  const annotations = {
+    ...trustBundles(cluster).annotations,
+    ...(repairs === 0 ? {} : { [REPAIRS_ANNOTATION]: String(repairs) }),
+  };
   return { annotations: {}, ...joined(spec.inheritedMetadata, spec.pod, { labels, annotations }) };
 }
 

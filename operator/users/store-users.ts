@@ -64,6 +64,11 @@ export class StoreUsers {
     this.#tokens = Map.groupBy(tokens, ({ user }) => user);
   }
 
+  /** Whether the user existed when it was listed. */
+  has(name: string): boolean {
+    return this.#users.has(name);
+  }
+
   /** Whether somebody else has made a user of this name. */
   isTaken(name: string): boolean {
     return this.#users.has(name) && !this.#isOwn(name);

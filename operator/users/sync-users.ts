@@ -80,11 +80,11 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
   const { api, cluster, authority, store, now, limits } = sync;
   const name = userName(user);
   const { allowed, refused } = splitGrants(user.spec.grants, limit);
-  await store?.grant(name, allowed).catch(async (error: unknown) => {
-    // A grant that the store refuses must not preserve those that are no longer allowed.
-    if (error instanceof InvalidArgumentError)
-      await store.grant(name, splitGrants(store.grantsOf(name), limit).allowed);
-    throw error;
+  const refusal = await store?.grant(name, allowed).catch(async (error: unknown) => {
+    if (!(error instanceof InvalidArgumentError) || !store.has(name)) throw error;
+    // A grant that the store refuses must preserve neither forbidden grants nor a leaked token.
+    await store.grant(name, splitGrants(store.grantsOf(name), limit).allowed);
+    return error;
   });
   const ref = secretRef(user);
   const found = await findSecret(api, ref, limits());
@@ -103,7 +103,8 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
     return { reason: 'SecurityDisabled', message, issued: { secretName: ref.name } };
   }
   const issued = { user: name, secretName: ref.name, tokenExpiresAt: time(token.expiresAt.getTime() * 1000) };
-  const facts = { issued, dueAt: token.renewAt };
+  const facts = { issued, tokenId: token.ids[0], dueAt: token.renewAt };
+  if (refusal instanceof Error) return { reason: 'Failed', message: refusal.message, ...facts };
   if (refused.length === 0) return { reason: 'Issued', message: `Secret ${ref.name} has a valid token`, ...facts };
   const message = `the user does not get ${printGrants(refused)}: ${policyOf(cluster)} ${explainRefusal(refused, limit)}`;
   return { reason: 'GrantsNotAllowed', message, ...facts };

@@ -1,13 +1,14 @@
 /**
  * Reconciles all GraveyarUsers of one cluster, and writes their status. It remembers only what it
- * saw last, which affects when it compares the store again.
+ * saw last, which affects when it compares the store again, and when a revocation is overdue.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { UnauthenticatedError } from '../../src/client/errors.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
 import { isPaused } from '../api/graveyar-cluster.ts';
-import type { Outcome, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import type { AppliedAccess, Outcome, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
 import type { CallLimits } from '../kubernetes/kubernetes-api.ts';
 import { time } from '../kubernetes/micro-time.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';
@@ -15,6 +16,7 @@ import type { ClusterObjects } from '../observe/cluster-objects.ts';
 import { usesTls } from '../observe/members/query-members.ts';
 import { validCluster } from '../resources/additions/valid-spec.ts';
 import { isSecured } from '../resources/security.ts';
+import { accessHash, afterSync, readTokenIds } from './issued-access.ts';
 import { openStore, readyPods } from './open-store.ts';
 import type { StoreAccess } from './open-store.ts';
 import { StoreUsers } from './store-users.ts';
@@ -28,11 +30,26 @@ import type { UserResult } from './user-status.ts';
 export type UserReconcilerOptions = StoreAccess &
   Pick<ReconcilerOptions, 'caches' | 'tls' | 'recorder' | 'clock' | 'logger' | 'observer' | 'assertLeading'>;
 
-/** How soon a new authority is copied. Applications must have it before members use it. */
-const POLL_MILLIS = 10_000;
-/** How soon changes in the store and of users' Secrets are noticed. */
+/** How soon a deleted Secret is noticed, and a new authority is copied. */
+const POLL_MILLIS = 5_000;
+/** A cluster with many users is polled less often, because each costs a request. */
+const POLL_MILLIS_PER_USER = 50;
+/** A change of the leader takes less than this time, so it makes no revocation overdue. */
+const OVERDUE_MILLIS = 30_000;
+/** How soon changes in the store are noticed. */
 const SYNC_MILLIS = 60_000;
-const DONE: Outcome = { kind: 'done', stepped: false, requeueAfterMillis: POLL_MILLIS };
+const DONE = { kind: 'done', stepped: false, requeueAfterMillis: POLL_MILLIS } as const;
+
+/** How far the store of a cluster follows its GraveyarUsers. */
+interface Progress {
+  readonly clusterUid: string;
+  /** The access hash of the last sync that has succeeded. */
+  readonly hash: string | null;
+  /** Since when another hash is wanted, in milliseconds since the epoch; null: none is. */
+  pendingSince: number | null;
+  /** Why the last sync has failed. */
+  error: string | null;
+}
 
 /** Reconciles the users of clusters, each cluster by one call at a time. */
 export class UserReconciler {
@@ -40,10 +57,26 @@ export class UserReconciler {
   readonly #users: UserCaches;
   /** By cluster. `dueAt` is in milliseconds since the epoch. */
   readonly #synced = new Map<string, { readonly inputs: string; readonly dueAt: number }>();
+  /** By cluster. */
+  readonly #progress = new Map<string, Progress>();
 
   constructor(options: UserReconcilerOptions, users: UserCaches) {
     this.#users = users;
     this.#options = options;
+  }
+
+  /** What the status of the cluster says about its users. */
+  accessOf(key: string, cluster: GraveyarCluster): AppliedAccess {
+    const { hash, pendingSince, error } = this.#progressOf(key, cluster);
+    const isOverdue = pendingSince !== null && this.#options.clock.nowMicros() / 1000 - pendingSince >= OVERDUE_MILLIS;
+    return { hash, overdue: isOverdue ? (error ?? 'the store has not answered yet') : null };
+  }
+
+  /** A new operator continues from the status, because a deleted GraveyarUser leaves no trace. */
+  #progressOf(key: string, { metadata, status }: GraveyarCluster): Progress {
+    const known = this.#progress.get(key);
+    if (known?.clusterUid === metadata.uid) return known;
+    return { clusterUid: metadata.uid, hash: status?.accessHash ?? null, pendingSince: null, error: null };
   }
 
   /** Rejects if a status cannot be written, with LeaseLost, and with the signal's reason. */
@@ -59,6 +92,7 @@ export class UserReconciler {
     const results = new Map<UserObject, UserResult>();
     if (objects === null) {
       this.#synced.delete(key);
+      this.#progress.delete(key);
       const message = `there is no GraveyarCluster ${key} in the namespaces that this operator manages`;
       for (const user of own) await this.#report(user, { reason: 'ClusterNotFound', message }, limits());
       return { kind: 'gone' };
@@ -68,8 +102,11 @@ export class UserReconciler {
     } catch (error) {
       limits();
       if (error instanceof InvariantViolation) throw error;
-      if (own.length > 0) observer.acted('sync-users', 'failed');
-      logger[own.length > 0 ? 'warn' : 'debug']('cannot reconcile the users of the cluster', { cluster: key, error });
+      const progress = this.#progress.get(key);
+      if (progress !== undefined) progress.error = errorMessage(error);
+      const hasUsers = own.length > 0 || typeof progress?.hash === 'string';
+      if (hasUsers) observer.acted('sync-users', 'failed');
+      logger[hasUsers ? 'warn' : 'debug']('cannot reconcile the users of the cluster', { cluster: key, error });
       const message = `nothing is issued, renewed or revoked in GraveyarCluster ${key} now: ${errorMessage(error)}`;
       for (const user of own) if (!results.has(user)) results.set(user, { reason: 'ClusterUnavailable', message });
     }
@@ -79,7 +116,7 @@ export class UserReconciler {
         throw error;
       });
     }
-    return DONE;
+    return { ...DONE, requeueAfterMillis: Math.max(POLL_MILLIS, own.length * POLL_MILLIS_PER_USER) };
   }
 
   /** Leaves `results` empty if nothing has changed and nothing is due. */
@@ -95,6 +132,12 @@ export class UserReconciler {
     // After a failure, the next reconciliation starts over.
     this.#synced.delete(key);
     const { cluster } = validCluster(object);
+    const tokenIds = await readTokenIds(api, own, limits);
+    const wanted = accessHash(cluster, tokenIds);
+    const now = clock.nowMicros() / 1000;
+    const progress = this.#progressOf(key, cluster);
+    progress.pendingSince = progress.hash === null || progress.hash === wanted ? null : (progress.pendingSince ?? now);
+    this.#progress.set(key, progress);
     if (isPaused(cluster)) throw new Error('it is paused');
     if (own.length > 0) source.distrust(cluster);
     // While TLS is turned on, clients must do without it until the last member has restarted.
@@ -102,8 +145,9 @@ export class UserReconciler {
     const tls = isMixed ? null : await source.of(cluster, limits());
     const authority = tls?.tls.ca === undefined ? null : Buffer.from(tls.tls.ca).toString();
     const versions = [cluster, ...own].map(({ metadata }) => [metadata?.uid, metadata?.generation].join()).sort();
-    const inputs = JSON.stringify([versions, cluster.status?.clusterId, authority]);
-    const now = clock.nowMicros() / 1000;
+    const inputsWith = (hash: string | null): string =>
+      JSON.stringify([versions, cluster.status?.clusterId, authority, hash]);
+    const inputs = inputsWith(wanted);
     if (last?.inputs === inputs && now < last.dueAt) {
       this.#synced.set(key, last);
       return;
@@ -122,7 +166,9 @@ export class UserReconciler {
     }
     if (own.length > 0) observer.acted('sync-users', 'done');
     const dues = [...results.values()].map(({ dueAt = Infinity }) => Math.min(dueAt, now + SYNC_MILLIS));
-    this.#synced.set(key, { inputs, dueAt: Math.min(...dues) });
+    const hash = accessHash(cluster, afterSync(tokenIds, results));
+    this.#progress.set(key, { ...progress, hash, pendingSince: null, error: null });
+    this.#synced.set(key, { inputs: inputsWith(hash), dueAt: Math.min(...dues) });
   }
 
   async #report(user: UserObject, result: UserResult, limits: CallLimits): Promise<void> {

@@ -26,6 +26,8 @@ export interface UserResult {
   readonly message: string;
   /** What the resource has now. Absent: what it had before. */
   readonly issued?: Pick<UserStatus, 'user' | 'secretName' | 'tokenExpiresAt'>;
+  /** The id of the token that was issued or kept. */
+  readonly tokenId?: string | undefined;
   /** When to reconcile at the latest, in milliseconds since the epoch. */
   readonly dueAt?: number;
 }

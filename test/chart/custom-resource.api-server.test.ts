@@ -250,6 +250,7 @@ describe('a change of bootstrap', () => {
   const [a, b] = [{ fromVolumes: ['a'] }, { fromVolumes: ['b'] }];
   const backup = (more: object = {}): object => ({ fromBackup: { target: 's3://b', ...more } });
   const forking = (bootstrap: object): object => ({ forkMember: 'changing-1', bootstrap });
+  const failing = { ...forking(backup()), restoreFailed: true };
   const created = (bootstrap: object): object => ({ clusterId: 'c', bootstrap });
 
   it.each<
@@ -275,6 +276,8 @@ describe('a change of bootstrap', () => {
       backup({ time: '2026-03-01T09:14:00Z' }),
       /is immutable/,
     ],
+    ['corrects a failed restore', backup(), failing, backup({ target: 's3://other', lineage: 'a' }), null],
+    ['names volumes for a failed restore', backup(), failing, a, /is immutable/],
     ['names a backup afterwards', undefined, created(a), backup(), /bootstrap is immutable/],
     ['removes it meanwhile', a, forking(a), undefined, /cannot be removed/],
     ['removes it before the status records it', a, { clusterId: 'c' }, undefined, /cannot be removed/],

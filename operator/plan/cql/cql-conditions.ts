@@ -5,7 +5,7 @@ import type { Problem, Upkeep, Verdict, Verdicts } from '../action.ts';
 import { archivingVerdicts } from '../archiving.ts';
 import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
-import { failedUpkeep, invalidSpec, secretUnreadable } from '../problem.ts';
+import { failedUpkeep, featureProblems, invalidSpec, secretUnreadable } from '../problem.ts';
 import { readinessVerdicts, summaryOf } from '../report/readiness.ts';
 import { awaitSecurity } from '../upkeep.ts';
 
@@ -89,5 +89,6 @@ function problemsOf(observed: ObservedCql, upkeep: readonly Upkeep[]): Problem[]
     among('MembersUnreachable', false, ({ state, answer }) =>
       state === 'ready' && answer.kind === 'unreachable' && observed.secretError === null ? answer.reason : null,
     ),
+    ...featureProblems(observed),
   ].filter((problem) => problem !== null);
 }

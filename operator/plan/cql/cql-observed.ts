@@ -19,6 +19,8 @@ export interface ObservedCql extends Pick<
   | 'secretTasks'
   | 'lacksSecrets'
   | 'secretProblem'
+  | 'unusableSecrets'
+  | 'overdueRevocation'
   | 'certificates'
   | 'secretError'
   | 'lastFailures'

@@ -35,7 +35,7 @@ export interface BootstrapDecision {
 }
 
 /** What the status records before a step relies on it. */
-export type Decided = Pick<ClusterStatus, 'clusterId' | 'bootstrapMember' | 'forkMember' | 'forkVolume'>;
+export type Decided = Pick<ClusterStatus, 'clusterId' | 'bootstrapMember' | 'forkMember' | 'forkVolume' | 'bootstrap'>;
 
 /** The next action while the status has no cluster id. */
 export function bootstrap(situation: Situation): BootstrapDecision {

@@ -8,6 +8,7 @@ import { flagOf } from '../../../src/config/setting.ts';
 import { SETTING_KEYS, settingOf } from '../../../src/config/settings.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import type { Plain } from '../built-object.ts';
+import { withOptionalSecrets, withoutWithheld } from './secret-uses.ts';
 
 type Container = Plain<V1Container>;
 
@@ -19,7 +20,7 @@ const VOLUME_PREFIX = 'extra-';
 
 /** The pod with the additions. Init containers get them too: a restore may need a proxy. */
 export function withAdditions(cluster: GraveyarCluster, pod: Plain<V1PodSpec>): Plain<V1PodSpec> {
-  const { volumes = [] } = cluster.spec;
+  const volumes = (cluster.spec.volumes ?? []).map(withOptionalSecrets);
   const complete = (container: Container): Container => withConfig(cluster, withEnvironment(cluster, container));
   const all = [...(pod.volumes ?? []), ...volumes.map((volume) => ({ ...volume, name: VOLUME_PREFIX + volume.name }))];
   return {
@@ -55,13 +56,12 @@ function readableByAnyUser(volume: Plain<V1Volume>): Plain<V1Volume> {
   return isOwn ? { ...volume, secret: { ...volume.secret, defaultMode: 0o444 } } : volume;
 }
 
-function withEnvironment({ spec }: GraveyarCluster, container: Container): Container {
-  const { env = [], envFrom = [], volumeMounts = [] } = spec;
+function withEnvironment(cluster: GraveyarCluster, container: Container): Container {
+  const { env = [], envFrom = [], volumeMounts = [] } = cluster.spec;
+  const given = withOptionalSecrets({ env, envFrom });
   const mounts = volumeMounts.map((mount) => ({ ...mount, name: VOLUME_PREFIX + mount.name }));
   return {
-    ...container,
-    ...(env.length === 0 ? {} : { env: [...(container.env ?? []), ...env] }),
-    ...(envFrom.length === 0 ? {} : { envFrom }),
+    ...withoutWithheld(cluster, { ...container, ...given, env: [...(container.env ?? []), ...given.env] }),
     ...(mounts.length === 0 ? {} : { volumeMounts: [...(container.volumeMounts ?? []), ...mounts] }),
   };
 }

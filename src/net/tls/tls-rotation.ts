@@ -169,7 +169,8 @@ export function keyPairOf(certificate: Uint8Array, key: Uint8Array): KeyPair {
   return { cert: pemOf(certificate), key: pemOf(key), chain };
 }
 
-function pairOf({ certificate, key }: TlsContents): KeyPair | null {
+/** Null: there is no certificate. Throws {@link TlsContentError} if it cannot be presented. */
+export function pairOf({ certificate, key }: TlsContents): KeyPair | null {
   if (certificate === null || key === null) return null;
   const pair = keyPairOf(certificate, key);
   use('certificate', () => {

@@ -62,6 +62,7 @@ export class UsersScene {
   #aheadMillis = 0;
   #version = 1_000;
   #address = '';
+  #status = {};
   #ref = { namespace: 'shop', name: 'orders' };
   #spec: Partial<ClusterSpecInput> = { security: { mode: 'Required' } };
   readonly #ended = new AbortController();
@@ -192,6 +193,16 @@ export class UsersScene {
     return { ...status, ...status?.conditions?.[0] };
   }
 
+  /** Why a revocation is overdue. Records the hash in the status, as the other reconciler does. */
+  overdue(): string | null {
+    const { hash, overdue } = this.#reconciler.accessOf(keyOf(this.#ref), this.#cluster());
+    this.#status = hash === null ? {} : { accessHash: hash };
+    const { cluster } = defined(this.#caches.objectsOf(this.#ref), 'the cluster');
+    const metadata = { ...cluster.metadata, resourceVersion: String(++this.#version) };
+    this.#caches.put({ cluster: { ...cluster, metadata, status: this.#status } });
+    return overdue;
+  }
+
   /** The keys of the user's Secret; null: there is none. */
   secret(namespace: string): Record<string, string> | null {
     const secret: Secret | undefined = this.api.objects.get(`${namespace}/store`);
@@ -212,7 +223,7 @@ export class UsersScene {
   }
 
   #cluster(): GraveyarCluster {
-    return clusterWith(this.#spec, this.#ref.name, this.#ref.namespace);
+    return { ...clusterWith(this.#spec, this.#ref.name, this.#ref.namespace), status: this.#status };
   }
 
   #next(): { resourceVersion: string; generation: number } {

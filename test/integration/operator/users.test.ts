@@ -121,8 +121,19 @@ describe('a GraveyarUser', () => {
     const old = scene.application('billing');
     if (how === 'deleted') scene.api.objects.delete('billing/store');
     else scene.put({ ...scene.api.objects.get('billing/store'), data: { token: btoa('mine') } });
-    await scene.reconcile(60);
+    await scene.reconcile();
     expect([await append(old), await append(scene.application('billing'))]).toEqual(['UNAUTHENTICATED', 'done']);
+  });
+
+  it('loses the token of a deleted Secret although the store refuses its grants', async () => {
+    const scene = await withUser();
+    const old = scene.application('billing');
+    scene.ask('billing', { grants: writes('$users') });
+    await scene.reconcile();
+    scene.api.objects.delete('billing/store');
+    await scene.reconcile();
+    expect([await append(old), await append(scene.application('billing'))]).toEqual(['UNAUTHENTICATED', 'done']);
+    expect(scene.status('billing')).toMatchObject({ reason: 'Failed' });
   });
 
   it('is removed when it is deleted, also while no operator runs', async () => {
@@ -164,6 +175,25 @@ describe('a GraveyarUser', () => {
     for (const client of clients) expect(await append(client)).toBe('UNAUTHENTICATED');
     expect(await append(scene.application('billing'))).toBe('done');
     expect(await append(scene.application('billing'), 'orders-1')).toBe('PERMISSION_DENIED');
+  });
+});
+
+describe('a revocation', () => {
+  it.each<[string, (scene: UsersScene) => unknown]>([
+    ['the last user is deleted while no operator runs', (scene) => scene.withdraw('billing')],
+    ['a Secret is deleted', (scene) => scene.api.objects.delete('billing/store')],
+    ['access is narrowed', (scene) => scene.changeCluster({ access: [] })],
+  ])('is overdue 30 s after %s, until the store has it', async (_, revoke) => {
+    const scene = await withUser();
+    const old = scene.application('billing');
+    const overdueAfter = (seconds: number): Promise<unknown> => scene.reconcile(seconds).then(() => scene.overdue());
+    scene.setPod({ isReady: false });
+    expect([await overdueAfter(60), await overdueAfter(60)]).toEqual([null, null]);
+    await revoke(scene);
+    expect([await overdueAfter(0), await overdueAfter(20)]).toEqual([null, null]);
+    expect(await overdueAfter(10)).toBe('no member is ready');
+    scene.setPod({});
+    expect([await overdueAfter(0), await append(old)]).toEqual([null, 'UNAUTHENTICATED']);
   });
 });
 

@@ -8,7 +8,7 @@ import { plan, SETTLED_MILLIS } from '../../../../operator/plan/plan.ts';
 import { defined } from '../../../../src/lib/assert.ts';
 import { member, planned, silent, stepOf } from '../../../simulation/operator/plan-rows.ts';
 import { CLUSTER_ID, observedScene } from '../../../simulation/operator/scene.ts';
-import type { Scene } from '../../../simulation/operator/scene.ts';
+import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
 
 const conditionOf = ({ conditions }: ClusterStatus, wanted: string) => conditions?.find(({ type }) => type === wanted);
 
@@ -34,6 +34,45 @@ describe('a restore', () => {
     expect(conditionOf(status, 'Degraded')?.reason).toBe('RestoreFailed');
     expect(conditionOf(status, 'Degraded')?.message).toContain(pod.error);
     expect(status.clusterId).toBeUndefined();
+  });
+
+  describe('that is corrected', () => {
+    const begun = { ...restoring, bootstrap: { fromBackup: { target: 's3://wrong' } } };
+    const failed = { state: 'failing', error: 'no archive', restoreFailed: true } as const;
+    const first = (parts: Partial<SceneMember>): SceneMember[] => [member(1, { ...silent, role: 'none', ...parts })];
+
+    it('must have failed', () => {
+      expect(planned(scene(restoring, first({ pod: failed }))).status.restoreFailed).toBe(true);
+      expect(planned(scene(restoring, first({ pod: { state: 'starting' } }))).status.restoreFailed).toBeUndefined();
+    });
+
+    it('begins again when its volume and its pod are gone', () => {
+      const claim = { deleting: true };
+      expect(stepOf(scene(begun, first({ pod: failed })))).toBe('delete-claim foo-1');
+      expect(stepOf(scene(begun, first({ pod: failed, claim })))).toBe('delete-stateful-set foo-1');
+      const going = first({ statefulSet: null, pod: null, claim });
+      expect(planned(scene(begun, going))).toMatchObject({ step: null, status: begun });
+      const { status } = planned(scene(begun));
+      expect(status.bootstrap).toEqual({ fromBackup: { target: 's3://b' } });
+      expect(stepOf(scene(status))).toBe('apply-stateful-set foo-1');
+    });
+
+    it.each<Partial<SceneMember>>([
+      { pod: null },
+      { pod: { state: 'starting' } },
+      { pod: { state: 'failing' } },
+      { pod: { deleting: true } },
+      { pod: { state: 'running' }, claim: { deleting: true } },
+    ])('leaves a volume alone that may have a store: %j', (parts) => {
+      const members = first({ ...parts, statefulSet: { templateHash: 'old' } });
+      expect(planned(scene(begun, members))).toMatchObject({ step: null, status: begun });
+    });
+
+    it('too late keeps the store, and says so', () => {
+      const { status } = planned(scene(begun, [member(1)], 1));
+      expect(status).toMatchObject({ clusterId: CLUSTER_ID, bootstrap: begun.bootstrap });
+      expect(conditionOf(planned(scene(status, [member(1)], 1)).status, 'Ready')?.reason).toBe('BootstrapRefused');
+    });
   });
 
   it.each([1, null])('is taken out of the StatefulSet before anything else (leader: %s)', (leader) => {

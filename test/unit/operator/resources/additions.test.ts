@@ -62,9 +62,9 @@ describe.each<[string, Spec]>([
     const volumes = [{ name: 'tmp', secret: { secretName: 'login' } }];
     const pod = podWith({ env, envFrom, volumes, volumeMounts: [{ name: 'tmp', mountPath: '/etc/graveyar/login' }] });
     expect(pod.container.env?.at(-1)).toEqual(env[0]);
-    expect(pod.container.envFrom).toEqual(envFrom);
+    expect(pod.container.envFrom).toEqual([{ secretRef: { name: 'cloud', optional: true } }]);
     expect(pod.container.volumeMounts).toContainEqual({ name: 'extra-tmp', mountPath: '/etc/graveyar/login' });
-    expect(pod.volumes).toContainEqual({ name: 'extra-tmp', secret: { secretName: 'login' } });
+    expect(pod.volumes).toContainEqual({ name: 'extra-tmp', secret: { secretName: 'login', optional: true } });
   });
 
   const mountedAt = (mountPath: string): Spec => ({

@@ -53,7 +53,7 @@ describe('spec.backup', () => {
     expect(secretAt(pod, 'graveyar', archiveKeyFile)).toBe('key/key');
     expect(secretAt(pod, 'graveyar', variable('NODE_EXTRA_CA_CERTS')?.value)).toBe('ca/ca.crt');
     for (const key of ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY']) {
-      expect(variable(key)?.valueFrom).toEqual({ secretKeyRef: { name: 's3', key } });
+      expect(variable(key)?.valueFrom).toEqual({ secretKeyRef: { name: 's3', key, optional: true } });
     }
   });
 

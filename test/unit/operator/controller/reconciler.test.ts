@@ -1,10 +1,10 @@
-// An object that the API server accepts and the operator cannot use: its status says why.
+// The operator cannot use an object, a Secret or the store's users: the status says why.
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterSpecInput } from '../../../../operator/api/cluster-spec.ts';
 import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
 import { API_GROUP_VERSION, KIND } from '../../../../operator/api/graveyar-cluster.ts';
 import { Reconciler } from '../../../../operator/controller/reconciler.ts';
-import type { Outcome } from '../../../../operator/controller/reconciler.ts';
+import type { AppliedAccess, Outcome } from '../../../../operator/controller/reconciler.ts';
 import { EventRecorder } from '../../../../operator/kubernetes/event-recorder.ts';
 import type { Kind } from '../../../../operator/kubernetes/kind.ts';
 import type { KubernetesObject, ObjectRef } from '../../../../operator/kubernetes/object.ts';
@@ -14,6 +14,7 @@ import { clusterKind } from '../../../../operator/observe/kinds.ts';
 import { MemberPool } from '../../../../operator/observe/members/member-pool.ts';
 import { MemberTlsSource } from '../../../../operator/observe/members/member-tls.ts';
 import { MissingPods } from '../../../../operator/observe/missing-pods.ts';
+import { OptionalSecrets } from '../../../../operator/observe/optional-secrets.ts';
 import { podAddress } from '../../../../operator/observe/members/query-members.ts';
 import { validCluster } from '../../../../operator/resources/additions/valid-spec.ts';
 import { silentLogger as logger } from '../../../../src/telemetry/logger.ts';
@@ -40,6 +41,7 @@ class Api extends ScriptedApi {
 }
 
 let api: Api;
+let access: AppliedAccess;
 let change: (spec: Partial<ClusterSpecInput>, status?: ClusterStatus) => Promise<void>;
 let reconcile: () => Promise<Outcome>;
 
@@ -47,6 +49,7 @@ const statusNow = (): ClusterStatus => api.objects.get('shop/orders')?.status ??
 
 beforeEach(async () => {
   api = new Api();
+  access = { hash: null, overdue: null };
   const clock = new ManualClock();
   const world = { api, clock, random: () => 0.5, logger };
   const caches = new ClusterCaches({ ...world, namespaces: null, relistMillis: 1000, changed: () => undefined });
@@ -68,6 +71,8 @@ beforeEach(async () => {
     pool: new MemberPool(1000),
     tls: new MemberTlsSource(api, clock),
     secrets: new ClusterSecrets(api, clock),
+    optionalSecrets: new OptionalSecrets(api, clock),
+    accessOf: () => access,
     missingPods: new MissingPods(api, clock),
     recorder: new EventRecorder({ ...world, component: 'operator', instance: 'test' }, signal),
     observer: { acted: () => undefined },
@@ -79,7 +84,7 @@ beforeEach(async () => {
   reconcile = () => reconciler.reconcile('shop/orders', ref, { signal, stopping: signal });
 });
 
-it('gets conditions that name the field, and keeps the rest of its status', async () => {
+it('an invalid object gets conditions that name the field, and keeps the rest of its status', async () => {
   expect(await reconcile()).toMatchObject({ kind: 'done', stepped: false });
   const status = api.objects.get('shop/orders')?.status;
   expect(status).toMatchObject({
@@ -97,7 +102,7 @@ it('gets conditions that name the field, and keeps the rest of its status', asyn
   expect(JSON.stringify(status)).toContain('spec.resources.requests.cpu');
 });
 
-it('is not written again while nothing changes', async () => {
+it('an invalid object is not written again while nothing changes', async () => {
   await reconcile();
   const writes = (): number => api.calls.filter((call) => call === 'replace').length;
   expect(writes()).toBe(1);
@@ -155,5 +160,31 @@ describe.each([
     api.applied.length = 0;
     await reconcile();
     expect([degraded(), api.applied]).toMatchObject([{ reason: 'InvalidObject' }, []]);
+  });
+});
+
+describe.each([{ size: '1Gi' }, { cql: MINIMAL_CQL }])('the status of a cluster over %j', (storage) => {
+  const message = (type: string): string | undefined =>
+    statusNow().conditions?.find((one) => one.type === type)?.message;
+
+  it('names missing Secrets, and those of the backup only in Archiving', async () => {
+    const backup = { target: 's3://b', credentialsSecretName: 's3' };
+    await change({ storage, backup, envFrom: [{ secretRef: { name: 'proxy' } }] });
+    await reconcile();
+    expect(message('Archiving')).toContain('Secret s3 (backup.credentialsSecretName) does not exist');
+    expect(message('Degraded')).toContain('Secret proxy (envFrom) does not exist');
+    expect(message('Degraded')).not.toContain('Secret s3');
+    expect(statusNow().optionalSecrets?.awaited).toEqual(['s3', 'proxy']);
+  });
+
+  it('shows an overdue revocation until it is done', async () => {
+    await change({ storage });
+    access = { hash: 'a', overdue: 'wrong password' };
+    await reconcile();
+    expect(message('Ready')).toMatch(/may still be valid.*wrong password/);
+    expect(statusNow().accessHash).toBe('a');
+    access = { hash: null, overdue: null };
+    await reconcile();
+    expect(JSON.stringify(statusNow())).not.toMatch(/wrong password|accessHash/);
   });
 });

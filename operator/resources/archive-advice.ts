@@ -1,0 +1,29 @@
+/**
+ * Rewrites what the server and the restore say about an archive in the words of the chart's values,
+ * which are also the fields of the spec. Users of the operator cannot set flags or variables.
+ */
+import type { ArchivePlace } from '../api/backup.ts';
+
+/** The field for each flag. */
+const FIELDS: Readonly<Record<string, string>> = {
+  '--from': 'target',
+  '--archive-to': 'target',
+  '--archive-keep': 'retention',
+  '--key-file': 'encryptionSecretName',
+  '--archive-key-file': 'encryptionSecretName',
+  '--to-time': 'time',
+  '--lineage': 'lineage',
+};
+
+/** `parent`: the field that holds `place`. A command in quotes keeps its flags. */
+export function inWordsOfValues(text: string, parent: 'backup' | 'bootstrap.fromBackup', place: ArchivePlace): string {
+  const secret = (field: 'credentialsSecretName' | 'encryptionSecretName'): string =>
+    place[field] === undefined ? `a Secret (${parent}.${field})` : `Secret ${place[field]} (${parent}.${field})`;
+  return text
+    .replace(/its key file with --key-file \(servers: [^)]*\)/, 'the Secret with its key in --key-file')
+    .replace(/the key file \/etc\/graveyar\/[\w/-]+/g, `the key in ${secret('encryptionSecretName')}`)
+    .replace(/(AWS_SECRET_ACCESS_KEY)(, AWS_PROFILE,)?/g, `$1 in ${secret('credentialsSecretName')}`)
+    .replace('add ?region= or set AWS_REGION', `set ${parent}.region`)
+    .replace('NODE_EXTRA_CA_CERTS', `${parent}.authoritySecretName`)
+    .replace(/"graveyar [^"]*"|(?<![\w/-])--[a-z-]+/g, (flag) => (flag in FIELDS ? `${parent}.${FIELDS[flag]}` : flag));
+}

@@ -6,7 +6,7 @@ import type { V1Service, V1ServicePort, V1ServiceSpec } from '@kubernetes/client
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { TYPES_WITH_FIELD } from '../api/object-templates.ts';
 import { joined } from './additions/inherited-metadata.ts';
-import { kurrentPortOf } from './additions/pod-additions.ts';
+import { extraPortsOf } from './additions/pod-additions.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
 import {
@@ -75,9 +75,11 @@ function clientService(
   const { type, labels, annotations, nodePort, ...fields } = { ...both, ...own };
   const metadata = joined(both, { labels: { ...labels, [LABEL.service]: service }, annotations });
   const grpc = grpcPort(cluster);
-  const kurrentPort = kurrentPortOf(cluster);
-  const second = kurrentPort === null ? [] : [{ ...grpc, name: 'kurrent', port: kurrentPort, targetPort: 'kurrent' }];
-  const ports = [{ ...grpc, ...(nodePort === undefined ? {} : { nodePort }) }, ...second];
+  const extra = extraPortsOf(cluster).map((one) => {
+    const isPlainHttp = one.name === 'web' && tlsOf(cluster).client === undefined;
+    return { ...grpc, ...one, targetPort: one.name, ...(isPlainHttp ? { appProtocol: 'http' } : {}) };
+  });
+  const ports = [{ ...grpc, ...(nodePort === undefined ? {} : { nodePort }) }, ...extra];
   return {
     apiVersion: 'v1',
     kind: 'Service',

@@ -92,11 +92,15 @@ describe('the cluster', () => {
     expect(spec).toMatchObject({ inheritedMetadata: { labels: { team: 'shop' } }, pod: { platformIds: true } });
   });
 
-  it('has its domain in the certificate of cert-manager, and its second port in the network policy', async () => {
-    const values = { clusterDomain: 'corp', certManager: { issuer: { name: 'a' } }, config: { kurrentPort: 2113 } };
+  it('has its domain in the certificate of cert-manager, and its further ports in the network policy', async () => {
+    const values = {
+      clusterDomain: 'corp',
+      certManager: { issuer: { name: 'a' } },
+      config: { kurrentPort: 2113, webPort: 4003 },
+    };
     const objects = await helm.template(CHART.cluster, values);
     expect(JSON.stringify(one(objects, 'Certificate'))).toContain('"store-rw.shop.svc.corp"');
-    expect(JSON.stringify(one(objects, 'NetworkPolicy'))).toContain('"port":"kurrent"');
+    expect(JSON.stringify(one(objects, 'NetworkPolicy'))).toContain('"kurrent","protocol":"TCP"},{"port":"web"');
   });
 });
 

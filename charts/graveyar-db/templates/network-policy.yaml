@@ -39,6 +39,10 @@ spec:
         - port: kurrent
           protocol: TCP
         {{- end }}
+        {{- if (.Values.config).webPort }}
+        - port: web
+          protocol: TCP
+        {{- end }}
       {{- with .Values.networkPolicy.clients }}
       from:
         {{- toYaml . | nindent 8 }}

@@ -13,7 +13,7 @@ import type { Plain } from '../built-object.ts';
 import { cqlDeployment } from '../cql-deployment.ts';
 import { memberName, PORTS } from '../names.ts';
 import { podTemplate } from '../pod-template.ts';
-import { kurrentPortOf } from './pod-additions.ts';
+import { extraPortsOf } from './pod-additions.ts';
 
 type Container = Plain<V1Container>;
 
@@ -42,8 +42,11 @@ function configProblems(cluster: GraveyarCluster, args: readonly string[]): stri
     keys.filter((key) => key in config).map((key) => `spec.config.${key} is set by the operator: ${advice}`),
   );
   if (refused.length > 0) return refused;
-  if (kurrentPortOf(cluster) === PORTS.metrics || kurrentPortOf(cluster) === PORTS.peers) {
-    return [`spec.config.kurrentPort: the ports ${PORTS.metrics} and ${PORTS.peers} are taken`];
+  for (const { name, port } of extraPortsOf(cluster)) {
+    if (port === 0) return [`spec.config.${name}Port: a Service needs a fixed port, not 0`];
+    if (port === PORTS.metrics || port === PORTS.peers) {
+      return [`spec.config.${name}Port: the ports ${PORTS.metrics} and ${PORTS.peers} are taken`];
+    }
   }
   const flags = args.flatMap((arg) => {
     const [flag = '', value = 'true'] = arg.split(/=(.*)/s);

@@ -45,9 +45,12 @@ export function securityContextOf({ spec: { pod } }: GraveyarCluster): Plain<V1P
   };
 }
 
-/** The second port for clients; null: the spec asks for none. */
-export function kurrentPortOf({ spec: { config } }: GraveyarCluster): number | null {
-  return config?.['kurrentPort'] === undefined ? null : Number(config['kurrentPort']);
+/** The further ports for clients that `kurrentPort` and `webPort` in `spec.config` ask for. */
+export function extraPortsOf({ spec: { config } }: GraveyarCluster): { name: 'kurrent' | 'web'; port: number }[] {
+  return (['kurrent', 'web'] as const).flatMap((name) => {
+    const port = config?.[`${name}Port`];
+    return port === undefined ? [] : [{ name, port: Number(port) }];
+  });
 }
 
 /** Unless the platform assigns a group, the files of Secrets belong to root. */
@@ -74,9 +77,8 @@ function withConfig(cluster: GraveyarCluster, container: Container): Container {
   const kept = args.filter((arg) => !given.some(([key]) => arg.split('=', 1)[0] === flagOf(key)));
   // Kubernetes expands `$(NAME)` in arguments, and turns `$$` into `$`.
   const flags = given.map(([key, value]) => `${flagOf(key)}=${textOf(key, String(value)).replaceAll('$', () => '$$')}`);
-  const containerPort = kurrentPortOf(cluster);
-  const second = containerPort === null ? [] : [{ name: 'kurrent', containerPort, protocol: 'TCP' }];
-  return { ...container, args: [...kept, ...flags], ports: [...ports, ...second] };
+  const extra = extraPortsOf(cluster).map(({ name, port }) => ({ name, containerPort: port, protocol: 'TCP' }));
+  return { ...container, args: [...kept, ...flags], ports: [...ports, ...extra] };
 }
 
 /** Replaces a synonym by its word, because the image may be too old to read `true` as `on`. */

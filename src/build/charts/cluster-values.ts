@@ -146,10 +146,10 @@ export const clusterValues = z
           .boolean()
           .describe('Create a NetworkPolicy: the peer port is open to members only, the client port to clients.'),
         clients: networkPolicyPeers.describe(
-          'NetworkPolicy peers that may connect to the client port, in addition to the operator. Default: all.',
+          'NetworkPolicy peers that may connect to the client port, in addition to the operator, and to config.kurrentPort and config.webPort. Default: all.',
         ),
         metrics: networkPolicyPeers.describe(
-          'NetworkPolicy peers that may connect to the metrics port, where they get the page and the HTTP API only with config.web=on. Default: all.',
+          'NetworkPolicy peers that may connect to the metrics port, where they get the page and the HTTP API only with config.web=on and without config.webPort. Default: all.',
         ),
       })
       .describe('Network access to the members.'),

@@ -83,6 +83,8 @@ describe.each<[string, Spec]>([
       { config: { archiveTo: '/a' }, backup: { target: 's3://b' } },
       /archiveTo is set by the operator: use spec.backup/,
     ],
+    [{ config: { webPort: 4001 } }, /webPort: the ports 4001 and 4002 are taken/],
+    [{ config: { webPort: 0 } }, /webPort: a Service needs a fixed port/],
     [{ config: { kurrentPort: 4002 } }, /4002 are taken/],
     [{ env: [{ name: 'POD_NAME', value: 'a' }] }, /spec.env: POD_NAME is set by the operator/],
     [{ volumeMounts: [{ name: 'a', mountPath: '/a' }] }, /spec.volumes has no volume a/],
@@ -172,6 +174,16 @@ describe('Services', () => {
     const cluster = clusterWith({ config: { kurrentPort: 2113 } });
     expect(readService(cluster).spec?.ports?.[1]).toMatchObject({ port: 2113, targetPort: 'kurrent' });
     expect(podOf(cluster, MEMBER).container.ports?.at(-1)).toMatchObject({ name: 'kurrent', containerPort: 2113 });
+  });
+
+  it('lead to the port of the page, while the probes stay at the metrics port', () => {
+    const config = { webPort: '4003' };
+    const web = { port: 4003, targetPort: 'web' };
+    expect(readService(clusterWith({ config })).spec?.ports?.[1]).toMatchObject({ ...web, appProtocol: 'http' });
+    expect(readWriteService(secured({ config })).spec?.ports?.[1]).toMatchObject({ ...web, appProtocol: 'https' });
+    const { ports, readinessProbe } = podOf(secured({ config }), MEMBER).container;
+    expect(ports?.at(-1)).toMatchObject({ name: 'web', containerPort: 4003 });
+    expect(readinessProbe?.httpGet?.port).toBe('metrics');
   });
 
   it('have their names in the cluster domain in certificates', () => {

@@ -106,7 +106,7 @@ const tls = z
     client: z
       .object({
         secretName: secretName.describe(
-          'Secret of type kubernetes.io/tls (tls.crt, tls.key, ca.crt) with the server certificate for clients. It must be valid for localhost, *.<name>-peers.<namespace>.svc, <name>-rw.<namespace>.svc and <name>-r.<namespace>.svc, and for the page also <name>-peers.<namespace>.svc. Members use a renewed certificate without a restart.',
+          'Secret of type kubernetes.io/tls (tls.crt, tls.key, ca.crt) with the server certificate for clients. It must be valid for localhost, *.<name>-peers.<namespace>.svc, <name>-rw.<namespace>.svc and <name>-r.<namespace>.svc. With config.web=on, add <name>-peers.<namespace>.svc. Members use a renewed certificate without a restart.',
         ),
         clientAuthoritySecretName: secretName
           .describe('Secret with the authority (ca.crt) of client certificates. Default: clients need no certificate.')

@@ -42,7 +42,7 @@ rules:
     verbs: [create]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    resourceNames: [{{ include "graveyar-db-operator.fullname" . }}]
+    resourceNames: [{{ include "graveyar-db-operator.fullname" . | quote }}]
     verbs: [get, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

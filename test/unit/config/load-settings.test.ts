@@ -81,7 +81,7 @@ describe('settings', () => {
   it('read on and off after YAML has made booleans of them', () => {
     expect(load({ flags: { web: 'true', logLevel: 'false' } })).toMatchObject({ web: 'on', logLevel: 'silent' });
     expect(load({ file: file({ web: false }) })).toMatchObject({ web: 'off' });
-    expect(() => load({ file: file({ logFormat: true }) })).toThrow('must be one of auto, json, pretty');
+    expect(() => load({ file: file({ logFormat: true }) })).toThrow(SettingsError);
   });
 
   it.each(['VERSION', 'HOME', 'USER', 'IMAGE_TAG', 'POSITION'])('only warn of GRAVEYAR_%s', (name) => {

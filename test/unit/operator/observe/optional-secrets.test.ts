@@ -15,25 +15,25 @@ import { testTls } from '../../../support/test-certificate.ts';
 type Spec = Partial<ClusterSpecInput>;
 
 const limits = { signal: new AbortController().signal };
-const name = 'late';
-const target = 's3://backups';
+const NAME = 'late';
+const TARGET = 's3://backups';
 const COMPLETE = { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b', key: 'c', 'ca.crt': testTls.cert };
-const CREDENTIALS: Spec = { backup: { target, credentialsSecretName: name } };
+const CREDENTIALS: Spec = { backup: { target: TARGET, credentialsSecretName: NAME } };
 const VARIABLES: Spec[] = [
   CREDENTIALS,
-  { env: [{ name: 'A', valueFrom: { secretKeyRef: { name, key: 'AWS_ACCESS_KEY_ID' } } }] },
-  { envFrom: [{ secretRef: { name } }] },
+  { env: [{ name: 'A', valueFrom: { secretKeyRef: { name: NAME, key: 'AWS_ACCESS_KEY_ID' } } }] },
+  { envFrom: [{ secretRef: { name: NAME } }] },
 ];
-const volumes = [{ name: 'a', secret: { secretName: name } }];
+const volumes = [{ name: 'a', secret: { secretName: NAME } }];
 const READ_AT_START: Spec[] = [
   ...VARIABLES,
-  { backup: { target, authoritySecretName: name } },
+  { backup: { target: TARGET, authoritySecretName: NAME } },
   { volumes, volumeMounts: [{ name: 'a', mountPath: '/a', subPath: 'key' }] },
 ];
 const FOLLOWED: Spec[] = [
-  { backup: { target, encryptionSecretName: name } },
+  { backup: { target: TARGET, encryptionSecretName: NAME } },
   { volumes },
-  { volumes: [{ name: 'a', projected: { sources: [{ secret: { name } }] } }] },
+  { volumes: [{ name: 'a', projected: { sources: [{ secret: { name: NAME } }] } }] },
 ];
 
 let api: ScriptedApi;
@@ -45,7 +45,7 @@ beforeEach(() => {
 function put(contents: Record<string, string | Buffer>): void {
   const entries = Object.entries(contents).map(([key, value]) => [key, Buffer.from(value).toString('base64')] as const);
   const secret: Secret = { data: Object.fromEntries(entries) };
-  api.objects.set(`shop/${name}`, secret);
+  api.objects.set(`shop/${NAME}`, secret);
 }
 
 /** Records the status, and resolves to the messages. By default, the operator remembers nothing. */
@@ -59,7 +59,7 @@ async function check(secrets = new OptionalSecrets(api, new ManualClock())): Pro
 function references(): Set<unknown> {
   const found = new Set<unknown>();
   JSON.stringify(podTemplate(cluster, 'orders-1'), (_, part: Record<string, unknown> | undefined) => {
-    if ((part?.['secretName'] ?? part?.['name']) === name) found.add(part?.['optional']);
+    if ((part?.['secretName'] ?? part?.['name']) === NAME) found.add(part?.['optional']);
     return part;
   });
   return found;
@@ -99,7 +99,7 @@ describe.each(VARIABLES)('the variables of %j', (spec) => {
 it('names a missing key and a broken authority, and notices the repair after five seconds', async () => {
   const clock = new ManualClock();
   const secrets = new OptionalSecrets(api, clock);
-  cluster = clusterWith({ backup: { target, credentialsSecretName: name, authoritySecretName: name } });
+  cluster = clusterWith({ backup: { target: TARGET, credentialsSecretName: NAME, authoritySecretName: NAME } });
   put({ AWS_ACCESS_KEY_ID: 'a', 'ca.crt': 'none' });
   await check(secrets);
   put(COMPLETE);
@@ -110,7 +110,7 @@ it('names a missing key and a broken authority, and notices the repair after fiv
 });
 
 it.each([true, false])('leaves a reference with optional=%s to Kubernetes', async (optional) => {
-  cluster = clusterWith({ envFrom: [{ secretRef: { name, optional } }] });
+  cluster = clusterWith({ envFrom: [{ secretRef: { name: NAME, optional } }] });
   expect(await check()).toBe('');
   expect(references()).toEqual(new Set([optional]));
 });
@@ -134,8 +134,8 @@ it('needs no right to these Secrets', async () => {
 
 it('does not move members to a certificate without its key', async () => {
   const status = { tls: { secrets: { client: 'old' } } };
-  cluster = { ...clusterWith({ tls: { client: { secretName: name } } }), status };
-  const found = async (): Promise<unknown> => (await readAuthorities(api, cluster, limits)).get(name);
+  cluster = { ...clusterWith({ tls: { client: { secretName: NAME } } }), status };
+  const found = async (): Promise<unknown> => (await readAuthorities(api, cluster, limits)).get(NAME);
   put({ 'ca.crt': testTls.cert, 'tls.crt': testTls.cert });
   expect(await found()).toEqual({ error: expect.stringContaining('shop/late has no usable tls.crt') as unknown });
   put({ 'ca.crt': testTls.cert, 'tls.crt': testTls.cert, 'tls.key': testTls.key });

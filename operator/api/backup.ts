@@ -65,6 +65,10 @@ export const fromBackup = archivePlace
       .regex(/^[-A-Za-z0-9]+$/)
       .describe('Which archive to restore, if the target has several. Each restored store has its own.')
       .exactOptional(),
+    salvage: z
+      .boolean()
+      .describe('Whether to restore a damaged archive without the events of its lost files. It excludes time.')
+      .exactOptional(),
   })
   .describe(
     'Restores an archive, under the cluster id that it has. Its credentials and endpoint can be corrected at any time, and the other fields while the restore fails.',

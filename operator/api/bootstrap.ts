@@ -44,7 +44,10 @@ export const bootstrap = z
 /** `status.bootstrap`: what decides the events of the cluster, without how to reach them. */
 export const bootstrapSource = z.object({
   fromVolumes: fromVolumes.describe('The claims. Members never use them.').exactOptional(),
-  fromBackup: fromBackup.pick({ target: true, time: true, lineage: true }).describe('The archive.').exactOptional(),
+  fromBackup: fromBackup
+    .pick({ target: true, time: true, lineage: true, salvage: true })
+    .describe('The archive.')
+    .exactOptional(),
 });
 
 export type BootstrapSource = z.output<typeof bootstrapSource>;
@@ -55,7 +58,7 @@ function same(field: string): string {
 }
 
 const inStatus = (field: string): string => `(has(self.status) && has(self.status.${field}))`;
-const SAME_BACKUP = ['target', 'time', 'lineage'].map((field) => same(`fromBackup.${field}`)).join(' && ');
+const SAME_BACKUP = ['target', 'time', 'lineage', 'salvage'].map((field) => same(`fromBackup.${field}`)).join(' && ');
 /** Helm repeats the field in a rollback. */
 const IS_RECORDED = `${inStatus('bootstrap')} && ${same('fromVolumes')} && (!has(self.spec.bootstrap.fromBackup) || has(self.status.bootstrap.fromBackup) && ${SAME_BACKUP})`;
 const HAS_BEGUN = `(${inStatus('forkMember')} || ${inStatus('clusterId')})`;

@@ -4,15 +4,14 @@
  */
 import type { ArchivePlace } from '../api/backup.ts';
 
-/** The field for each flag. */
-const FIELDS: Readonly<Record<string, string>> = {
-  '--from': 'target',
-  '--archive-to': 'target',
-  '--archive-keep': 'retention',
-  '--key-file': 'encryptionSecretName',
-  '--archive-key-file': 'encryptionSecretName',
-  '--to-time': 'time',
-  '--lineage': 'lineage',
+/** The value for each flag. */
+const VALUES: Readonly<Record<string, string>> = {
+  '--archive-to': 'backup.target',
+  '--archive-keep': 'backup.retention',
+  '--from': 'bootstrap.fromBackup.target',
+  '--to-time': 'bootstrap.fromBackup.time',
+  '--lineage': 'bootstrap.fromBackup.lineage',
+  '--salvage': 'bootstrap.fromBackup.salvage=true',
 };
 
 /** `parent`: the field that holds `place`. A command in quotes keeps its flags. */
@@ -20,10 +19,12 @@ export function inWordsOfValues(text: string, parent: 'backup' | 'bootstrap.from
   const secret = (field: 'credentialsSecretName' | 'encryptionSecretName'): string =>
     place[field] === undefined ? `a Secret (${parent}.${field})` : `Secret ${place[field]} (${parent}.${field})`;
   return text
-    .replace(/its key file with --key-file \(servers: [^)]*\)/, 'the Secret with its key in --key-file')
+    .replace(
+      /its key file with --key-file \(servers: [^)]*\)/,
+      `the Secret with its key in ${parent}.encryptionSecretName`,
+    )
     .replace(/the key file \/etc\/graveyar\/[\w/-]+/g, `the key in ${secret('encryptionSecretName')}`)
     .replace(/(AWS_SECRET_ACCESS_KEY)(, AWS_PROFILE,)?/g, `$1 in ${secret('credentialsSecretName')}`)
     .replace('add ?region= or set AWS_REGION', `set ${parent}.region`)
-    .replace('NODE_EXTRA_CA_CERTS', `${parent}.authoritySecretName`)
-    .replace(/"graveyar [^"]*"|(?<![\w/-])--[a-z-]+/g, (flag) => (flag in FIELDS ? `${parent}.${FIELDS[flag]}` : flag));
+    .replace(/"graveyar [^"]*"|(?<![\w/-])--[a-z-]+/g, (flag) => VALUES[flag] ?? flag);
 }

@@ -70,6 +70,7 @@ function restore({ spec }: GraveyarCluster, into: readonly string[]): Task | nul
   const flags = Object.entries(optional).flatMap(([flag, value]) =>
     typeof value === 'string' ? `${flag}=${value}` : [],
   );
+  if (source?.salvage === true) flags.push('--salvage');
   return {
     name: INIT_CONTAINER.restore,
     args: ['backup', 'restore', `--from=${access.url}`, ...flags, ...into, '--if-empty'],

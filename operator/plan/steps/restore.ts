@@ -29,7 +29,7 @@ export function isCorrectable(situation: Situation): boolean {
 }
 
 /**
- * Discards a failed restore whose target, time or lineage was corrected, and then records the new
+ * Discards a failed restore whose source was corrected, and then records the new
  * source. Null: there is no correction, or the earlier restore has succeeded.
  */
 export function correctRestore(situation: Situation): BootstrapDecision | null {

@@ -1,6 +1,7 @@
 /**
  * Another store archives to an S3 server, loses a stream by mistake and then its namespace, and is
- * restored to the second before the mistake, as the manual describes it.
+ * restored to the second before the mistake, as the manual describes it. The first attempt names a
+ * wrong lineage, and is corrected in place.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -31,12 +32,14 @@ export async function restoreBackup(scene: Scene): Promise<void> {
       ];
       const backup = [...place, 'retention=30d'].map((value) => `backup.${value}`);
       await install(scene, store, backup);
+      await store.settled(1);
       const time = await withClient(scene.cluster, store, (client) => makeMistake(scene.cluster, client));
       const lineage = await archiving(scene.cluster, store);
       await store.deleteNamespace();
 
       const source = [...place, `time=${time}`].map((value) => `bootstrap.fromBackup.${value}`);
-      await install(scene, store, [...backup, ...source]);
+      await install(scene, store, [...backup, ...source, 'bootstrap.fromBackup.lineage=wrong']);
+      await correctLineage(scene.cluster, store, lineage);
       await withClient(scene.cluster, store, checkStream);
       if ((await archiving(scene.cluster, store)) === lineage)
         throw new Error('the restored store has the old lineage');
@@ -68,6 +71,16 @@ async function install({ cluster, images }: Scene, store: OtherStore, values: re
     await cluster.node.plane.api.create(`/api/v1/namespaces/${NAMESPACE}/secrets`, { metadata: { name }, stringData });
   }
   await store.install(images[0], 1, values);
+}
+
+async function correctLineage(cluster: TestCluster, store: OtherStore, lineage: string | undefined): Promise<void> {
+  await cluster.until('the status to name the wrong value', async () => {
+    const status = JSON.stringify((await store.resource())?.status ?? {});
+    return status.includes('bootstrap.fromBackup.lineage') ? null : status;
+  });
+  const name = (await store.resource())?.metadata.name ?? '';
+  const patch = JSON.stringify({ spec: { bootstrap: { fromBackup: { lineage } } } });
+  await cluster.kubectl('patch', 'graveyarcluster', name, '--namespace', NAMESPACE, '--type=merge', '--patch', patch);
   await store.settled(1);
 }
 

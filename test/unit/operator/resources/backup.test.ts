@@ -96,6 +96,11 @@ describe('spec.bootstrap', () => {
     expect(secretAt(pod, 'restore', keyFile)).toBe('old-key/key');
   });
 
+  it.each([true, false])('salvages only if it is told to: %s', (salvage) => {
+    const { spec } = podOf(forking(clusterWith({ bootstrap: { fromBackup: { target: TARGET, salvage } } })), MEMBER);
+    expect(spec.initContainers?.[0]?.args?.includes('--salvage')).toBe(salvage);
+  });
+
   it('leaves nothing in the pods once the cluster exists', () => {
     const existing = { ...cluster, status: { clusterId: 'c' } };
     expect(podOf(existing, MEMBER)).toEqual(podOf(clusterWith({ security, backup: PLACE }), MEMBER));

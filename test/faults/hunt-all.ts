@@ -16,6 +16,7 @@ const PROCESSES = 2;
 export interface HuntRow {
   readonly fault: PlantedFault;
   readonly result: HuntResult;
+  readonly millis: number;
 }
 
 /** Hunts all faults. Calls `each` with every row as soon as it is available. */
@@ -24,7 +25,9 @@ export async function huntAll(faults: readonly PlantedFault[], each: (row: HuntR
   const waiting = [...faults];
   const work = async (): Promise<void> => {
     for (let fault = waiting.shift(); fault !== undefined; fault = waiting.shift()) {
-      const row = { fault, result: await hunt(fault) };
+      const started = performance.now();
+      const result = await hunt(fault);
+      const row = { fault, result, millis: performance.now() - started };
       rows.push(row);
       each(row);
     }
@@ -46,11 +49,11 @@ async function hunt(fault: PlantedFault): Promise<HuntResult> {
 }
 
 /** Formats a row as a Markdown table row. */
-export function printRow({ fault, result }: HuntRow): string {
+export function printRow({ fault, result, millis }: HuntRow): string {
   const by =
     'scenario' in fault.caughtBy
       ? `scenario ${fault.caughtBy.scenario}`
       : `${result.seeds} seeds, ${result.events} events`;
   const message = result.message.replaceAll(/\s+/g, ' ').replaceAll('|', '/').slice(0, 160);
-  return `| ${fault.name} | ${fault.mistake} | ${result.caught ? 'yes' : 'NO'} | ${by} | ${message} |`;
+  return `| ${fault.name} | ${fault.mistake} | ${result.caught ? 'yes' : 'NO'} | ${by} | ${Math.round(millis / 1000)} | ${message} |`;
 }

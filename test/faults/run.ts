@@ -7,8 +7,8 @@ import { FAULTS } from './table.ts';
 
 const names = process.argv.slice(2);
 const chosen = names.length === 0 ? FAULTS : FAULTS.filter(({ name }) => names.includes(name));
-console.log('| fault | mistake | caught | by | violated promise |');
-console.log('| --- | --- | --- | --- | --- |');
+console.log('| fault | mistake | caught | by | seconds | violated promise |');
+console.log('| --- | --- | --- | --- | --- | --- |');
 const rows = await huntAll(chosen, (row) => console.log(printRow(row)));
 const missed = rows.filter(({ result }) => !result.caught);
 console.log(`\n${rows.length} faults planted, ${rows.length - missed.length} caught`);

@@ -12,13 +12,13 @@
  * The library's generated calls are not used, because they take no deadline and turn timestamps
  * into objects.
  */
-import { createConfiguration, KubeConfig, RequestContext } from '@kubernetes/client-node';
 import type { DispatcherOptions, ResponseContext } from '@kubernetes/client-node';
 import type { Clock } from '../../src/lib/clock.ts';
 import { onAbort } from '../../src/lib/flow/abort.ts';
 import { withDeadline } from '../../src/lib/flow/deadline.ts';
 import { describeDuration } from '../../src/lib/text/quantities.ts';
 import { ApiError, errorFromAnswer } from './api-error.ts';
+import { createConfiguration, KubeConfig, RequestContext } from './client-library.ts';
 import { readLines } from './line-reader.ts';
 
 /** An HTTP request. */

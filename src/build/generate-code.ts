@@ -1,14 +1,15 @@
 /**
  * Generates `src/wire/gen` from `proto` (messages and services, with buf and the local ts-proto
  * plugin, and the descriptors for the reflection service), files of the charts from the operator's
- * schemas, and `docs/reference`. Downloads nothing. `--check` changes nothing, and fails if a
- * committed file is outdated.
+ * schemas, `docs/reference`, and the version wherever it is repeated. Downloads nothing. `--check`
+ * changes nothing, and fails if a committed file is outdated.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { chartFiles } from './charts/chart-files.ts';
+import { versionedFiles } from './versioned-files.ts';
 
 const root = new URL('../..', import.meta.url).pathname;
 const TARGET = 'src/wire/gen';
@@ -60,7 +61,7 @@ function differences(fresh: Map<string, string>, committed: Map<string, string>)
 /** The manual's reference loads the product, so its generated code must be written first. */
 async function derivedFiles(): Promise<[path: string, text: string][]> {
   const { referenceFiles } = await import('./reference/reference-files.ts');
-  return [...(await chartFiles(root)), ...(await referenceFiles())];
+  return [...versionedFiles(), ...(await chartFiles(root)), ...(await referenceFiles())];
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'graveyar-generate-'));

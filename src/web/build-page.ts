@@ -8,18 +8,18 @@ import { build, stop } from 'esbuild';
 
 const SOURCES = join(import.meta.dirname, 'page');
 /** Their licenses ask for a copy in the bundle. */
-const LIBRARIES = ['preact', 'uplot'];
+export const PAGE_LIBRARIES = ['preact', 'uplot'];
 
 /** The files of the page, by name. */
 export async function buildPage(): Promise<Map<string, Uint8Array>> {
   const licenses = await Promise.all(
-    LIBRARIES.map((name) => readFile(new URL('LICENSE', import.meta.resolve(`${name}/package.json`)), 'utf8')),
+    PAGE_LIBRARIES.map((name) => readFile(new URL('LICENSE', import.meta.resolve(`${name}/package.json`)), 'utf8')),
   );
   const { outputFiles } = await build({
     absWorkingDir: SOURCES,
     entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'main.css'],
     loader: { '.html': 'copy', '.svg': 'copy' },
-    footer: { js: `/*! Contains ${LIBRARIES.join(' and ')}.\n\n${licenses.join('\n')}*/` },
+    footer: { js: `/*! Contains ${PAGE_LIBRARIES.join(' and ')}.\n\n${licenses.join('\n')}*/` },
     external: ['icon.svg'],
     bundle: true,
     minify: true,

@@ -7,6 +7,7 @@ import type { GraveyarCluster } from '../../operator/api/graveyar-cluster.ts';
 import { memberRole } from '../../operator/resources/member-account.ts';
 import { memberStatefulSet } from '../../operator/resources/member-stateful-set.ts';
 import { sharedObjects } from '../../operator/resources/shared-objects.ts';
+import { BUILD } from '../../src/lib/build-info.ts';
 import { FULL_CLUSTER_VALUES, FULL_OPERATOR_VALUES, FULL_SPEC } from '../tooling/charts/chart-values.ts';
 import { CHART, Helm } from '../tooling/charts/helm.ts';
 import type { Rendered } from '../tooling/charts/helm.ts';
@@ -92,21 +93,21 @@ describe('a cluster', () => {
     expect(notes).toContain('helm test store --namespace shop');
     expect(await specOf(CLUSTER)).toMatchObject({
       replicas: 3,
-      image: { reference: 'graveyar_db:0.2.0' },
+      image: { reference: `graveyar_db:${BUILD.version}` },
       settings: { logLevel: 'info' },
     });
 
-    await ofCluster('upgrade', '--set', 'replicas=5,settings.logLevel=debug,image.tag=0.2.0');
+    await ofCluster('upgrade', '--set', `replicas=5,settings.logLevel=debug,image.tag=${BUILD.version}`);
     expect(await specOf(CLUSTER)).toMatchObject({
       replicas: 5,
-      image: { reference: 'graveyar_db:0.2.0' },
+      image: { reference: `graveyar_db:${BUILD.version}` },
       settings: { logLevel: 'debug' },
     });
 
     await ofCluster('rollback', '1');
     expect(await specOf(CLUSTER)).toMatchObject({
       replicas: 3,
-      image: { reference: 'graveyar_db:0.2.0' },
+      image: { reference: `graveyar_db:${BUILD.version}` },
       settings: { logLevel: 'info' },
     });
 
@@ -210,14 +211,14 @@ describe('the operator', () => {
   it('is upgraded with its definition, and rolled back', async () => {
     const image = async (): Promise<string> =>
       JSON.stringify(await specOf(OPERATOR)).match(/"image":"([^"]*)"/)?.[1] ?? '';
-    expect(await image()).toBe('graveyar_db:0.2.0');
+    expect(await image()).toBe(`graveyar_db:${BUILD.version}`);
     // Simulates the definition of an older release.
     await plane.api.patch(DEFINITION, { spec: { names: { shortNames: null } } });
-    await ofOperator('upgrade', '--set', 'image.tag=0.2.0', '--force-conflicts');
-    expect(await image()).toBe('graveyar_db:0.2.0');
+    await ofOperator('upgrade', '--set', `image.tag=${BUILD.version}`, '--force-conflicts');
+    expect(await image()).toBe(`graveyar_db:${BUILD.version}`);
     expect(await specOf(DEFINITION)).toMatchObject({ names: { shortNames: ['gyc'] } });
     await ofOperator('rollback', '1');
-    expect(await image()).toBe('graveyar_db:0.2.0');
+    expect(await image()).toBe(`graveyar_db:${BUILD.version}`);
   });
 
   it('keeps the definition and all clusters when uninstalled, and takes them over when reinstalled', async () => {

@@ -6,6 +6,7 @@ import { LABEL } from '../../operator/resources/names.ts';
 import { sharedObjects } from '../../operator/resources/shared-objects.ts';
 import { certificateHosts } from '../../operator/resources/security.ts';
 import { memberStatefulSet } from '../../operator/resources/member-stateful-set.ts';
+import { BUILD } from '../../src/lib/build-info.ts';
 import { FULL_CLUSTER_VALUES, FULL_SPEC } from '../tooling/charts/chart-values.ts';
 import { CHART, Helm } from '../tooling/charts/helm.ts';
 import { clusterWith, MINIMAL_CQL } from '../support/operator/cluster-specs.ts';
@@ -46,7 +47,7 @@ describe('the cluster', () => {
     expect(made.metadata.annotations).toBeUndefined();
     const { image, storage, resources, security, ...rest } = made['spec'] as Record<string, unknown>;
     expect(security).toEqual({ mode: 'Required', hosts: [] });
-    expect(image).toMatchObject({ reference: 'graveyar_db:0.2.0' });
+    expect(image).toMatchObject({ reference: `graveyar_db:${BUILD.version}` });
     expect(storage).toEqual({ size: '10Gi', whenDeleted: 'Retain', whenQuarantined: 'Replace' });
     expect(resources).not.toEqual({});
     const defaults = clusterWith().spec;

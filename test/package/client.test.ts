@@ -9,7 +9,7 @@ import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
-import { copyCheckout, run, userShell, VERSIONS } from './sources.ts';
+import { releaseFiles, run, userShell, VERSIONS } from './sources.ts';
 
 const [OLDEST, , NEWEST] = VERSIONS;
 
@@ -57,9 +57,7 @@ async function install(folder: string, manifest: object): Promise<void> {
 }
 
 beforeAll(async () => {
-  const checkout = copyCheckout(scratch.path);
-  const output = await run(checkout, userShell(NEWEST, scratch.path), 'npm', 'run', 'pack:client');
-  tarball = join(checkout, output.trim().split('\n').at(-1) ?? '');
+  tarball = (await releaseFiles()).client;
   await install(application, {});
 });
 afterAll(scratch.remove);

@@ -37,7 +37,9 @@ const shellWith = (version: string): Environment => userShell(version, scratch.p
 async function install(name: string, source: string, place: 'local' | 'global', env: Environment): Promise<string> {
   const folder = join(scratch.path, name);
   mkdirSync(folder);
-  await run(folder, env, 'npm', 'install', source, '--prefix', folder, ...(place === 'global' ? ['--global'] : []));
+  // With --engine-strict, a warning about the version of Node is an error.
+  const flags = ['--engine-strict', '--prefix', folder, `--global=${place === 'global'}`];
+  await run(folder, env, 'npm', 'install', source, ...flags);
   return join(folder, place === 'global' ? 'bin' : 'node_modules/.bin', 'graveyar');
 }
 
@@ -108,6 +110,12 @@ describe('installed from the tarball', () => {
       console.log(store.client instanceof require('graveyar_db').GraveyarClient);
       await store.stop();`;
     expect(await run(application, shellWith(OLDEST), 'node', '-e', `(async () => { ${program} })()`)).toBe('true\n');
+  });
+
+  it('runs the operator, although the Kubernetes client is not installed', async () => {
+    expect(existsSync(join(application, 'node_modules/@kubernetes'))).toBe(false);
+    const operator = join(application, 'node_modules/graveyar_db/dist/operator/main.js');
+    expect(await run(application, shellWith(NEWEST), 'node', operator, '--help')).toContain('--kubeconfig');
   });
 
   it("leaves the application's scripts their Node, and has the types", () => {

@@ -1,14 +1,17 @@
 /**
- * What users install from: a tarball and a git repository, both of the working tree and with one
+ * What users install from: a release and a git repository, both of the working tree and with one
  * build between them.
  */
 import { execFile } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { downloadNode } from '../../src/cli/download-node.ts';
+import { BUILD } from '../../src/lib/build-info.ts';
 import { cleanEnvironment } from '../support/processes/server-process.ts';
-import { cacheDirectory } from '../tooling/kubernetes/go-programs.ts';
+import { helmProgram } from '../tooling/kubernetes/binaries.ts';
+import { cacheDirectory, createOnce } from '../tooling/kubernetes/go-programs.ts';
 import { listFiles, ROOT } from '../tooling/source-tree.ts';
 
 /** The versions of Node that the packages support. */
@@ -35,27 +38,62 @@ export function userShell(version: string, scratch: string): Environment {
   return { ...Object.fromEntries(inherited), ...own, npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
 }
 
-/** Copies what a build needs into `scratch`, and returns the copy's path. */
-export function copyCheckout(scratch: string): string {
-  const checkout = join(scratch, 'checkout');
-  const isNeeded = /^(src\/|operator\/|charts\/|[^/]+$)/;
-  for (const path of listFiles().filter((one) => isNeeded.test(one))) cpSync(join(ROOT, path), join(checkout, path));
-  symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
-  return checkout;
+/** What a release is made from. It has nothing of `test`. */
+const SOURCES = listFiles().filter((path) => /^(src\/|operator\/|charts\/|[^/]+$)/.test(path));
+
+/** Copies the sources into the folder `checkout`. */
+export function copySources(checkout: string): void {
+  for (const path of SOURCES) cpSync(join(ROOT, path), join(checkout, path));
 }
 
-/** Makes both in `scratch`, and returns them as arguments of `npm install`. */
-export async function makeSources(scratch: string, env: Environment): Promise<{ tarball: string; git: string }> {
-  const checkout = copyCheckout(scratch);
-  const tarball = join(checkout, (await run(checkout, env, 'npm', 'pack')).trim().split('\n').at(-1) ?? '');
-  rmSync(join(checkout, 'node_modules'));
+/** The paths of a release of the working tree. */
+export interface ReleaseFiles {
+  readonly folder: string;
+  /** The tarballs. */
+  readonly server: string;
+  readonly client: string;
+  /** The output of its build. */
+  readonly dist: string;
+}
 
-  // The repository keeps the real `prepare`. Its build copies the one above, and like the real one
+/** Runs `npm run release` without the image, once for all test files that see the same sources. */
+export async function releaseFiles(): Promise<ReleaseFiles> {
+  const hash = createHash('sha256');
+  for (const path of SOURCES) hash.update(`${path}\0`).update(readFileSync(join(ROOT, path)));
+  const cache = join(ROOT, '.cache', 'packages');
+  const built = join(cache, hash.digest('hex').slice(0, 12));
+  const helm = await helmProgram();
+  await createOnce(built, async () => {
+    rmSync(cache, { recursive: true, force: true });
+    const checkout = join(cache, 'partial');
+    copySources(checkout);
+    symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+    const shell = userShell(process.versions.node, checkout);
+    const env = { ...shell, PATH: `${dirname(helm)}${delimiter}${shell['PATH'] ?? ''}` };
+    await run(checkout, env, 'npm', 'run', 'release', '--', '--no-image');
+    renameSync(checkout, built);
+  });
+  const folder = join(built, 'release', BUILD.version);
+  return {
+    folder,
+    server: join(folder, `graveyar_db-${BUILD.version}.tgz`),
+    client: join(folder, `graveyar-client-${BUILD.version}.tgz`),
+    dist: join(built, 'dist'),
+  };
+}
+
+/** Returns the server's tarball, and a repository in `scratch`, as arguments of `npm install`. */
+export async function makeSources(scratch: string, env: Environment): Promise<{ tarball: string; git: string }> {
+  const { server: tarball, dist } = await releaseFiles();
+  const checkout = join(scratch, 'checkout');
+  copySources(checkout);
+
+  // The repository keeps the real `prepare`. Its build copies the release's, and like the real one
   // it fails without the development dependencies.
   const manifest = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as Manifest;
   const scripts = {
     ...manifest.scripts,
-    build: `node -e "require.resolve('yaml')" && cp -R '${join(checkout, 'dist')}' dist`,
+    build: `node -e "require.resolve('yaml')" && cp -R '${dist}' dist`,
   };
   const devDependencies = { yaml: manifest.devDependencies.yaml };
   writeFileSync(join(checkout, 'package.json'), JSON.stringify({ ...manifest, scripts, devDependencies }));

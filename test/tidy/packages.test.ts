@@ -20,7 +20,10 @@ function importersOf(name: string): string[] {
 describe('packages', () => {
   it('are listed in package.json, those of the product as dependencies', () => {
     const known = new Set(Object.keys(allPackages));
-    const runtime = new Set(Object.keys({ ...manifest['dependencies'], ...OPTIONAL_PEERS }));
+    const runtime = new Set([
+      ...Object.keys({ ...manifest['dependencies'], ...OPTIONAL_PEERS }),
+      '@kubernetes/client-node',
+    ]);
     const unknown = sources.flatMap(({ path, imports }) =>
       imports
         .filter((to) => !isProjectFile(to) && !to.startsWith('node:'))
@@ -54,7 +57,7 @@ describe('imports of', () => {
     expect(users.filter((path) => path !== 'src/storage/rocks/binding.ts')).toEqual([]);
   });
 
-  it('the Kubernetes client occur in one folder, except for its types', () => {
+  it('the Kubernetes client are only of types, outside the module that the build bundles', () => {
     const used = operatorSources.flatMap(({ path, tree }) => {
       const statements = tree.statements.filter(ts.isImportDeclaration);
       const values = statements.filter(
@@ -64,8 +67,7 @@ describe('imports of', () => {
       );
       return values.length > 0 ? [path] : [];
     });
-    expect(used.length).toBeGreaterThan(0);
-    expect(used.filter((path) => !path.startsWith('operator/kubernetes/'))).toEqual([]);
+    expect(used).toEqual([]);
     expect(importersOf('@kubernetes/client-node').filter((path) => path.startsWith('src/'))).toEqual([]);
   });
 

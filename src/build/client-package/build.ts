@@ -2,9 +2,10 @@
  * Builds the client package in `dist/client`, after the compiler has filled `dist`. The exports of
  * `graveyar_db` lead there too.
  */
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readText, ROOT } from '../checkout.ts';
+import { manifestIn, readText, ROOT } from '../checkout.ts';
+import { notices } from '../notices.ts';
 import { bundle } from './bundle.ts';
 import { declarations } from './declarations.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from './entry-points.ts';
@@ -14,8 +15,6 @@ const README = `# ${CLIENT_PACKAGE}
 
 ${DESCRIPTION}. The manual is in \`docs/applications\` of its repository.
 `;
-
-const manifestIn = (folder: string) => JSON.parse(readText(folder, 'package.json')) as Record<string, string>;
 
 function manifest(): object {
   const { version, license, engines } = manifestIn('.');
@@ -29,17 +28,6 @@ function manifest(): object {
     peerDependencies: OPTIONAL_PEERS,
     peerDependenciesMeta: Object.fromEntries(Object.keys(OPTIONAL_PEERS).map((name) => [name, { optional: true }])),
   };
-}
-
-/** The version and the license of each bundled library. */
-function notices(inputs: readonly string[]): string {
-  const folders = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
-  const sections = [...folders].sort().map((folder) => {
-    const { name = '', version = '', license = '' } = manifestIn(folder);
-    const texts = readdirSync(join(ROOT, folder)).filter((file) => /^(licen[sc]e|notice)/i.test(file));
-    return [`# ${name} ${version} (${license})`, ...texts.map((file) => readText(folder, file))].join('\n\n');
-  });
-  return sections.join('\n\n');
 }
 
 const target = join(ROOT, 'dist/client');

@@ -9,7 +9,12 @@ export const HELM_VERSION = '4.3.1';
 export const COREDNS_VERSION = '1.14.7';
 
 /** Prebuilt packages of conda-forge, which lag behind the releases. */
-export const CONDA_VERSIONS = { kubernetes: '1.34.3', 'kubernetes-helm': '4.2.0', seaweedfs: '4.18' } as const;
+export const CONDA_VERSIONS = {
+  actionlint: '1.7.12',
+  kubernetes: '1.34.3',
+  'kubernetes-helm': '4.2.0',
+  seaweedfs: '4.18',
+} as const;
 
 /** The version of Go that can build all modules. */
 export const GO_VERSION = '1.26';

@@ -1,0 +1,23 @@
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  test:
+    timeout-minutes: 90
+    runs-on: ubuntu-24.04
+    container:
+      # Debian 12 with git, and with Rust for one of KurrentDB's clients.
+      image: rust:1-bookworm
+      # The tests mount file systems and run pods, whose overlays cannot lie on another overlay.
+      options: --privileged --init --cgroupns host --volume /tmp
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The tests take earlier releases from the history.
+          fetch-depth: 0
+      - uses: ./.github/actions/set-up
+      - run: bash .ci/run

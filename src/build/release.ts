@@ -1,0 +1,74 @@
+/**
+ * `npm run release`: builds all files of a release into a folder, and publishes nothing. The
+ * checksums are written last, so a folder without them is no release.
+ */
+import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { Command } from 'commander';
+import { BUILD, BUILD_VERSION, UNKNOWN } from '../lib/build-info.ts';
+import { billOfMaterials } from './bill-of-materials.ts';
+import { readText, ROOT } from './checkout.ts';
+import { versionedFiles } from './versioned-files.ts';
+
+const STEP_MILLIS = 30 * 60_000;
+const PROBE_MILLIS = 30_000;
+
+const command: Command = new Command('npm run release --')
+  .description('Build the packages, the charts, the image, a bill of materials and their checksums.')
+  .option('--to <folder>', 'an empty or new folder for the files', `release/${BUILD.version}`)
+  .option('--no-image', 'do not build the image, even if Docker or Buildah is present')
+  .argument('[flags...]', 'after a second "--": flags for the builder of the image, such as --build-arg')
+  .parse();
+
+function works(program: string, ...args: string[]): boolean {
+  return spawnSync(program, args, { stdio: 'ignore', timeout: PROBE_MILLIS }).status === 0;
+}
+
+function run(program: string, ...args: string[]): void {
+  console.log(`\n== ${program} ${args.join(' ')}`);
+  const { status, error } = spawnSync(program, args, { cwd: ROOT, stdio: 'inherit', timeout: STEP_MILLIS });
+  if (status !== 0)
+    command.error(`the release is incomplete, because ${program} failed: ${error?.message ?? 'see above'}`);
+}
+
+function checkPreconditions(folder: string): void {
+  if (existsSync(folder) && readdirSync(folder).length > 0) {
+    command.error(`${folder} is not empty; remove it, or name another folder with --to`);
+  }
+  if (!works('helm', 'version')) command.error('packaging the charts needs helm in the PATH');
+  const outdated = versionedFiles().flatMap(([path, text]) => (readText(path) === text ? [] : [path]));
+  if (outdated.length > 0) {
+    command.error(`the version is not ${BUILD.version} in ${outdated.join(', ')}; run "npm run generate"`);
+  }
+}
+
+function buildImage(archive: string): void {
+  const name = `graveyar_db:${BUILD.version}`;
+  const flags = ['--build-arg', `COMMIT=${BUILD.commit === UNKNOWN ? '' : BUILD.commit}`, ...command.args];
+  if (works('docker', 'info')) {
+    run('docker', 'buildx', 'build', '--tag', name, '--output', `type=oci,dest=${archive}`, ...flags, '.');
+  } else if (works('buildah', '--version')) {
+    run('buildah', 'build', '--tag', `oci-archive:${archive}:docker.io/library/${name}`, ...flags, '.');
+  } else {
+    console.log('\nThe release has no image, because neither a running Docker nor Buildah is present.');
+  }
+}
+
+const { to, image } = command.opts<{ to: string; image: boolean }>();
+const folder = resolve(to);
+checkPreconditions(folder);
+mkdirSync(folder, { recursive: true });
+// Packing the server runs the build, which also makes the client.
+for (const source of ['.', './dist/client'])
+  run('npm', 'pack', source, '--loglevel=warn', '--ignore-scripts=false', '--pack-destination', folder);
+run('helm', 'package', 'charts/graveyar-db', 'charts/graveyar-db-operator', '--destination', folder);
+if (image) buildImage(join(folder, `graveyar_db-${BUILD.version}.oci.tar`));
+writeFileSync(join(folder, `graveyar_db-${BUILD.version}.cdx.json`), billOfMaterials());
+const checksums = readdirSync(folder)
+  .sort()
+  .map((name) => `${hash('sha256', readFileSync(join(folder, name)))}  ${name}\n`)
+  .join('');
+writeFileSync(join(folder, 'SHA256SUMS'), checksums);
+console.log(`\nRelease ${BUILD_VERSION} is in ${folder}:\n${checksums}`);

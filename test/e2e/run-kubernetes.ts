@@ -14,13 +14,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { helmProgram, kubernetesVersion } from '../tooling/kubernetes/binaries.ts';
+import { helmProgram } from '../tooling/kubernetes/binaries.ts';
 import { condaPrograms } from '../tooling/kubernetes/conda-programs.ts';
 import { buildImage, buildReleaseImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
 import { cassandraJars } from '../support/cql/cassandra-files.ts';
+import { CONDA_VERSIONS } from '../tooling/kubernetes/versions.ts';
 import { loadCompatibleSdk } from './phases/compatible-client.ts';
 import { OtherStore } from './other-store.ts';
 import { cqlPhases } from './phases/cql-phases.ts';
@@ -99,7 +100,7 @@ async function inside({ form, only, report: file, diagnoses, helm, archives, ima
   await node.runtime.ctr('images', 'tag', now ?? '', next ?? '');
   const cluster = new TestCluster(node, helm);
   const startSeconds = (performance.now() - started) / 1000;
-  console.log(`the Kubernetes ${kubernetesVersion()} node is ready after ${startSeconds.toFixed(0)} s`);
+  console.log(`the Kubernetes ${CONDA_VERSIONS.kubernetes} node is ready after ${startSeconds.toFixed(0)} s`);
   // The pause leaves processor time for the database.
   const ofRun = new AppendingClient(cluster.address, form === 'cql' ? 50 : 0);
   const notes: string[] = [];
@@ -114,7 +115,7 @@ async function inside({ form, only, report: file, diagnoses, helm, archives, ima
     note: (line) => void notes.push(line),
   });
   const reports: PhaseReport[] = [];
-  const report: Report = { form, kubernetes: kubernetesVersion(), startSeconds, imageBytes, phases: reports };
+  const report: Report = { form, kubernetes: CONDA_VERSIONS.kubernetes, startSeconds, imageBytes, phases: reports };
   for (const phase of chosen(form, only)) {
     const apart = phase.apart === undefined ? null : new OtherStore(cluster, phase.apart);
     const client = apart === null ? ofRun : new AppendingClient(apart.address);

@@ -8,10 +8,11 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { helmProgram, kubernetesVersion } from '../tooling/kubernetes/binaries.ts';
+import { helmProgram } from '../tooling/kubernetes/binaries.ts';
 import { buildImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineDirectory, machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
+import { CONDA_VERSIONS } from '../tooling/kubernetes/versions.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 
 interface Inside {
@@ -44,7 +45,7 @@ async function inside({ helm, archive, reference }: Inside, command: readonly st
   mkdirSync(programs, { recursive: true });
   symlinkSync(helm, join(programs, 'helm'));
   symlinkSync(node.plane.programs.kubectl, join(programs, 'kubectl'));
-  console.error(`the Kubernetes ${kubernetesVersion()} node is ready; kubectl and helm use it`);
+  console.error(`the Kubernetes ${CONDA_VERSIONS.kubernetes} node is ready; kubectl and helm use it`);
   const [program = 'bash', ...args] = command;
   const child = spawn(program, args, {
     cwd: ROOT,

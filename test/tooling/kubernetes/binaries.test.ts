@@ -4,14 +4,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { NATS } from '../../bench/peers/nats.ts';
-import { apiServerPrograms, COREDNS, HELM, KUBERNETES } from './binaries.ts';
+import { apiServerPrograms, COREDNS } from './binaries.ts';
 import { cacheDirectory, moduleDirectory, programDirectory } from './go-programs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 describe('the Go modules', () => {
   it.each([
-    { module: KUBERNETES, names: 'k8s.io/kubernetes' },
-    { module: HELM, names: 'helm.sh/helm/v4' },
     { module: COREDNS, names: 'github.com/coredns/coredns' },
     { module: NATS, names: 'github.com/nats-io/nats-server/v2' },
   ])('of $module.name name the pinned version', ({ module, names }) => {
@@ -20,23 +18,12 @@ describe('the Go modules', () => {
     expect(version).toBe(module.version);
   });
 
-  it('of Kubernetes pin all staging modules to the same version', () => {
-    const text = readFileSync(join(moduleDirectory(KUBERNETES), 'go.mod'), 'utf8');
-    const staged = [...text.matchAll(/^\s*(?:replace )?(k8s\.io\/\S+) => (\S+) v(\S+)$/gm)];
-    expect(staged.length).toBeGreaterThan(20);
-    const [, minor, patch] = KUBERNETES.version.split('.');
-    const wrong = staged.filter(
-      ([, from, to, version]) => from !== to || version !== `0.${minor ?? ''}.${patch ?? ''}`,
-    );
-    expect(wrong.map(([line]) => line)).toEqual([]);
-  });
-
   it('are built into a separate folder for each version and each set of flags', () => {
-    const folder = programDirectory(HELM);
-    expect(folder.startsWith(join(cacheDirectory(), `helm-${HELM.version}-`))).toBe(true);
-    expect(programDirectory(HELM)).toBe(folder);
-    expect(programDirectory({ ...HELM, version: '0.0.0' })).not.toBe(folder);
-    expect(programDirectory({ ...HELM, ldflags: '' })).not.toBe(folder);
+    const folder = programDirectory(COREDNS);
+    expect(folder.startsWith(join(cacheDirectory(), `coredns-${COREDNS.version}-`))).toBe(true);
+    expect(programDirectory(COREDNS)).toBe(folder);
+    expect(programDirectory({ ...COREDNS, version: '0.0.0' })).not.toBe(folder);
+    expect(programDirectory({ ...COREDNS, ldflags: '' })).not.toBe(folder);
   });
 });
 

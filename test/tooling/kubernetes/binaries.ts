@@ -6,10 +6,10 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { condaPrograms, hasMicromamba } from './conda-programs.ts';
+import { condaPrograms } from './conda-programs.ts';
 import { buildPrograms, cacheDirectory } from './go-programs.ts';
 import type { GoModule } from './go-programs.ts';
-import { CONDA_VERSIONS, COREDNS_VERSION, HELM_VERSION, KUBERNETES_VERSION } from './versions.ts';
+import { COREDNS_VERSION } from './versions.ts';
 
 /** The paths of the programs for an API server. */
 export interface ApiServerPrograms {
@@ -26,40 +26,15 @@ export interface KubernetesPrograms extends ApiServerPrograms {
   readonly kubeProxy: string;
 }
 
-function stamp(variables: Readonly<Record<string, string>>): string {
-  return ['-s -w', ...Object.entries(variables).map(([name, value]) => `-X ${name}=${value}`)].join(' ');
-}
-
-function kubernetesStamp(): string {
-  const [major = '', minor = ''] = KUBERNETES_VERSION.split('.');
-  const values = { gitVersion: `v${KUBERNETES_VERSION}`, gitMajor: major, gitMinor: minor, gitTreeState: 'clean' };
-  const packages = ['k8s.io/component-base/version', 'k8s.io/client-go/pkg/version'];
-  const entries = packages.flatMap((path) => Object.entries(values).map(([name, value]) => [`${path}.${name}`, value]));
-  return stamp(Object.fromEntries(entries) as Record<string, string>);
-}
-
-export const KUBERNETES: GoModule = {
-  name: 'kubernetes',
-  version: KUBERNETES_VERSION,
-  packages: 'tool',
-  programs: ['kube-apiserver', 'kube-controller-manager', 'kube-proxy', 'kube-scheduler', 'kubectl', 'kubelet'],
-  ldflags: kubernetesStamp(),
-};
-
-export const HELM: GoModule = {
-  name: 'helm',
-  version: HELM_VERSION,
-  packages: 'tool',
-  programs: ['helm'],
-  ldflags: stamp({ 'helm.sh/helm/v4/internal/version.version': `v${HELM_VERSION}` }),
-};
+/** Leaves out the symbols, which makes linking faster. */
+const STRIPPED = '-s -w';
 
 export const COREDNS: GoModule = {
   name: 'coredns',
   version: COREDNS_VERSION,
   packages: '.',
   programs: ['coredns'],
-  ldflags: stamp({}),
+  ldflags: STRIPPED,
 };
 
 /**
@@ -71,11 +46,11 @@ export const PAUSE: GoModule = {
   version: '1',
   packages: '.',
   programs: ['pause'],
-  ldflags: stamp({}),
+  ldflags: STRIPPED,
 };
 
 /**
- * The programs in `KUBEBUILDER_ASSETS`, or the built ones. Throws if that folder lacks a program.
+ * The programs in `KUBEBUILDER_ASSETS`, or downloaded ones. Throws if that folder lacks a program.
  */
 export async function apiServerPrograms(): Promise<ApiServerPrograms> {
   const assets = process.env['KUBEBUILDER_ASSETS'];
@@ -88,15 +63,10 @@ export async function apiServerPrograms(): Promise<ApiServerPrograms> {
   return { etcd: found('etcd'), apiServer: found('kube-apiserver'), kubectl: found('kubectl') };
 }
 
-/** The version of {@link kubernetesPrograms} on this machine. */
-export function kubernetesVersion(): string {
-  return hasMicromamba() ? CONDA_VERSIONS.kubernetes : KUBERNETES_VERSION;
-}
-
-/** All programs of Kubernetes, and etcd. Downloads or builds them if necessary. */
+/** All programs of Kubernetes, and etcd. Downloads them if necessary. */
 export async function kubernetesPrograms(): Promise<KubernetesPrograms> {
   const etcd = etcdProgram();
-  const folder = await (hasMicromamba() ? condaPrograms('kubernetes') : buildPrograms(KUBERNETES));
+  const folder = await condaPrograms('kubernetes');
   return {
     etcd,
     apiServer: join(folder, 'kube-apiserver'),
@@ -108,9 +78,9 @@ export async function kubernetesPrograms(): Promise<KubernetesPrograms> {
   };
 }
 
-/** The path of Helm. Downloads or builds it if necessary. */
+/** The path of Helm. Downloads it if necessary. */
 export async function helmProgram(): Promise<string> {
-  return join(await (hasMicromamba() ? condaPrograms('kubernetes-helm') : buildPrograms(HELM)), 'helm');
+  return join(await condaPrograms('kubernetes-helm'), 'helm');
 }
 
 /** The path of the pause program. Builds it if necessary. */

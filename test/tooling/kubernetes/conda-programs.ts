@@ -3,18 +3,13 @@
  * A download is complete only when its folder has its final name.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, renameSync, rmSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheDirectory, createOnce } from './go-programs.ts';
 import { CONDA_VERSIONS } from './versions.ts';
 
 const DOWNLOAD_MILLIS = 20 * 60_000;
-
-/** Whether micromamba is in the PATH. */
-export function hasMicromamba(): boolean {
-  return (process.env['PATH'] ?? '').split(delimiter).some((folder) => existsSync(join(folder, 'micromamba')));
-}
 
 /** The folder with the programs of a package. Downloads it if necessary. */
 export async function condaPrograms(name: keyof typeof CONDA_VERSIONS): Promise<string> {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startControlPlane } from './control-plane.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { KubernetesApi } from './kubernetes-api.ts';
-import { kubernetesVersion } from './binaries.ts';
+import { CONDA_VERSIONS } from './versions.ts';
 
 /** The first run also builds the programs. */
 const START_MILLIS = 45 * 60_000;
@@ -21,8 +21,8 @@ describe('a control plane', () => {
 
   it('serves the pinned version', async () => {
     const version = JSON.parse(await plane.kubectl(['version', '--output', 'json'])) as Record<string, object>;
-    expect(version['serverVersion']).toMatchObject({ gitVersion: `v${kubernetesVersion()}` });
-    expect(version['clientVersion']).toMatchObject({ gitVersion: `v${kubernetesVersion()}` });
+    expect(version['serverVersion']).toMatchObject({ gitVersion: `v${CONDA_VERSIONS.kubernetes}` });
+    expect(version['clientVersion']).toMatchObject({ gitVersion: `v${CONDA_VERSIONS.kubernetes}` });
   });
 
   it('rejects requests of a user without a role', async () => {

@@ -3,12 +3,9 @@
  * the same versions, which a test checks.
  */
 
-/** The last minor version whose kubelet supports containerd 1.6 of Debian 12. */
-export const KUBERNETES_VERSION = '1.35.4';
-export const HELM_VERSION = '4.3.1';
 export const COREDNS_VERSION = '1.14.7';
 
-/** Prebuilt packages of conda-forge, which lag behind the releases. */
+/** Packages of conda-forge. No kubelet after 1.35 supports containerd 1.6 of Debian 12. */
 export const CONDA_VERSIONS = {
   actionlint: '1.7.12',
   kubernetes: '1.34.3',

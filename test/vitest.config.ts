@@ -8,8 +8,8 @@ import type { TestProjectInlineConfiguration } from 'vitest/config';
 const UNIT = ['test/unit/**', 'test/tidy/**'];
 /** These need the whole machine. */
 const END_TO_END = ['test/e2e/**'];
-/** These take long to set up, and run only when a filter names them. */
-const ON_DEMAND = ['test/cql/**', 'test/kurrent/**'];
+/** These take long to set up, and belong to `npm run test:long`. */
+const LONG = ['test/cql/**', 'test/kurrent/**'];
 /** These need more than Node: root, Java, Kubernetes, openssl, or outside data and packages. */
 const SYSTEM = [
   'test/{operator,chart,tooling,abuse,chaos,package,page}/**',
@@ -20,13 +20,22 @@ const SYSTEM = [
   'test/integration/backup/s3',
   'test/raft/conformance',
 ];
-/** With the unit tests, these cover every layer in a few minutes. All others are `long`. */
+/** These lie among the quick files, but wait for real timeouts or start many processes. */
+const WAITING = [
+  'test/contract/client/{connecting,cut-off-member,deadlines,unreachable-servers}',
+  'test/contract/security/jwt',
+  'test/docs/examples',
+  'test/integration/grpc/{idle-subscribers,upload-windows,workers}',
+  'test/integration/server/{leader-label,start-settings}',
+];
+/** Their servers live in the test's process, so files that share a worker load the server once. */
+const CONTRACT = ['test/contract/**'];
+/** With unit and contract tests, these cover every layer. All others are `slow`. */
 const QUICK = [
-  'test/{contract,docs,raft}/**',
+  'test/{docs,raft}/**',
   'test/integration/{grpc,net,peer,pipeline,security,server,telemetry,web,wire}/**',
   'test/integration/cluster/{members,membership,single-member}',
   'test/integration/storage/{data-directory,erased-bytes,older-format,*-crash}',
-  'test/cluster/failover',
   'test/simulation/regressions',
 ];
 /** These run a second time, against servers with a worker thread. */
@@ -56,7 +65,8 @@ export default defineConfig({
   test: {
     // Node loads the files itself, as in production. Vite's module runner takes seconds per file.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    maxWorkers: 2,
+    // One more than the cores of a small machine, because files also wait for timers and disks.
+    maxWorkers: 3,
     testTimeout: 300_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: 60_000 } },
@@ -66,10 +76,12 @@ export default defineConfig({
       // Starting a worker takes longer than most unit test files.
       project('unit', UNIT, [], { pool: 'threads', isolate: false, globalSetup: [] }),
       project('e2e', END_TO_END, []),
-      project('on-demand', ON_DEMAND, [], { fileParallelism: false }),
+      project('long', LONG, [], { fileParallelism: false }),
       project('system', SYSTEM, UNIT),
-      project('quick', QUICK, SYSTEM),
-      project('long', ['test/**'], [...UNIT, ...END_TO_END, ...ON_DEMAND, ...SYSTEM, ...QUICK]),
+      project('contract', CONTRACT, [...SYSTEM, ...WAITING], { isolate: false }),
+      project('quick', QUICK, [...SYSTEM, ...WAITING]),
+      project('waiting', WAITING, []),
+      project('slow', ['test/**'], [...UNIT, ...END_TO_END, ...LONG, ...SYSTEM, ...CONTRACT, ...QUICK]),
       project('workers', WITH_WORKER_THREADS, [], { env: { TEST_WORKERS: '1' } }),
     ],
   },

@@ -5,11 +5,12 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { givenSeed } from '../support/runs.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { judgeHistory } from './judge.ts';
 import { parseHistory, parseLog } from '../support/history/history.ts';
 
-const seed = Number(process.env['CHAOS_SEED'] ?? Math.floor(Math.random() * 1e9));
+const seed = givenSeed() ?? Math.floor(Math.random() * 1e9);
 
 interface Report {
   readonly violations: readonly string[];
@@ -32,7 +33,7 @@ async function runChaos(
   return { code, output };
 }
 
-describe(`chaos, CHAOS_SEED=${seed}`, () => {
+describe(`chaos, TEST_SEED=${seed}`, () => {
   it.for([
     { nodes: '1', minutes: '0.2', more: [] },
     { nodes: '3', minutes: '0.6', more: ['--archive'] },

@@ -1,20 +1,17 @@
 // Checks that the scenarios hold for the unchanged core, and that a sample of the planted faults is
 // caught. `npm run test:faults` runs all faults.
+import { hash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { huntAll } from './hunt-all.ts';
+import { SAMPLE_SEED } from '../support/runs.ts';
+import { huntAll, printRow } from './hunt-all.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { FAULTS } from './table.ts';
 
-/** One fault of each kind that is caught quickly. */
-const SAMPLE = [
-  'commit-older-term-by-count',
-  'configuration-kept-over-snapshot',
-  'flush-not-synced',
-  'hint-ignored',
-  'in-flight-duplicate-unseen',
-  'read-does-not-wait-for-apply',
-];
+const SAMPLE_SIZE = 6;
+
+const rankOf = (name: string): string => hash('sha256', `${SAMPLE_SEED} ${name}`);
+const sample = FAULTS.toSorted((a, b) => rankOf(a.name).localeCompare(rankOf(b.name))).slice(0, SAMPLE_SIZE);
 
 describe('scenarios', () => {
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
@@ -30,10 +27,9 @@ describe('planted faults', () => {
     expect(new Set(FAULTS.map(({ name }) => name)).size).toBe(FAULTS.length);
   });
 
-  it('are caught (a sample)', { timeout: 120_000 }, async () => {
-    const faults = FAULTS.filter(({ name }) => SAMPLE.includes(name));
-    const rows = await huntAll(faults, () => undefined);
+  it(`are caught (the sample of TEST_SEED=${SAMPLE_SEED})`, { timeout: 1_200_000 }, async () => {
+    const rows = await huntAll(sample, (row) => console.log(printRow(row)));
     expect(rows.filter(({ result }) => !result.caught)).toEqual([]);
-    expect(rows).toHaveLength(SAMPLE.length);
+    expect(rows).toHaveLength(SAMPLE_SIZE);
   });
 });

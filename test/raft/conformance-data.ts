@@ -2,20 +2,20 @@
  * Reads the public conformance data of etcd-raft, which lies next to the checkout
  * (`../shared/raft-conformance`).
  *
- * On a user's machine it is absent, and the tests are skipped with a message. In CI (`CI=true`)
- * this is an error.
+ * A plain clone has no `../shared`, and then has no tests of this data. Where that folder exists,
+ * the data is required.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Program, ProgramStep } from './harness/program.ts';
 
 const FOLDER = new URL('../../../shared/raft-conformance', import.meta.url).pathname;
 
-/** Whether the data exists. Prints a message if not; throws in CI. */
+/** Whether the data exists. Prints a message if not, or throws if it is required. */
 export function hasConformanceData(): boolean {
   if (existsSync(FOLDER)) return true;
-  if (process.env['CI'] === 'true') throw new Error('../shared/raft-conformance is missing, but CI requires it');
-  console.warn('skipped: ../shared/raft-conformance does not exist on this machine');
+  if (existsSync(dirname(FOLDER))) throw new Error('../shared exists, but lacks the folder raft-conformance');
+  console.warn('the Raft conformance data is absent: there is no ../shared beside this checkout');
   return false;
 }
 

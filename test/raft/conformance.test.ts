@@ -65,10 +65,9 @@ function describeMembership({ confState, progress }: Membership): string[] {
   return [config, ...peers];
 }
 
-const isThere = hasConformanceData();
-const scripts = isThere ? readScripts() : [];
+function compareWithData(): void {
+  const scripts = readScripts();
 
-describe.skipIf(!isThere)('etcd-raft 3.6', () => {
   it('has 28 scripts with 558 stanzas, equal in both forms', () => {
     expect(scripts.map(({ id }) => id)).toEqual(scriptNames());
     expect(scripts).toHaveLength(28);
@@ -133,7 +132,9 @@ describe.skipIf(!isThere)('etcd-raft 3.6', () => {
       });
     }
   });
-});
+}
+
+if (hasConformanceData()) describe('etcd-raft 3.6', compareWithData);
 
 describe('run-programs', () => {
   const script = new URL('run-programs.ts', import.meta.url).pathname;

@@ -1,6 +1,6 @@
 /**
- * How many random cases a property is tested with. A whole run takes all of them; a run with a
- * filter only a fifth, so the unit tests finish within seconds.
+ * Which random cases a run takes, and how many. CI takes all of them, and derives its seed from the
+ * commit. Other runs take a fifth, so that they finish quickly.
  */
 
 const isThorough = process.env['THOROUGH'] === '1';
@@ -9,3 +9,13 @@ const isThorough = process.env['THOROUGH'] === '1';
 export function runs(count: number): number {
   return isThorough ? count : Math.ceil(count / 5);
 }
+
+/** The value of TEST_SEED. Null: it is not set. */
+export function givenSeed(): number | null {
+  const text = process.env['TEST_SEED'] ?? '';
+  if (!/^\d{0,9}$/.test(text)) throw new Error(`TEST_SEED is "${text}", but must be a number of at most 9 digits`);
+  return text === '' ? null : Number(text);
+}
+
+/** Selects the sample of planted faults, and is the first seed of the simulations. */
+export const SAMPLE_SEED = givenSeed() ?? 1;

@@ -1,16 +1,25 @@
 /**
- * The steps of a test run: a program that counts as one check, or a run of vitest.
+ * The steps of a test run: a program that counts as one check, or a run of vitest. Each step
+ * reports its time, and a run ends with the slowest files and steps.
  */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join, relative } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const BINARIES = join(ROOT, 'node_modules', '.bin');
 /** The limit of a step. A slow machine takes three times as long as a usual one. */
-const STEP_MILLIS = 60 * 60_000;
+const STEP_MILLIS = 90 * 60_000;
+const SLOWEST_FILES = 20;
 
-export interface Counts {
+interface Timed {
+  readonly name: string;
+  readonly millis: number;
+}
+
+export interface Step extends Timed {
+  readonly files: readonly Timed[];
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
@@ -22,11 +31,17 @@ interface VitestReport {
   readonly numFailedTests: number;
   readonly numPendingTests: number;
   readonly numTodoTests: number;
-  readonly testResults: readonly { readonly status: string; readonly assertionResults: readonly unknown[] }[];
+  readonly testResults: readonly {
+    readonly name: string;
+    readonly startTime: number;
+    readonly endTime: number;
+    readonly status: string;
+    readonly assertionResults: readonly unknown[];
+  }[];
 }
 
 /** Runs a program with this version of Node and prints its output. */
-export async function check(name: string, command: string, args: readonly string[]): Promise<Counts> {
+export async function check(name: string, command: string, args: readonly string[]): Promise<Step> {
   const started = Date.now();
   console.log(`\n== ${name}: ${[command, ...args].join(' ')}`);
   const child = spawn(command, args, {
@@ -39,18 +54,19 @@ export async function check(name: string, command: string, args: readonly string
     child.once('error', (error) => resolve(error.message));
     child.once('exit', (code, signal) => resolve(code === 0 ? null : (signal ?? `exit code ${String(code)}`)));
   });
-  const seconds = ((Date.now() - started) / 1000).toFixed(1);
-  console.log(`== ${name}: ${failure === null ? 'ok' : `FAILED (${failure})`} in ${seconds} s`);
-  return { passed: Number(failure === null), failed: Number(failure !== null), skipped: 0 };
+  const millis = Date.now() - started;
+  console.log(`== ${name}: ${failure === null ? 'ok' : `FAILED (${failure})`} in ${inSeconds(millis)}`);
+  return { name, millis, files: [], passed: Number(failure === null), failed: Number(failure !== null), skipped: 0 };
 }
 
 /**
  * Runs the tests of some projects of `vitest.config.ts`. `args` go to vitest. A run without tests
  * counts as a failure.
  */
-export async function test(scratch: string, projects: readonly string[], args: readonly string[]): Promise<Counts> {
-  const output = join(scratch, `${projects.join('-')}.json`);
-  const run = await check(`tests (${projects.join(', ')})`, 'vitest', [
+export async function test(projects: readonly string[], args: readonly string[] = []): Promise<Step> {
+  using scratch = mkdtempDisposableSync(join(tmpdir(), 'graveyar-tests-'));
+  const output = join(scratch.path, 'report.json');
+  const run = await check(`tests (${[...projects, ...args].join(', ')})`, 'vitest', [
     ...['run', '--config', 'test/vitest.config.ts', ...projects.map((name) => `--project=${name}`)],
     ...['--reporter=default', '--reporter=json', `--outputFile.json=${output}`, ...args],
   ]);
@@ -62,12 +78,44 @@ export async function test(scratch: string, projects: readonly string[], args: r
       (file) => file.status === 'failed' && file.assertionResults.length === 0,
     );
     return {
+      ...run,
+      files: report.testResults.map((file) => ({
+        name: relative(ROOT, file.name),
+        millis: file.endTime - file.startTime,
+      })),
       passed: report.numPassedTests,
       failed: Math.max(report.numFailedTests + unloaded.length, run.failed),
       skipped: report.numPendingTests + report.numTodoTests,
     };
   } catch (error) {
     console.log(`cannot read the test report: ${(error as Error).message}`);
-    return { passed: 0, failed: 1, skipped: 0 };
+    return { ...run, passed: 0, failed: 1 };
   }
+}
+
+/**
+ * Prints the times, and `N passed, N failed` as the last line. The process then fails if anything
+ * has failed and, with CI=true, if a test was skipped.
+ */
+export function finish(steps: readonly Step[]): void {
+  const slowestFirst = (all: readonly Timed[]): Timed[] => all.toSorted((a, b) => b.millis - a.millis);
+  printTimes('slowest files', slowestFirst(steps.flatMap(({ files }) => files)).slice(0, SLOWEST_FILES));
+  printTimes(
+    'steps',
+    slowestFirst(steps.map(({ name, millis, failed }) => ({ name: failed > 0 ? `${name}: FAILED` : name, millis }))),
+  );
+  const sum = (name: 'passed' | 'failed' | 'skipped'): number => steps.reduce((total, step) => total + step[name], 0);
+  const isSkipForbidden = process.env['CI'] === 'true' && sum('skipped') > 0;
+  if (sum('skipped') > 0) console.log(`\n${sum('skipped')} skipped${isSkipForbidden ? ', which CI forbids' : ''}`);
+  console.log(`\n${sum('passed')} passed, ${sum('failed')} failed`);
+  process.exitCode = sum('failed') > 0 || isSkipForbidden ? 1 : 0;
+}
+
+function printTimes(title: string, rows: readonly Timed[]): void {
+  if (rows.length > 0) console.log(`\n== ${title}`);
+  for (const { name, millis } of rows) console.log(`${inSeconds(millis).padStart(10)}  ${name}`);
+}
+
+function inSeconds(millis: number): string {
+  return `${(millis / 1000).toFixed(1)} s`;
 }

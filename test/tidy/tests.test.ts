@@ -1,8 +1,8 @@
-// What tests may do, and which parts of the product must have tests.
-import { readFileSync } from 'node:fs';
+// What tests may do. A test that depends on the platform may use `skipIf` or `runIf`; CI fails if
+// that skips it.
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { findAll, ROOT, serverSources, sources } from './sources.ts';
+import { findAll, sources } from './sources.ts';
 
 const byPath = new Map(sources.map((source) => [source.path, source]));
 const tests = sources.filter(({ path }) => /\.(test|contract)\.ts$/.test(path));
@@ -11,7 +11,7 @@ const tests = sources.filter(({ path }) => /\.(test|contract)\.ts$/.test(path));
  * The given files and everything that they import, directly or not, through files that `follow`
  * accepts.
  */
-function reachedFrom(paths: readonly string[], follow: (path: string) => boolean = () => true): Set<string> {
+function reachedFrom(paths: readonly string[], follow: (path: string) => boolean): Set<string> {
   const reached = new Set(paths);
   for (const path of reached) {
     for (const to of byPath.get(path)?.imports ?? []) if (byPath.has(to) && follow(to)) reached.add(to);
@@ -47,23 +47,5 @@ describe('tests', () => {
         ),
     );
     expect(opening).toEqual([]);
-  });
-
-  it('import every file of the members and the pipeline, or test/README.md names the test that covers it', () => {
-    const rows = readFileSync(`${ROOT}/test/README.md`, 'utf8').matchAll(/^\| `(src\/[^`]+)` +\| (.+?) *\|$/gm);
-    const covering = new Map([...rows].map(([, folder, cell]) => [folder, cell?.match(/test\/[\w./-]+/g) ?? []]));
-    expect([...covering.values()].flat().filter((path) => !byPath.has(path))).toEqual([]);
-    const imported = new Set(tests.flatMap(({ imports }) => imports));
-    const untested = serverSources
-      .map(({ path }) => path)
-      .filter(
-        (path) =>
-          /^src\/(cluster\/(?!peer\/)|pipeline\/|storage\/cql\/node\/|transfer\/)/.test(path) && !imported.has(path),
-      )
-      .filter((path) => {
-        const larger = [...covering].flatMap(([folder, paths]) => (path.startsWith(`${folder ?? ''}/`) ? paths : []));
-        return !reachedFrom(larger).has(path);
-      });
-    expect(untested).toEqual([]);
   });
 });

@@ -13,22 +13,17 @@ import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { forEachArriving } from '../../lib/flow/for-each-arriving.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { deadlineFromGrpc } from '../../wire/call-deadline.ts';
+import { HeldRequests } from './held-requests.ts';
 import { IdentifiedCall } from './identified-call.ts';
 import type { KeepingCall } from './limits/kept-requests.ts';
-import type { CallContext, CallIntake, LiveCall } from './call-context.ts';
+import type { CallContext, LiveCall } from './call-context.ts';
 import { dropStream, isCallerGone, isKeptOpen } from './call-stream.ts';
 import { callerOf } from './call.ts';
 import type { Call, MessageDecoder } from './call.ts';
-import { COPIES } from './limits/request-intake.ts';
 import type { IntakeCall } from './limits/request-intake.ts';
 import { UNCOUNTED_RESPONSE_BYTES } from './limits/response-memory.ts';
 import type { ReadingCall } from './limits/response-memory.ts';
 import { OK, sendable } from '../../wire/status.ts';
-
-/**
- * Smaller requests are not counted; the limits of the queues that they enter bound their memory.
- */
-const UNCOUNTED_BYTES = 64 * 1024;
 
 /** Shared, because thousands of calls may end at once, and a stack trace for each would be slow. */
 const CALLER_GONE = new StoreError('CANCELLED', 'the caller went away', {
@@ -42,6 +37,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   readonly deadline: number;
   protected readonly context: CallContext;
   protected readonly method: string;
+  protected readonly requests: HeldRequests;
   readonly #base: Call;
   readonly #startedAt: number;
   readonly #caller: object;
@@ -49,8 +45,6 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   #ended = false;
   #expired = false;
   #release: (() => void) | null = null;
-  /** Bytes in the budget for requests that this call is processing. */
-  #held = 0;
   /** Counted bytes of responses that the client has not received yet. */
   #untaken = 0;
   #closed = false;
@@ -61,6 +55,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#base = base;
     this.context = context;
     this.method = method;
+    this.requests = new HeldRequests(this, base, context);
     this.#startedAt = startedAt;
     this.deadline = deadlineFromGrpc(context.clock, base.deadline);
     this.#caller = callerOf(base);
@@ -105,7 +100,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
       ? new StoreError('DEADLINE_EXCEEDED', 'the deadline passed', { reason: 'the deadline of the call passed' })
       : CALLER_GONE;
     this.#end(error.code === 'CANCELLED' ? Code.CANCELLED : Code.DEADLINE_EXCEEDED);
-    this.#stopIntake();
+    this.requests.stopIntake();
     this.#controller?.abort(error);
   }
 
@@ -151,85 +146,8 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#close();
   }
 
-  /**
-   * Counts the memory of a request until {@link letGo} or the end of the call. To be called with
-   * each received message.
-   */
-  protected hold(message: Uint8Array): void {
-    const { memory, stalled } = this.context;
-    if (!this.#ended) stalled.remove(this);
-    if (memory === null) return;
-    if (message.length > UNCOUNTED_BYTES && !this.#ended) {
-      const bytes = COPIES * message.length;
-      memory.requests.charge(bytes);
-      this.#held += bytes;
-    }
-    this.#intake?.delivered(this.#base.stream);
-  }
-
-  /**
-   * Counts the memory of a message that the call keeps until its end. Unlike {@link hold}, this
-   * counts small messages too, because a call may keep thousands of them.
-   */
-  protected collect(message: Uint8Array): void {
-    if (message.length <= UNCOUNTED_BYTES) this.collectDecoded(message.length);
-    this.hold(message);
-  }
-
-  /** Counts objects that were decoded from a message, like a message of this length. */
-  protected collectDecoded(length: number): void {
-    if (this.#ended || this.context.memory === null) return;
-    this.context.memory.requests.charge(COPIES * length);
-    this.#held += COPIES * length;
-  }
-
-  /**
-   * Call this for each message if the client controls how long the call keeps its requests. A call
-   * with large requests is rejected if it is idle while others wait for memory.
-   */
-  protected keep(message: Uint8Array): void {
-    if (this.#keepsMuch) this.context.memory?.kept.keep(this, message.length);
-  }
-
-  /** Ends {@link keep}: the call no longer waits for its client. */
-  protected stopKeeping(): void {
-    this.context.memory?.kept.forget(this);
-  }
-
-  /**
-   * Throws OVERLOADED when requests exceed their memory and this call keeps large ones. The intake
-   * does not hold small messages back, and does not know how large decoded requests are.
-   */
-  protected checkMemory(): void {
-    const requests = this.context.memory?.requests;
-    if (requests === undefined || !this.#keepsMuch || requests.used <= requests.limit) return;
-    const details = { queue: 'memory for requests', limit: requests.limit };
-    throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
-  }
-
-  get #intake(): CallIntake | undefined {
-    return this.#base.countsRequests === true ? undefined : this.context.memory?.intake;
-  }
-
-  get #keepsMuch(): boolean {
-    return this.#held > UNCOUNTED_BYTES;
-  }
-
   get isHeldBack(): boolean {
-    return this.#intake?.holdsBack(this.#base.stream) === true;
-  }
-
-  /** Releases the memory of a request of this length, which was counted with {@link hold}. */
-  protected letGo(length: number): void {
-    if (length > UNCOUNTED_BYTES) this.letGoCollected(length);
-  }
-
-  /** Releases the memory of messages of this total length, counted with {@link collect}. */
-  protected letGoCollected(length: number): void {
-    if (this.#ended) return;
-    const bytes = COPIES * length;
-    this.#held -= bytes;
-    this.context.memory?.requests.release(bytes);
+    return this.requests.isHeldBack;
   }
 
   /** Aborted when the call ends without success. Created on first use. */
@@ -326,7 +244,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     if (this.#ended) return;
     this.#end(Code.OK);
     this.#base.sendStatus(OK);
-    this.#stopIntake();
+    this.requests.stopIntake();
   }
 
   /**
@@ -343,7 +261,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     const status = this.errorStatus(error, this.context.failures.report(error, this.method, this.peer));
     this.#end(status.code);
     this.#base.sendStatus(sendable(status));
-    this.#stopIntake();
+    this.requests.stopIntake();
     this.#controller?.abort(error);
   }
 
@@ -354,9 +272,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#awaitClient();
     this.context.observer.callFinished(this.method, code, this.context.clock.monotonicMillis() - this.#startedAt);
     this.#release?.();
-    this.stopKeeping();
-    if (this.#held > 0) this.context.memory?.requests.release(this.#held);
-    this.#held = 0;
+    this.requests.releaseAll();
   }
 
   #awaitClient(): void {
@@ -386,11 +302,6 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#taken(this.#untaken);
     const { stream } = this.#base;
     if (isKeptOpen(stream)) this.context.expendable.add(stream);
-  }
-
-  /** Tells a client that is still sending requests to stop. */
-  #stopIntake(): void {
-    this.#intake?.ended(this.#base.stream);
   }
 
   #deadlinePassed(): boolean {

@@ -41,11 +41,11 @@ export class StreamingCall<Request, Message> extends ServerCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.requests.hold(message);
     try {
       const request = this.#definition.read(message);
       this.#count(this.#definition.filter?.(request) ?? null);
-      this.keep(message);
+      this.requests.keep(message);
       void this.#pump(request);
     } catch (error) {
       this.fail(error);
@@ -64,8 +64,8 @@ export class StreamingCall<Request, Message> extends ServerCall {
   #count(filter: Filter | null): void {
     if (filter?.kind !== 'query') return;
     const words = filter.query.items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0);
-    this.collectDecoded(words * QUERY_WORD_BYTES);
-    this.checkMemory();
+    this.requests.collectDecoded(words * QUERY_WORD_BYTES);
+    this.requests.checkMemory();
   }
 
   /** Never rejects. */

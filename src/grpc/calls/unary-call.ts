@@ -66,7 +66,7 @@ class UnaryCall<Request, Response> extends ServerCall {
    * turn of the event loop.
    */
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.requests.hold(message);
     try {
       runMethod(this.#definition, message, this.signal, this).then(this.#answer, this.#refuse);
     } catch (error) {

@@ -52,7 +52,7 @@ class CollectingCall extends RequestStreamCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.collect(message);
+    this.requests.collect(message);
     if (this.ended) return;
     try {
       if (this.#hasEndOfRequests) throw invalidArgument('request', 'must not follow the end marker');
@@ -71,7 +71,7 @@ class CollectingCall extends RequestStreamCall {
     }
     // The library reports a half-close too when the client has cancelled the call.
     if (this.ended || this.isCallerGone) return;
-    this.stopKeeping();
+    this.requests.stopKeeping();
     this.context.stalled.remove(this);
     try {
       if (this.forwarded && !this.#hasEndOfRequests) throw notServing('the forwarded call is incomplete');
@@ -91,9 +91,9 @@ class CollectingCall extends RequestStreamCall {
     if (this.#bytes > limits.requestBytes) {
       throw invalidArgument('request', 'is too large', `${countText(limits.requestBytes)} bytes in all messages`);
     }
-    this.collectDecoded(DECODED_EVENT_BYTES * this.#collector.add(message));
-    this.checkMemory();
-    this.keep(message);
+    this.requests.collectDecoded(DECODED_EVENT_BYTES * this.#collector.add(message));
+    this.requests.checkMemory();
+    this.requests.keep(message);
   }
 
   readonly #answer = (response: Uint8Array): void => {

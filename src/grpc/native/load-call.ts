@@ -60,7 +60,7 @@ export class LoadCall extends RequestStreamCall {
 
   onReceiveMessage(message: Uint8Array): void {
     // The loads copy what they need, and a message beyond the limit ends the call.
-    this.hold(message);
+    this.requests.hold(message);
     this.#isReading = false;
     if (this.ended || this.#closing !== null) return;
     try {

@@ -32,13 +32,13 @@ export class ReflectionCall extends ServerCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.requests.hold(message);
     try {
       const originalRequest = decodeRequest(ServerReflectionRequest, message);
       const messageResponse = answer(originalRequest, this.#reflected);
       const response = { validHost: originalRequest.host, originalRequest, messageResponse };
       void this.sendFlushed(ServerReflectionResponse.encode(response).finish()).then(() => {
-        this.letGo(message.length);
+        this.requests.letGo(message.length);
         if (!this.ended) this.readMore();
       });
     } catch (error) {

@@ -101,7 +101,7 @@ class BatchAppendCall extends ServerCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.collect(message);
+    this.requests.collect(message);
     this.#reading = false;
     if (this.ended || this.#closing !== null) return;
     try {
@@ -129,7 +129,7 @@ class BatchAppendCall extends ServerCall {
     const append = this.#open.get(key) ?? begin(correlationId, options, this.context.clock);
     const bytes = message.length + OVERHEAD_BYTES * (1 + events.length);
     const decoded = DECODED_EVENT_BYTES * events.length;
-    this.collectDecoded(decoded);
+    this.requests.collectDecoded(decoded);
     append.length += message.length + decoded;
     append.bytes += bytes;
     this.#bytes += bytes;
@@ -141,12 +141,12 @@ class BatchAppendCall extends ServerCall {
     append.invalid ??= invalid;
     if (isFinal) {
       this.#open.delete(key);
-      if (this.#open.size === 0) this.stopKeeping();
+      if (this.#open.size === 0) this.requests.stopKeeping();
       append.cancelTimer?.();
       this.#run(append);
     } else {
-      this.checkMemory();
-      this.keep(message);
+      this.requests.checkMemory();
+      this.requests.keep(message);
       this.#open.set(key, append);
       validateCount(this.#open.size, 0, IN_FLIGHT_MAX, 'appends without a final message', () => 'request');
       append.cancelTimer ??= this.context.clock.setTimer(this.context.unaryMillisMax, this.#timeOut);
@@ -225,7 +225,7 @@ class BatchAppendCall extends ServerCall {
     let bytes = 0;
     for (const append of appends) {
       bytes += append.bytes;
-      this.letGoCollected(append.length);
+      this.requests.letGoCollected(append.length);
     }
     const accepted = (): void => {
       this.#accepted(count, bytes);

@@ -67,11 +67,11 @@ class ConsumerCall extends ConsumingCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.requests.hold(message);
     if (this.ended) return;
     try {
       const { content } = decodeRequest(ReadReq, message);
-      this.letGo(message.length);
+      this.requests.letGo(message.length);
       if (content?.$case === 'options' && !this.hasRequest) {
         this.hasRequest = true;
         void this.#join(content.options);

@@ -33,8 +33,8 @@ class ReadCall extends ServerCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
-    this.keep(message);
+    this.requests.hold(message);
+    this.requests.keep(message);
     void this.#answer(message);
   }
 

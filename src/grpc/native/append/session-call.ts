@@ -109,7 +109,7 @@ export class SessionCall extends ServerCall {
   }
 
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.requests.hold(message);
     this.#reading = false;
     // Messages that arrive while the session is closing are ignored. The status tells the client.
     if (this.ended || this.#closing !== null) return;
@@ -258,7 +258,7 @@ export class SessionCall extends ServerCall {
   #letGoOf(request: HeldRequest): void {
     if (--request.uses > 0) return;
     this.#bytes -= request.bytes;
-    this.letGo(request.bytes);
+    this.requests.letGo(request.bytes);
   }
 
   /** Ends the session because of an invalid message, or at once for another error. */

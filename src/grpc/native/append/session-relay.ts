@@ -58,9 +58,9 @@ export class SessionRelay extends ServerCall {
     const upstream = this.#upstream;
     // The leader gets nothing more once this member has told it to finish.
     if (this.ended || upstream === null || this.#draining) return;
-    this.hold(message);
+    this.requests.hold(message);
     upstream.write(asBuffer(message), () => {
-      this.letGo(message.length);
+      this.requests.letGo(message.length);
       if (!this.ended && !this.#halfClosed) this.readMore();
     });
   }

@@ -11,11 +11,11 @@ import { ConsumingCall } from './consuming-call.ts';
 
 export class ConsumeCall extends ConsumingCall {
   onReceiveMessage(message: Uint8Array): void {
-    this.hold(message);
+    this.requests.hold(message);
     if (this.ended) return;
     try {
       const request = readConsume(message, this.consumer === null);
-      this.letGo(message.length);
+      this.requests.letGo(message.length);
       if (this.consumer === null) void this.#join(request);
       else this.#settle(this.consumer, request);
     } catch (error) {

@@ -49,21 +49,22 @@ describe.each(RELEASES)('the SDK of %s', (release) => {
   });
 });
 
-it('the SDK of 0e67bb42 consumes, limits, erases and deletes, and manages users', async () => {
-  using client = new (await sdkOf('0e67bb42')).GraveyarClient(server.address);
-  await client.append('life', ABC);
-  await client.groups.create('life', { stream: 'life' });
+it.each(RELEASES.slice(1))('the SDK of %s consumes, limits, erases, deletes and manages users', async (release) => {
+  const life = `life-${release}`;
+  using client = new (await sdkOf(release)).GraveyarClient(server.address);
+  await client.append(life, ABC);
+  await client.groups.create(life, { stream: life });
   const handled: RecordedEvent[] = [];
   const stopped = new AbortController();
-  const worker = client.consume('life', (event) => void handled.push(event), { signal: stopped.signal });
+  const worker = client.consume(life, (event) => void handled.push(event), { signal: stopped.signal });
   await expect.poll(() => types(handled)).toBe('abc');
   stopped.abort();
   await worker.finished;
-  await client.setStreamMetadata('life', { maxCount: 2 });
-  await client.eraseEvents('life', [1], { reason: 'request 12' });
-  expect((await client.readStream('life').toArray()).map(({ erased }) => erased)).toEqual([true, false]);
-  await client.deleteStream('life', { tombstone: true });
-  await expect(client.append('life', ABC)).rejects.toMatchObject({ name: 'StreamTombstonedError' });
+  await client.setStreamMetadata(life, { maxCount: 2 });
+  await client.eraseEvents(life, [1], { reason: 'request 12' });
+  expect((await client.readStream(life).toArray()).map(({ erased }) => erased)).toEqual([true, false]);
+  await client.deleteStream(life, { tombstone: true });
+  await expect(client.append(life, ABC)).rejects.toMatchObject({ name: 'StreamTombstonedError' });
   await client.access.setUser('ann', { roles: ['admin'], password: 'correct horse' });
   expect(await client.access.users()).toMatchObject([{ name: 'ann' }]);
 });

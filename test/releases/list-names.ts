@@ -130,7 +130,7 @@ export function kubernetesNames(root: string): string[] {
 /** The store's own metrics in a scrape, with their types and each value of their labels. */
 export function metricNames(scrape: string): string[] {
   const labelled = [...scrape.matchAll(/^(graveyar_\w+)\{(.*)\}/gm)].flatMap(([, name = '', labels = '']) =>
-    (labels.match(/\w+="[^"]*"/g) ?? []).map((label) => `${name}{${label}}`),
+    (labels.match(/\w+="[^"]*"/g) ?? []).map((label) => `${name}{${label.replace(/^(version|commit)=.*/, '$1')}}`),
   );
   // Releases gave the store's totals the wrong type. Their names and values are the promise.
   const corrected = scrape.replace(/(?<=^# TYPE graveyar_store_\w+_total )gauge$/gm, 'counter');

@@ -1,10 +1,13 @@
 // The server of each release writes a store with every feature that it had, and ours opens it.
-import { randomUUID } from 'node:crypto';
+// Our commands restore and continue its archives.
+import { randomBytes, randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import type { Filter } from '../../src/client/index.ts';
+import { runInProcess } from '../support/processes/in-process.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
-import { RELEASES } from '../support/releases/checkout.ts';
+import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
 import { plain, sdkOf, take, whileServing } from '../support/releases/run-release.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -116,4 +119,60 @@ it.each(RELEASES)('a store of %s opens whole', async (release) => {
       expect(listed.map(({ streamId }) => streamId)).toEqual(['clock-0', 'clock-1', 'clock-3', 'clock-6']);
     }
   });
+});
+
+async function backup(...args: string[]): Promise<void> {
+  const { code, stderr } = await runInProcess(['backup', ...args]);
+  expect(code, stderr).toBe(0);
+}
+
+/** Verifies and restores an archive, and returns what the restored store has. */
+async function restoredFrom(from: string[]): Promise<{ events: unknown; users: unknown }> {
+  const dataDirectory = `${directory.path}/${randomUUID()}`;
+  await backup('verify', '--from', ...from);
+  await backup('restore', '--into', dataDirectory, '--from', ...from);
+  return whileServing(null, { dataDirectory }, async ({ address }) => {
+    using client = new GraveyarClient(address);
+    return await contentOf(client);
+  });
+}
+
+async function contentOf(client: GraveyarClient): ReturnType<typeof restoredFrom> {
+  return { events: await eventsSeenBy(client), users: await client.access.users() };
+}
+
+async function appendAndArchive(client: GraveyarClient): Promise<void> {
+  const { lastPosition } = await client.append('order-1', [{ type: 'noted' }]);
+  await expect
+    .poll(async () => (await client.cluster.status()).archive?.archivedEvents ?? 0)
+    .toBeGreaterThan(lastPosition);
+}
+
+it.each(RELEASES.slice(2))('the archives of %s are restored whole, and continued', async (release) => {
+  const path = `${directory.path}/archived-${release}`;
+  writeFileSync(`${path}.key`, randomBytes(32).toString('base64'));
+  const continuous = [`${path}-continuous`];
+  const periodic = [`${path}-periodic`, '--key-file', `${path}.key`];
+  const server = { dataDirectory: path, flags: ['--archive-to', ...continuous] };
+  const before = await whileServing(release, server, async ({ address }) => {
+    using client = new GraveyarClient(address);
+    await writeEvents(client);
+    await writeState(client);
+    await appendAndArchive(client);
+    const created = await runGraveyar(
+      ['backup', 'create', '--address', address, '--to', ...periodic],
+      checkOutRelease(release),
+    );
+    expect(created).toMatchObject({ code: 0 });
+    return await contentOf(client);
+  });
+  for (const archive of [continuous, periodic]) expect(await restoredFrom(archive)).toEqual(before);
+
+  const after = await whileServing(null, server, async ({ address }) => {
+    using client = new GraveyarClient(address);
+    await appendAndArchive(client);
+    await backup('create', '--address', address, '--to', ...periodic);
+    return await contentOf(client);
+  });
+  for (const archive of [continuous, periodic]) expect(await restoredFrom(archive)).toEqual(after);
 });

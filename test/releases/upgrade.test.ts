@@ -43,8 +43,11 @@ async function versionsOf({ nodes }: ClusterProcesses): Promise<string[]> {
   return stdout.match(/(?<=^node-\d .* )\S+$/gm) ?? [];
 }
 
-it('upgrades the members of 0e67bb42 one by one, and no append fails', async () => {
-  const cluster = await clusterOf('0e67bb42');
+it.each([
+  ['0e67bb42', 'unknown'],
+  ['8288002e', '0.2.0'],
+] as const)('upgrades the members of %s one by one, and no append fails', async (release, shown) => {
+  const cluster = await clusterOf(release);
   const client = cluster.client();
   const acknowledged: number[] = [];
   const failures: unknown[] = [];
@@ -69,7 +72,7 @@ it('upgrades the members of 0e67bb42 one by one, and no append fails', async () 
     // Old followers must also apply what a new leader writes.
     const upgraded = (await client.cluster.members()).find(({ name }) => name === node.name);
     await client.cluster.transferLeadership(upgraded?.id ?? null);
-    const versions = cluster.nodes.map(({ main }) => (main === MAIN ? BUILD_VERSION : 'unknown'));
+    const versions = cluster.nodes.map(({ main }) => (main === MAIN ? BUILD_VERSION : shown));
     await expect.poll(() => versionsOf(cluster)).toEqual(versions);
   }
   await goOn();

@@ -13,7 +13,7 @@ import { imageValues, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluste
 import type { Image } from '../test-cluster.ts';
 import { clientOptions, secretOf } from './secured-store.ts';
 
-export const RELEASE = '0e67bb42';
+export const RELEASE = '8288002e';
 /** The namespace of the store. */
 export const RELEASED = 'released';
 

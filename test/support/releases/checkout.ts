@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { ROOT } from '../../tooling/source-tree.ts';
 
-/** The commits that were released, oldest first. */
-export const RELEASES = ['5c81a1b', '0e67bb42'] as const;
+/** The commits that were released, oldest first. 8288002e is version 0.2.0. */
+export const RELEASES = ['5c81a1b', '0e67bb42', '8288002e'] as const;
 export type ReleaseName = (typeof RELEASES)[number];
 
 /** The files of a release. */
@@ -18,18 +18,21 @@ export interface Release {
   readonly root: string;
   /** Its program: the option `main` of `startServerProcess` and `runGraveyar`. */
   readonly main: string;
-  /** The module of its SDK, for `import()`. */
+  /** The module of its SDK, for `import()`: that of its client package, if it has one. */
   readonly sdk: string;
 }
 
 const CACHE = join(ROOT, '.cache', 'releases');
 const PATHS = ['package.json', 'src', 'proto', 'operator', 'charts'];
+/** Where a release has the bundler of its client package. */
+const BUNDLERS: Partial<Record<ReleaseName, string>> = { '8288002e': 'test/tooling/client-package/bundle.ts' };
 
 /** Unpacks a release unless it is in the cache. Safe for several processes at once. */
 export function checkOutRelease(name: ReleaseName): Release {
   const root = join(CACHE, name);
   if (!existsSync(root)) unpack(name, root);
-  return { root, main: join(root, 'src', 'main.ts'), sdk: join(root, 'src', 'client', 'index.ts') };
+  const sdk = join(root, name in BUNDLERS ? 'client/index.mjs' : 'src/client/index.ts');
+  return { root, main: join(root, 'src', 'main.ts'), sdk };
 }
 
 function unpack(name: ReleaseName, root: string): void {
@@ -41,9 +44,12 @@ function unpack(name: ReleaseName, root: string): void {
   mkdirSync(CACHE, { recursive: true });
   const staging = mkdtempSync(`${root}-`);
   try {
-    const archive = execFileSync('git', ['archive', name, ...PATHS], { cwd: ROOT, maxBuffer: 256 * 2 ** 20 });
+    const bundler = BUNDLERS[name];
+    const paths = bundler === undefined ? PATHS : [...PATHS, 'docs', 'test/tooling', 'tsconfig.json'];
+    const archive = execFileSync('git', ['archive', name, ...paths], { cwd: ROOT, maxBuffer: 256 * 2 ** 20 });
     execFileSync('tar', ['-x', '-C', staging], { input: archive });
     if (name === '5c81a1b') replaceReflection(staging);
+    if (bundler !== undefined) bundleClient(staging, bundler);
     renameSync(staging, root);
   } catch (error) {
     // Another process may have unpacked it meanwhile.
@@ -58,4 +64,14 @@ function replaceReflection(root: string): void {
   const folder = join(root, 'node_modules', '@grpc', 'reflection');
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'index.js'), 'exports.ReflectionService = class { addToServer() {} };\n');
+}
+
+/** Writes the code of the release's client package into its folder `client`. */
+function bundleClient(root: string, bundler: string): void {
+  const program = `
+    fs.mkdirSync('client/chunks', { recursive: true });
+    fs.writeFileSync('client/package.json', '{ "type": "commonjs" }');
+    const { files } = await (await import('./${bundler}')).bundle();
+    for (const [name, text] of files) fs.writeFileSync('client/' + name, text);`;
+  execFileSync(process.execPath, ['--input-type=module', '--eval', program], { cwd: root });
 }

@@ -41,7 +41,7 @@ interface Opened {
   readonly feed: ArchiveFeed;
   readonly upkeep: ArchiveUpkeep;
   readonly moments: ArchiveMoments;
-  /** What the upkeep has found. It ends the feed, and opening the archive again repairs it. */
+  /** What another loop has found. It ends the feed, and opening the archive again repairs it. */
   damage?: ArchiveDamage;
 }
 
@@ -59,6 +59,7 @@ export class ArchiveRun implements JobRun {
   readonly #feeding: Promise<void>;
   readonly #appends: Trouble;
   readonly #upkeep: Trouble;
+  readonly #moments: Trouble;
   readonly #scrub: ArchiveScrub;
   /** The altered files, while the archive has damage of any kind. Null: it has none. */
   #damaged: Set<string | null> | null = null;
@@ -75,6 +76,7 @@ export class ArchiveRun implements JobRun {
     this.#fence = new FencedCheckpoint({ ...parts, random: randomFraction }, ARCHIVE_STREAM, stored.revision);
     this.#appends = new Trouble('cannot archive', parts, first.error);
     this.#upkeep = new Trouble('cannot erase, merge or prune in the archive', parts, null);
+    this.#moments = new Trouble('cannot find the restorable moments', parts, null);
     this.#scrub = new ArchiveScrub(parts.clock);
     this.#feeding = this.#keepFeeding();
     this.recording = this.#keepRecording();
@@ -155,14 +157,16 @@ export class ArchiveRun implements JobRun {
         backoff.reset();
         millis = STEP_MILLIS;
       } catch (error) {
-        if (error instanceof ArchiveDamage) {
-          opened.damage = error;
-          return;
-        }
-        if (this.#opened?.archive === archive) this.#upkeep.failed(error);
+        this.#noteFailure(opened, error, this.#upkeep);
+        if (opened.damage !== undefined) return;
         millis = backoff.next();
       }
     }
+  }
+
+  #noteFailure(opened: Opened, error: unknown, trouble: Trouble): void {
+    if (error instanceof ArchiveDamage) opened.damage = error;
+    else if (this.#opened === opened && !this.#signal.aborted) trouble.failed(error);
   }
 
   async #keepRecording(): Promise<void> {
@@ -179,8 +183,15 @@ export class ArchiveRun implements JobRun {
     const opened = this.#opened;
     // Catching up after a failure may take hours.
     if (opened?.feed.hasWritten === true) this.#appends.succeeded();
-    const progress = opened === null ? {} : await progressOf(opened, before).catch(() => ({}));
-    this.#checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text };
+    const progress =
+      opened === null
+        ? {}
+        : await progressOf(opened, before).catch((error: unknown) => {
+            this.#noteFailure(opened, error, this.#moments);
+            return null;
+          });
+    if (progress !== null) this.#moments.succeeded();
+    this.#checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text ?? this.#moments.text };
     // The run remembers the window, to tell after the repair which of its moments are lost.
     const isSound = this.#damaged === null && !isBackupError(this.#upkeep.error, 'IDENTITY_CONFLICT');
     const checkpoint = isSound ? this.#checkpoint : { ...this.#checkpoint, restorable: null };

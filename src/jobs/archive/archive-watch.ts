@@ -8,7 +8,6 @@
 import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/removal/archive-checkpoint.ts';
 import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/removal/archive-checkpoint.ts';
 import { notServing } from '../../domain/errors.ts';
-import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
 import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
@@ -16,6 +15,7 @@ import type { ArchiveErasure, ArchiveStatus, Overrun } from '../../ports/backups
 import type { Store } from '../../ports/store.ts';
 import { readArchiveCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
 import type { StoredCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
+import { keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { FencedCheckpoint } from '../fenced-checkpoint.ts';
 import { jsonEvent } from '../job-events.ts';
@@ -131,16 +131,16 @@ export class ArchiveWatch {
     return isLasting ? differenceOf(this.#parts.own, this.#stored.checkpoint) : null;
   }
 
-  /** Never rejects. */
+  /** Rejects only on a bug. */
   async #run(): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
     const { signal } = this.#stopped;
-    while (!signal.aborted) {
-      // Reads fail while a snapshot arrives. What was seen last stays, and ages.
-      await this.#look().catch(() => undefined);
-      await delay(this.#parts.clock, LOOK_MILLIS, signal).catch(() => undefined);
-    }
+    const { clock, logger } = this.#parts;
+    // Reads fail while a snapshot arrives. What was seen last stays, and ages.
+    await keepRepeating({ task: 'watch the archive', clock, logger, signal, pauseMillis: LOOK_MILLIS }, () =>
+      this.#look(),
+    );
   }
 
   async #look(): Promise<void> {

@@ -80,6 +80,8 @@ export class ArchivedCluster {
   readonly #directory: TemporaryDirectory;
   readonly #members = new Map<string, ArchivingMember>();
   #changes = 1_000_000;
+  /** Added to the monotonic time of the archivers, so that their periodic work is due. */
+  skippedMillis = 0;
 
   private constructor(directory: TemporaryDirectory) {
     this.#directory = directory;
@@ -116,6 +118,7 @@ export class ArchivedCluster {
       archiving &&
       startArchiver({
         ...{ ...parts, own, memoryBytes: 8 * MiB, readKey: () => Promise.resolve(key) },
+        clock: { ...fastClock, monotonicMillis: () => fastClock.monotonicMillis() + this.skippedMillis },
         openTarget: async (signal) => this.#faulty(await openTarget(target, { ...TARGET_OPTIONS, signal })),
       });
     const stop = async (): Promise<void> => {

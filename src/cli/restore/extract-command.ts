@@ -72,9 +72,13 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
     }
     await write(terminal.stdout, text);
     const notes = [`extracted ${counted(count, 'event')}, as of position ${found.moment.position}`];
-    if (stream === streamId && now.state === 'tombstoned') {
+    if (stream !== streamId) {
+      notes.push(
+        `note: the archive keeps these events in ${JSON.stringify(streamId)} too: to erase them later, erase both streams`,
+      );
+    } else if (now.state === 'tombstoned') {
       notes.push('note: the stream is tombstoned now, and takes no events: extract it with --as');
-    } else if (stream === streamId && now.state === 'open') {
+    } else if (now.state === 'open') {
       notes.push(
         'note: import skips the events that a stream has had since it was last deleted; --help says what to do',
       );

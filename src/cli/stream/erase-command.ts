@@ -18,6 +18,10 @@ import { keptEvents } from './kept-events.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 
+/** Nothing records from which stream an imported event came. */
+const OTHER_STREAMS =
+  'note: if "backup extract --as" copied these events, the content remains in their first stream: erase that too\n';
+
 interface EraseFlags extends ServerFlags {
   readonly revisions?: readonly Revisions[];
   readonly reason: string;
@@ -92,12 +96,14 @@ async function show(
 async function wait(client: GraveyarClient, position: number, terminal: Terminal): Promise<void> {
   let line = 'asking the members';
   let last = '';
+  let note = '';
   const status = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => line);
   try {
     const onProgress = (progress: ErasureProgress): void => {
       const { members, archive, caveat } = progress;
       const place = caveat === undefined ? 'the disks of all members' : 'the rows of the database';
       last = `the content is gone from ${place}${archive === undefined ? '' : describeEnd(archive)}`;
+      note = archive === undefined ? '' : OTHER_STREAMS;
       if (caveat !== undefined) last += `\n${printable(caveat)}`;
       const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
       line = `${progressBar(fraction)} ${describeProgress(progress)}`;
@@ -106,6 +112,7 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
   } finally {
     status.finish();
   }
+  terminal.stderr.write(note);
   await write(terminal.stdout, `${last}\n`);
 }
 

@@ -14,6 +14,7 @@ import {
   decodeStreamIndex,
   encodeRecordFile,
   indexEndOf,
+  streamHash,
   unpackRecordFile,
 } from './format/record-file.ts';
 import type { Provenance, Sealing } from './format/record-file.ts';
@@ -97,6 +98,12 @@ export class ArchiveFiles {
   /** The hashes of a file's streams. Reads only its start. */
   streams(file: RecordFile): Promise<readonly number[]> {
     return this.#readIndex(file, (start) => decodeStreamIndex(this.#sealing, file, start));
+  }
+
+  /** Accepts the files that may have records of these streams. */
+  hasAnyOf(streamIds: Iterable<string>): (file: RecordFile) => Promise<boolean> {
+    const hashes = new Set([...streamIds].map((streamId) => streamHash(Buffer.from(streamId))));
+    return async (file) => (await this.streams(file)).some((hash) => hashes.has(hash));
   }
 
   /** The gaps of a file that has a gap table. Reads only its start. */

@@ -67,7 +67,15 @@ export class Archive {
 
   /** What {@link end} would be if no file were missing. */
   get reach(): number {
-    return Math.max(this.links.at(-1)?.to ?? 0, this.mark('end')?.position ?? 0);
+    const known = Math.max(this.links.at(-1)?.to ?? 0, this.mark('end')?.position ?? 0);
+    return [...this.#setAside.values()].reduce((reach, { to }) => Math.max(reach, to), known);
+  }
+
+  /** The positions from <= position < to that no file has, below {@link reach}. */
+  get missing(): readonly { readonly from: number; readonly to: number }[] {
+    const { links, reach } = this;
+    const starts = [...links.map(({ from }) => from), reach];
+    return starts.map((to, i) => ({ from: links[i - 1]?.to ?? 0, to })).filter(({ from, to }) => from < to);
   }
 
   /** The time of the event before {@link end}, in microseconds; 0: there is none. */

@@ -15,9 +15,10 @@ import type { Archive } from './archive.ts';
 import { BackupError, MissingFile } from './backup-error.ts';
 import { itemsWithin, linkAt } from './chain.ts';
 import type { Link } from './chain.ts';
+import { Continuity } from './continuity.ts';
+import { originalsOf } from './erased-originals.ts';
 import { gapAt } from './format/gaps.ts';
 import type { RecordFile } from './format/names.ts';
-import { streamHash } from './format/record-file.ts';
 
 const READS_MAX = 3;
 const CHUNK_BYTES = 256 * 1024;
@@ -27,7 +28,8 @@ type FileFilter = (file: RecordFile) => boolean | Promise<boolean>;
 
 /**
  * The records below `end`, without the content that any erasure in the archive covers, even a later
- * one. `end` is a restorable position. Reading rejects with BEYOND_END if it is pruned meanwhile.
+ * one. `end` is a restorable position, or Infinity for all files, even behind missing ones. Reading
+ * rejects with BEYOND_END if the moment is pruned meanwhile, and with MixedHistories.
  */
 export function readArchive(archive: Archive, end = archive.end): RecordSource {
   const isWrong = (file: RecordFile): boolean => gapAt(file, end) !== undefined;
@@ -39,8 +41,13 @@ export function readArchive(archive: Archive, end = archive.end): RecordSource {
   return {
     end,
     async *records(from) {
-      const erased = await erasedFrom(archive, archive.erasedBelow);
-      for await (const items of storedItems(archive, from, end, checked)) {
+      const erased = await pendingErasures(archive);
+      const continuity = new Continuity(archive.target.url);
+      // From the start, so that a restore which was refused does not succeed when it is repeated.
+      for await (const chunk of itemsUpTo(archive, 0, end, checked)) {
+        continuity.check(chunk);
+        const items = from === 0 ? chunk : itemsWithin(chunk, from, end);
+        if (items.length === 0) continue;
         yield erased.additions === 0 ? items : items.map((item) => withoutErased(item, erased));
       }
     },
@@ -55,8 +62,8 @@ export async function* recordsOfStreams(
   to: number,
 ): AsyncGenerator<readonly (StoredRecord | RecordStub)[]> {
   const wanted = new Set(streamIds);
-  const erased = await erasedFrom(archive, archive.erasedBelow);
-  for await (const items of storedItems(archive, from, to, hasAnyOf(archive, wanted))) {
+  const erased = await pendingErasures(archive);
+  for await (const items of itemsUpTo(archive, from, to, archive.io.hasAnyOf(wanted))) {
     const found = items.flatMap((item) => (item instanceof RemovedRange || !wanted.has(item.streamId) ? [] : [item]));
     if (found.length > 0) yield found.map((item) => withoutErased(item, erased));
   }
@@ -64,7 +71,7 @@ export async function* recordsOfStreams(
 
 /** The erasures at or above a position. Reads only the files that have some. */
 export async function* erasuresFrom(archive: Archive, position: number): AsyncGenerator<AppliedErasure> {
-  for await (const items of storedItems(archive, position, archive.end, (file) => file.erasuresEnd > position)) {
+  for await (const items of itemsUpTo(archive, position, Infinity, (file) => file.erasuresEnd > position)) {
     yield* erasuresIn(recordsIn(items).filter(({ streamId }) => streamId === ERASURES_STREAM));
   }
 }
@@ -76,10 +83,24 @@ export async function erasedFrom(archive: Archive, position: number): Promise<Er
   return erased;
 }
 
-/** Accepts the files that may have records of these streams. */
-export function hasAnyOf(archive: Archive, streamIds: Iterable<string>): (file: RecordFile) => Promise<boolean> {
-  const hashes = new Set([...streamIds].map((streamId) => streamHash(Buffer.from(streamId))));
-  return async (file) => (await archive.io.streams(file)).some((hash) => hashes.has(hash));
+/** What readers must leave out, because the files may still have it. */
+async function pendingErasures(archive: Archive): Promise<ErasedRevisions> {
+  const erased = await erasedFrom(archive, archive.erasedBelow);
+  erased.addAll(await originalsOf(erased, archive));
+  return erased;
+}
+
+/** Like {@link storedItems}. If `to` is Infinity, it goes on behind the files that are missing. */
+async function* itemsUpTo(
+  archive: Archive,
+  from: number,
+  to: number,
+  isWanted: FileFilter,
+): AsyncGenerator<readonly PageItem[]> {
+  const { end, links } = archive;
+  const behind = to === Infinity ? links.slice(linkAt(links, end)) : [];
+  yield* storedItems(archive, from, to === Infinity ? end : to, isWanted);
+  for (const link of behind) yield* storedItems(archive, Math.max(from, link.from), link.to, isWanted);
 }
 
 /** The items from the one that contains `from` to `to`, as stored, in chunks. */

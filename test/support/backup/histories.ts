@@ -1,12 +1,14 @@
 /**
  * Histories for tests of archives, and what an archive holds of them.
  */
+import type { DecidedAppend } from '../../../src/domain/append.ts';
 import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import { changeRetention, encodeRetention, KEEP_ALL } from '../../../src/domain/removal/retention.ts';
+import { encodeFork, LINEAGE_EVENT_TYPE, LINEAGE_STREAM } from '../../../src/domain/store-identity.ts';
 import { endOf, recordSource } from '../../../src/ports/record-source.ts';
 import type { RecordSource } from '../../../src/ports/record-source.ts';
 import { encodeGroup } from '../../../src/record/group.ts';
-import { recordsIn } from '../../../src/record/removed-records.ts';
+import { recordsIn, RemovedRange } from '../../../src/record/removed-records.ts';
 import type { PageItem } from '../../../src/record/removed-records.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../src/transfer/backup/archive.ts';
@@ -14,7 +16,6 @@ import type { ArchiveIdentity } from '../../../src/transfer/backup/format/manife
 import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { proposed } from '../events.ts';
 import { Decider } from '../store/decided.ts';
-import type { Wanted } from '../store/decided.ts';
 import { memoryTarget } from './memory-target.ts';
 import type { TargetFiles } from './memory-target.ts';
 
@@ -40,9 +41,33 @@ export class History {
     );
   }
 
-  /** Erases all events that the stream has. */
-  erase(streamId: string): this {
-    const data = encodeErasure({ streamId, ranges: [[0, this.#lastRevision(streamId)]], reason: '' });
+  /** One event with the nth id. Its data is `stream:position`. */
+  appendId(streamId: string, n: number): this {
+    const events = [proposed(n, { data: Buffer.from(`${streamId}:${this.end}`) })];
+    return this.#add([{ streamId, events }], true);
+  }
+
+  /** Leaves only the positions of these events, as the reclaimer does after a deletion. */
+  forget(...positions: readonly number[]): this {
+    for (const at of positions) this.items[at] = RemovedRange.of(at, 1, this.items[at]?.createdAt ?? 0);
+    return this;
+  }
+
+  /** The event by which a restore at this time has left a lineage of the shop. */
+  fork(lineage: string, at: number): this {
+    const data = encodeFork({ parent: { ...SHOP, lineage }, position: this.end, at });
+    return this.#add([{ streamId: LINEAGE_STREAM, events: [proposed(0, { type: LINEAGE_EVENT_TYPE, data })] }]);
+  }
+
+  /** Delays all later transactions. */
+  wait(micros: number): this {
+    this.#time += micros;
+    return this;
+  }
+
+  /** Erases the events that the stream has from a revision on. */
+  erase(streamId: string, from = 0): this {
+    const data = encodeErasure({ streamId, ranges: [[from, this.#lastRevision(streamId)]], reason: '' });
     return this.#add([{ streamId: ERASURES_STREAM, events: [proposed(0, { type: ERASURE_EVENT_TYPE, data })] }]);
   }
 
@@ -69,10 +94,11 @@ export class History {
     return this.#decider.log.findLast((event) => event.streamId === streamId)?.revision ?? 0;
   }
 
-  #add(appends: readonly Omit<Wanted, 'createdAt'>[]): this {
+  #add(appends: readonly Pick<DecidedAppend, 'streamId' | 'events'>[], keepsIds = false): this {
     this.#time += SECOND;
     const decided = appends.map((one, i) => ({
       ...this.#decider.decide({ ...one, createdAt: this.#time }),
+      ...(keepsIds ? { events: one.events } : {}),
       continues: i < appends.length - 1,
     }));
     this.items.push(...encodeGroup(decided).appends);

@@ -6,6 +6,7 @@
  * that a deposed leader writes later makes the erasures pending again.
  */
 import type { Archive } from '../archive.ts';
+import { originalsOf } from '../erased-originals.ts';
 import { digestOf } from '../format/names.ts';
 import { erasedFrom } from '../read-archive.ts';
 import { eraseIn } from './erase-files.ts';
@@ -19,8 +20,12 @@ export async function carryOutErasures(archive: Archive): Promise<ErasureReport>
   const { end, erasedBelow } = archive;
   const elsewhere = await eraseElsewhere(archive);
   if (erasedBelow >= end) return elsewhere;
-  const own = await eraseIn(archive, await erasedFrom(archive, erasedBelow), end, { from: erasedBelow, to: end });
+  const erased = await erasedFrom(archive, erasedBelow);
+  const originals = await originalsOf(erased, archive);
+  // A file that was written after the erasure counts as clean, but may have originals.
+  const earlier = originals.additions === 0 ? 0 : (await eraseIn(archive, originals, end, null)).rewritten;
+  const own = await eraseIn(archive, erased, end, { from: erasedBelow, to: end });
   const time = (archive.mark('erased')?.time ?? 0) + 1;
   await archive.setMark({ kind: 'erased', position: end, time }, own.clean.map(digestOf));
-  return { ...elsewhere, rewritten: elsewhere.rewritten + own.rewritten };
+  return { ...elsewhere, rewritten: elsewhere.rewritten + earlier + own.rewritten };
 }

@@ -7,7 +7,6 @@ import type { ErasedRevisions } from '../../../storage/state/erased-revisions.ts
 import type { Archive } from '../archive.ts';
 import type { RecordFile } from '../format/names.ts';
 import { assertOneHistory } from '../overlaps.ts';
-import { hasAnyOf } from '../read-archive.ts';
 import { provenanceOf, removeCovered, replace } from './replace-files.ts';
 
 const INDEXES_AT_ONCE = 16;
@@ -29,7 +28,7 @@ export async function eraseIn(
   shared: number,
   own: { readonly from: number; readonly to: number } | null,
 ): Promise<{ readonly rewritten: number; readonly clean: readonly RecordFile[] }> {
-  const mayHave = hasAnyOf(archive, erased.streamIds);
+  const mayHave = archive.io.hasAnyOf(erased.streamIds);
   /** The first positions of the erased streams that were met. No earlier file has their events. */
   const starts = new Map<string, number>();
   const streams = [...erased.streamIds].length;

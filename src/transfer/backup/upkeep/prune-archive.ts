@@ -12,7 +12,6 @@ import { gapAt } from '../format/gaps.ts';
 import type { RecordFile } from '../format/names.ts';
 import { lastRestorableAt } from '../moments.ts';
 import { assertOneHistory } from '../overlaps.ts';
-import { hasAnyOf } from '../read-archive.ts';
 import { carryOutErasures } from './erase-content.ts';
 import { mergeFiles } from './merge-files.ts';
 import { removalRules } from './removal-rules.ts';
@@ -51,7 +50,7 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
   const position = await archive.retrying(() => lastRestorableAt(archive, before));
   let rewritten = 0;
   for await (const rules of removalRules(archive, position, streamsMax)) {
-    const mayHave = hasAnyOf(archive, rules.streamIds);
+    const mayHave = archive.io.hasAnyOf(rules.streamIds);
     for (let next = 0; next < position;) {
       next = await archive.retrying(async () => {
         const link = archive.links[linkAt(archive.links, next)];

@@ -8,6 +8,7 @@
 import { counted } from '../../../lib/text/quantities.ts';
 import type { Archive } from '../archive.ts';
 import { BackupError } from '../backup-error.ts';
+import { originalsOf } from '../erased-originals.ts';
 import { sharedEvents } from '../format/manifest.ts';
 import { folderOf } from '../format/names.ts';
 import { manifestIn, openArchive } from '../open-archive.ts';
@@ -78,6 +79,7 @@ async function follow(archive: Archive, relative: Archive): Promise<ErasureRepor
   }
   const erased = await erasedFrom(archive, mark.erased);
   if (erased.additions === 0) return { rewritten: 0, warnings: [] };
+  erased.addAll(await originalsOf(erased, archive, { archive: relative, shared }));
   const { rewritten } = await eraseIn(relative, erased, shared, null);
   await relative.setMark({ ...mark, erased: end }, [own]);
   return { rewritten, warnings: [] };

@@ -15,7 +15,7 @@ import { Retentions, retentionsIn } from '../../../storage/state/retentions.ts';
 import type { Archive } from '../archive.ts';
 import { gapAt } from '../format/gaps.ts';
 import type { RecordFile } from '../format/names.ts';
-import { hasAnyOf, storedItems } from '../read-archive.ts';
+import { storedItems } from '../read-archive.ts';
 
 /** Reads the wanted files below the moment. */
 type Read = (isWanted: (file: RecordFile) => boolean | Promise<boolean>) => AsyncIterable<readonly PageItem[]>;
@@ -71,7 +71,7 @@ async function streamStates(
 ): Promise<ReadonlyMap<string, StreamState>> {
   const wanted = new Set([...encoded.keys()].flatMap((streamId) => [streamId, metadataStreamOf(streamId)]));
   const heads = new Map<string, StreamHead>();
-  for await (const items of read(hasAnyOf(archive, wanted))) {
+  for await (const items of read(archive.io.hasAnyOf(wanted))) {
     for (const item of items) {
       if (item instanceof RemovedRange || !wanted.has(item.streamId)) continue;
       const { streamId, streamNumber, firstRevision, count } = item;

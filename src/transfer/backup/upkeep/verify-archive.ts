@@ -1,13 +1,15 @@
 /**
- * Reads a whole archive, and finds missing, cut and altered files. Changes nothing, and may run
- * beside writers.
+ * Reads a whole archive, and finds missing, cut and altered files, and the events of a second
+ * store. Changes nothing, and may run beside writers.
  */
-import { errorMessage } from '../../../lib/error-message.ts';
 import { findingOf, isDamage } from '../../../record/corruption.ts';
 import { verifyRecord } from '../../../record/record.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import type { Archive } from '../archive.ts';
-import { isBackupError, MissingFile } from '../backup-error.ts';
+import { ArchiveDamage, MixedHistories } from '../backup-error.ts';
+import { itemsWithin } from '../chain.ts';
+import { Continuity } from '../continuity.ts';
 import { MARKS, parseMark, parseRecordFile, RECORDS } from '../format/names.ts';
 import type { RecordFile } from '../format/names.ts';
 import { gapsOf } from '../moments.ts';
@@ -26,61 +28,23 @@ export interface VerifyReport {
   readonly notes: readonly string[];
 }
 
-/** `onProgress` gets the number of events that were read, and their total. */
-export async function verifyArchive(
-  archive: Archive,
-  onProgress?: (done: number, total: number) => void,
-): Promise<VerifyReport> {
-  const findings = new Map<string, string | null>();
-  let done = 0;
-  const check = async (name: string, read: () => Promise<unknown>): Promise<void> => {
-    try {
-      await read();
-      findings.set(name, null);
-    } catch (error) {
-      if (isDamage(error)) findings.set(name, `${name}: ${findingOf(error)}`);
-      else if (isBackupError(error, 'STORAGE_CORRUPT') && !(error instanceof MissingFile))
-        findings.set(name, error.message);
-      else throw error;
-    }
-  };
-  await archive.retrying(async () => {
-    const { files } = archive;
-    const total = files.reduce((sum, { from, to }) => sum + to - from, 0);
-    const due = files.filter(({ name }) => !findings.has(name)).sort((a, b) => b.from - a.from);
-    const work = async (): Promise<void> => {
-      for (let file = due.pop(); file !== undefined; file = due.pop()) {
-        const own = file;
-        await check(file.name, () => verifyFile(archive, own)).catch((error: unknown) => {
-          due.length = 0;
-          throw error;
-        });
-        done += file.to - file.from;
-        onProgress?.(Math.min(done, total), total);
-      }
-    };
-    await Promise.all(Array.from({ length: READS_MAX }, work));
-  });
-  const notes: string[] = [];
+/** Gets the number of events that were read, and their total. */
+type OnProgress = (done: number, total: number) => void;
+
+/** Of an archive without its key, it checks only the digests, and that no file is missing. */
+export async function verifyArchive(archive: Archive, onProgress?: OnProgress): Promise<VerifyReport> {
+  const { damaged, mixed } = await checkFiles(archive, onProgress);
+  const problems = [...damaged.values(), ...(mixed === null ? [] : [mixed.message])];
+  const notes = archive.isLocked ? ['it has another key, so only the digests of its files were checked'] : [];
   for (const kind of [MARKS, RECORDS] as const) {
     for (const file of await archive.io.list(kind)) {
       const mark = kind === MARKS ? parseMark(file) : null;
       if (mark === null && parseRecordFile(file) === null)
         notes.push(`${kind}/${file.name} is not part of the archive`);
-      if (mark === null) continue;
-      await check(mark.name, () => archive.io.lines(mark)).catch((error: unknown) => {
-        // A newer mark has replaced it.
-        if (!(error instanceof MissingFile)) throw error;
-      });
+      const damage = mark && (await archive.io.findAlteration(MARKS, mark));
+      if (damage !== null) problems.push(damage.message);
     }
   }
-  const problems = [...findings.values()].filter((finding) => finding !== null);
-  await archive
-    .retrying(() => assertOneHistory(archive))
-    .catch((error: unknown) => {
-      if (!isBackupError(error, 'IDENTITY_CONFLICT')) throw error;
-      problems.push(errorMessage(error));
-    });
   const { files, end } = archive;
   findMissing(archive, problems, notes);
   if ((gapsOf(archive).at(-1)?.to ?? 0) > end)
@@ -89,20 +53,81 @@ export async function verifyArchive(
   return { files: files.length, bytes: files.reduce((sum, { bytes }) => sum + bytes, 0), events: end, problems, notes };
 }
 
-async function verifyFile(archive: Archive, file: RecordFile): Promise<void> {
-  for (const record of recordsIn(await archive.io.items(file))) verifyRecord(record);
+/** What reading the files of records has shown. */
+export interface FileFindings {
+  /** What is wrong, by the name of the file. */
+  readonly damaged: ReadonlyMap<string, string>;
+  readonly mixed: MixedHistories | null;
 }
 
-function findMissing(archive: Archive, problems: string[], notes: string[]): void {
+/** Reads the wanted files of records, and all that overlap. */
+export async function checkFiles(
+  archive: Archive,
+  onProgress?: OnProgress,
+  isWanted: (file: RecordFile) => boolean = () => true,
+): Promise<FileFindings> {
+  const damaged = new Map<string, string>();
+  const continuity = new Continuity(archive.target.url);
+  let mixed = await archive.retrying(() => mixtureIn(() => assertOneHistory(archive)));
+  let next = 0;
+  await archive.retrying(async () => {
+    const used = new Set(archive.links.map(({ file }) => file));
+    const due = archive.links.filter(({ file, to }) => to > next && isWanted(file));
+    for (let at = 0; at < due.length; at += READS_MAX) {
+      const some = due.slice(at, at + READS_MAX);
+      const read = await Promise.all(some.map(({ file }) => verifiedItems(archive, file, damaged)));
+      for (const [i, { from, to }] of some.entries()) {
+        const items = itemsWithin(read[i] ?? [], Math.max(from, next), to);
+        mixed ??= await mixtureIn(() => continuity.check(items));
+        next = to;
+      }
+      onProgress?.(next, archive.reach);
+    }
+    for (const file of archive.files)
+      if (!used.has(file) && isWanted(file)) await verifiedItems(archive, file, damaged);
+  });
+  return { damaged, mixed };
+}
+
+async function mixtureIn(check: () => unknown): Promise<MixedHistories | null> {
+  try {
+    await check();
+    return null;
+  } catch (error) {
+    if (error instanceof MixedHistories) return error;
+    throw error;
+  }
+}
+
+/** A damaged file has no items, and is added to `damaged`. */
+async function verifiedItems(
+  { io, isLocked }: Archive,
+  file: RecordFile,
+  damaged: Map<string, string>,
+): Promise<readonly PageItem[]> {
+  try {
+    const alteration = isLocked ? await io.findAlteration(RECORDS, file) : null;
+    if (alteration !== null) throw alteration;
+    const items = isLocked ? [] : await io.items(file);
+    for (const record of recordsIn(items)) verifyRecord(record);
+    return items;
+  } catch (error) {
+    if (isDamage(error)) damaged.set(file.name, `${file.name}: ${findingOf(error)}`);
+    else if (error instanceof ArchiveDamage) damaged.set(file.name, error.message);
+    else throw error;
+    return [];
+  }
+}
+
+/** Adds what the listing alone shows to be missing. */
+export function findMissing(archive: Archive, problems: string[], notes: string[]): void {
   const mark = archive.mark('end');
   if (mark === undefined) problems.push('the end mark is missing, so the newest files may be missing too');
   else if (mark.erased > (archive.mark('erased')?.position ?? 0)) problems.push('the mark of the erasures is missing');
   const marked = mark?.position ?? 0;
-  let next = 0;
-  for (const { from, to } of [...archive.links, { from: marked, to: marked }]) {
-    const positions = `positions ${next} to ${from - 1}`;
-    if (from > next && next < marked) problems.push(`the file with ${positions} is missing`);
-    else if (from > next) notes.push(`${positions} are not written yet: a backup runs, or was interrupted`);
-    next = Math.max(next, to);
+  for (const { from, to } of archive.missing) {
+    const positions = `positions ${from} to ${to - 1}`;
+    if (from < marked) problems.push(`the file with ${positions} is missing`);
+    else notes.push(`${positions} are not written yet: a backup runs, or was interrupted`);
   }
 }

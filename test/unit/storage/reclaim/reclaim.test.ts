@@ -267,6 +267,18 @@ describe('reclaiming', () => {
     expect(removed()).toBe(3);
   });
 
+  it('compacts the deleted events of a stream too, because the erased one may be a copy', async () => {
+    const twins = await Twins.open();
+    await twins.play({ kind: 'append', parts: [['a', 1, 10]] });
+    await twins.play({ kind: 'change', name: 'a', document: '{"$tb":9223372036854775807}' });
+    await twins.play({ kind: 'append', parts: [['a', 1, 10]] });
+    await twins.play({ kind: 'erase', name: 'a', from: 1, to: 1 });
+    const { reclaimable } = twins.reclaimed;
+    const pace = { spend: () => Promise.resolve() } as unknown as Pace;
+    const wait = { clock: twins.clock, signal: SIGNAL };
+    expect((await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait)).forgottenFrom).toBe(0);
+  });
+
   it('looks a record up once, however many erased ranges it has', async () => {
     const twins = await Twins.open();
     for (let i = 0; i < 2; i += 1) await twins.play({ kind: 'append', parts: [['a', 20, 10]] });

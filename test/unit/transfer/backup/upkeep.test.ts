@@ -123,6 +123,30 @@ describe('an erasure', () => {
   it('is completed after an interruption at any operation', () =>
     interruptAndRepeat(erased(), carryOutErasures, ['b:1', 'b:2', 'a:5']));
 
+  const undone = (): History =>
+    new History().appendId('a', 1).appendId('a', 2).appendId('b', 2).delete('a').appendId('a', 1).appendId('a', 2);
+
+  it('reaches the original of an event whose deletion was undone, and nothing else', async () => {
+    const history = undone().erase('a', 3);
+    const left = ['a:0', 'b:2', 'a:4'];
+    expect(dataIn(await itemsOf(readArchive(await archived(new Map(), history))))).toEqual(left);
+    await interruptAndRepeat(history, carryOutErasures, left);
+  });
+
+  it('reaches an original that only a retired lineage has', async () => {
+    const files: TargetFiles = new Map();
+    const parent = await archived(files, new History().appendId('a', 1).appendId('a', 2));
+    const identity = { ...SHOP, lineage: 'second', ancestors: [{ lineage: 'first', position: 2 }] };
+    await retireLineage(await archived(files, undone().forget(0, 1).erase('a', 3), identity), 'first');
+    expect(dataIn(await storedIn(parent))).toEqual(['a:0']);
+  });
+
+  it('holds although a file before it is lost', async () => {
+    const archive = await archived(new Map(), erased());
+    archive.setAside(archive.links[1]?.file.name ?? '');
+    expect(dataIn(await itemsOf(readArchive(archive)))).toEqual(['b:1']);
+  });
+
   it('covers what a deposed leader writes later', async () => {
     const files: TargetFiles = new Map();
     const deposed = await archived(files, new History());

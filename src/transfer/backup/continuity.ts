@@ -1,0 +1,101 @@
+/**
+ * Checks that consecutive items can be the history of one store. Release 0.2.0 let a store continue
+ * the archive of another with the same name, and only the records show that. Pure.
+ *
+ * In one history, time never goes back, each stream keeps its number and uses each revision once,
+ * and every skipped revision has a removed position before it.
+ */
+import { crc32 } from 'node:zlib';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import { endOf } from '../../ports/record-source.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem, RecordStub } from '../../record/removed-records.ts';
+import { retentionsIn } from '../../storage/state/retentions.ts';
+import { MixedHistories } from './backup-error.ts';
+
+/** Each takes about 150 bytes of memory. */
+const STREAMS_MAX = 250_000;
+
+interface Followed {
+  /** Null: only a deletion has told of the stream so far. */
+  number: number | null;
+  nextRevision: number;
+}
+
+export class Continuity {
+  readonly #url: string;
+  readonly #streamsMax: number;
+  readonly #streams = new Map<string, Followed>();
+  #position = 0;
+  #time = 0;
+  /** The removed or missing positions that no skipped revision accounts for yet. */
+  #unclaimed = 0;
+  /** One stream in this many is followed. It doubles whenever they become too many. */
+  #sampling = 1;
+
+  constructor(url: string, streamsMax = STREAMS_MAX) {
+    this.#url = url;
+    this.#streamsMax = streamsMax;
+  }
+
+  /** Takes the next items. Positions may be missing before them. Throws MixedHistories. */
+  check(items: readonly PageItem[]): void {
+    for (const item of items) {
+      this.#unclaimed += Math.max(0, item.firstPosition - this.#position);
+      this.#position = item.firstPosition;
+      if (item instanceof RemovedRange) this.#unclaimed += item.count;
+      else this.#checkRecord(item);
+      this.#position = endOf(item);
+    }
+  }
+
+  #checkRecord(record: StoredRecord | RecordStub): void {
+    const { streamId, streamNumber, firstRevision, count, createdAt } = record;
+    if (createdAt < this.#time) throw this.#mixed(streamId, 'has an event that is older than the one before it');
+    this.#time = createdAt;
+    const stream = this.#followed(streamId);
+    if (stream !== undefined) {
+      stream.number ??= streamNumber;
+      if (stream.number !== streamNumber) throw this.#mixed(streamId, 'begins a second time');
+      if (firstRevision < stream.nextRevision) throw this.#mixed(streamId, `repeats revision ${firstRevision}`);
+      this.#skipTo(streamId, stream, firstRevision);
+      stream.nextRevision += count;
+    }
+    if (!(record instanceof StoredRecord && record.isSystem)) return;
+    for (const [subject, encoded] of retentionsIn([record])) {
+      this.#skipTo(subject, this.#followed(subject), decodeRetention(encoded).forgottenBelow);
+    }
+  }
+
+  #skipTo(streamId: string, stream: Followed | undefined, revision: number): void {
+    if (stream === undefined || revision <= stream.nextRevision) return;
+    this.#unclaimed -= revision - stream.nextRevision;
+    if (this.#unclaimed < 0) throw this.#mixed(streamId, `lacks its revision ${stream.nextRevision}`);
+    stream.nextRevision = revision;
+  }
+
+  #followed(streamId: string): Followed | undefined {
+    const known = this.#streams.get(streamId);
+    if (known !== undefined || !this.#isSampled(streamId)) return known;
+    if (this.#streams.size < this.#streamsMax) this.#streams.set(streamId, { number: null, nextRevision: 0 });
+    else {
+      this.#sampling *= 2;
+      for (const id of this.#streams.keys()) if (!this.#isSampled(id)) this.#streams.delete(id);
+    }
+    return this.#followed(streamId);
+  }
+
+  #isSampled(streamId: string): boolean {
+    return this.#sampling === 1 || (crc32(streamId) + 1) % this.#sampling === 0;
+  }
+
+  #mixed(streamId: string, finding: string): MixedHistories {
+    const where = `at position ${this.#position}, the stream ${JSON.stringify(streamId)} ${finding}`;
+    const advice = 'back up each store to a new target; only moments before the second store wrote can be restored';
+    return new MixedHistories(
+      `two stores have written to the archive in ${this.#url}: ${where}; ${advice}`,
+      this.#position,
+    );
+  }
+}

@@ -53,10 +53,10 @@ function decodeFork({ type, data }: Pick<RecordedEvent, 'type' | 'data'>): ForkP
   return isCount(position) && isCount(at) ? { parent: { clusterId, lineage }, position, at } : null;
 }
 
+type Records = readonly { readonly count: number; event(ordinal: number): RecordedEvent }[];
+
 /** The forks in records of the lineage stream, in their order. */
-export async function forksIn(
-  chunks: AsyncIterable<readonly { readonly count: number; event(ordinal: number): RecordedEvent }[]>,
-): Promise<readonly ForkPoint[]> {
+export async function forksIn(chunks: AsyncIterable<Records> | Iterable<Records>): Promise<readonly ForkPoint[]> {
   const forks: (ForkPoint | null)[] = [];
   for await (const records of chunks) {
     for (const one of records) for (let i = 0; i < one.count; i += 1) forks.push(decodeFork(one.event(i)));

@@ -24,7 +24,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   cluster: ['ports', 'raft', 'storage', 'domain', 'lib', 'telemetry', 'record'],
   'cluster/peer': ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry', 'ports'],
   transfer: ['ports', 'cluster', 'storage', 'storage/cql', 'raft', 'domain', 'lib', 'record'],
-  'transfer/restore': ['transfer', 'security', 'ports', 'storage', 'domain', 'record'],
+  'transfer/restore': ['lib', 'transfer', 'security', 'ports', 'storage', 'domain', 'record'],
   pipeline: ['ports', 'domain', 'lib', 'telemetry', 'record'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
   jobs: ['pipeline', 'domain', 'lib'],

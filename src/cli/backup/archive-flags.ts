@@ -4,8 +4,11 @@
 import type { Command } from 'commander';
 import { printable } from '../../lib/text/printable.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
+import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
+import { openLineages, openNewest } from '../../transfer/backup/choose-lineage.ts';
+import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
 import { readKeyFile } from '../../transfer/backup/format/encryption.ts';
-import { openArchive } from '../../transfer/backup/open-archive.ts';
+import { assertKey, openWithoutManifest } from '../../transfer/backup/open-archive.ts';
 import { openTarget } from '../../transfer/backup/target/open-target.ts';
 import type { BackupTarget } from '../../transfer/backup/target/target.ts';
 import type { Terminal } from '../terminal.ts';
@@ -33,7 +36,7 @@ export function addKeyFlags(command: Command): Command {
 export function addArchiveFlags(command: Command): Command {
   command
     .requiredOption('--from <target>', 'where the archive is: a directory, or s3://bucket/prefix')
-    .option('--lineage <id>', 'which archive, if the target has several');
+    .option('--lineage <id>', 'which archive of the target (default: all for list, verify and prune, else the newest)');
   return addKeyFlags(command);
 }
 
@@ -53,15 +56,38 @@ export async function withTarget<T>(
   }
 }
 
-/** Runs `work` with the archive that the flags name. */
+/** Runs `work` with the archive that the flags name, or else with the newest. */
 export function withArchive<T>(
-  flags: ArchiveFlags,
+  flags: ArchiveFlags & { readonly salvage?: boolean },
   terminal: Terminal,
   work: (archive: Archive) => Promise<T>,
 ): Promise<T> {
-  return withTarget(flags.from, flags, terminal, async (target, key) =>
-    work(await openArchive(target, { lineage: flags.lineage ?? null, key })),
-  );
+  const { from, lineage = null, salvage = false } = flags;
+  return withTarget(from, flags, terminal, async (target, key) => {
+    const archive = await openNewest(target, { lineage, key }, (text) => warn(terminal, [text])).catch(
+      (error: unknown) => {
+        if (!salvage || lineage === null || !(error instanceof ArchiveDamage)) throw error;
+        warn(terminal, ['the archive has no intact manifest, so its cluster id is unknown: --cluster-id sets one']);
+        return openWithoutManifest(target, lineage, key);
+      },
+    );
+    return work(archive);
+  });
+}
+
+/** Runs `work` with the archive that the flags name, or else with all. One at least is unlocked. */
+export function withLineages<T>(
+  flags: ArchiveFlags,
+  terminal: Terminal,
+  work: (found: Lineages) => Promise<T>,
+): Promise<T> {
+  return withTarget(flags.from, flags, terminal, async (target, key) => {
+    const found = await openLineages(target, { lineage: flags.lineage ?? null, key });
+    if (found.archives.every(({ isLocked }) => isLocked)) {
+      for (const { manifest } of found.archives) assertKey(target, manifest, key);
+    }
+    return work(found);
+  });
 }
 
 /** Prints each warning on standard error. */

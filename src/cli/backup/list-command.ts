@@ -2,20 +2,26 @@
  * `graveyar backup list`: the lineages of a target, and the moments that each can restore.
  */
 import type { Command } from 'commander';
+import { MiB } from '../../lib/sizes.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { Archive } from '../../transfer/backup/archive.ts';
-import { keyCheckOf } from '../../transfer/backup/format/manifest.ts';
-import type { ArchiveIdentity, Manifest } from '../../transfer/backup/format/manifest.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
+import { openLineages } from '../../transfer/backup/choose-lineage.ts';
+import type { ArchiveIdentity } from '../../transfer/backup/format/manifest.ts';
 import { restorableWindows } from '../../transfer/backup/moments.ts';
-import { listLineages, openArchive } from '../../transfer/backup/open-archive.ts';
-import type { BackupTarget } from '../../transfer/backup/target/target.ts';
+import type { RestorableWindow } from '../../transfer/backup/moments.ts';
+import { checkFiles, findMissing } from '../../transfer/backup/upkeep/verify-archive.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { renderTable } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { addArchiveFlags, sizeText, withTarget } from './archive-flags.ts';
+import { addArchiveFlags, sizeText, warn, withTarget } from './archive-flags.ts';
 import type { ArchiveFlags } from './archive-flags.ts';
+
+/** Altered files were modified last, so the newest files are read, up to these limits. */
+const CHECKED_BYTES = 4 * MiB;
+const CHECKED_FILES = 64;
 
 /** `--json` prints these names. */
 interface Listed {
@@ -28,6 +34,8 @@ interface Listed {
   readonly bytes: number;
   /** Whether files are missing at the position `events`. */
   readonly incomplete: boolean;
+  /** The damage that shows without reading the whole archive. */
+  readonly problems: readonly string[];
   /** Null: unknown without the key. */
   readonly restorable: readonly { from: number; to: number; fromTime: string; toTime: string }[] | null;
 }
@@ -39,29 +47,56 @@ export function addListCommand(backup: Command, terminal: Terminal): void {
   ).action((flags: ArchiveFlags) =>
     withTarget(flags.from, flags, terminal, async (target, key) => {
       const lineages: Listed[] = [];
-      for (const archive of await archivesIn(target, flags.lineage ?? null, key)) lineages.push(await listed(archive));
+      const { archives, unusable } = await openLineages(target, { lineage: flags.lineage ?? null, key });
+      warn(
+        terminal,
+        unusable.map(({ error }) => error.message),
+      );
+      for (const archive of archives) lineages.push(await listed(archive));
       if (flags.json === true) await writeJson(terminal.stdout, { lineages });
       else await write(terminal.stdout, lineages.map(textOf).join('\n'));
     }),
   );
 }
 
-/** Lineages may have different keys, so a key must only fit one of them. */
-async function archivesIn(target: BackupTarget, lineage: string | null, key: Uint8Array | null): Promise<Archive[]> {
-  const manifests = (await listLineages(target)).filter((one) => lineage === null || one.lineage === lineage);
-  const fits = (manifest: Manifest): boolean => key !== null && manifest.keyCheck === keyCheckOf(manifest, key);
-  // It fails, and says why.
-  if (key === null ? manifests.length === 0 : !manifests.some(fits)) {
-    return [await openArchive(target, { lineage: lineage ?? manifests[0]?.lineage ?? null, key })];
+/** The names of the files that were modified last, and of those too short for their own index. */
+function suspects({ files }: Archive): ReadonlySet<string> {
+  const names = new Set(
+    files
+      .filter(({ bytes, streams }) => bytes <= 4 * streams)
+      .slice(0, CHECKED_FILES)
+      .map(({ name }) => name),
+  );
+  let sum = 0;
+  for (const { name, bytes } of files.toSorted((a, b) => (b.modifiedAt ?? 0) - (a.modifiedAt ?? 0))) {
+    if (sum >= CHECKED_BYTES || names.size >= CHECKED_FILES) break;
+    names.add(name);
+    sum += bytes;
   }
-  const archives = manifests.map((manifest) => new Archive(target, manifest, fits(manifest) ? key : null));
-  for (const archive of archives) await archive.refresh();
-  return archives.sort((a, b) => a.lastTime - b.lastTime);
+  return names;
+}
+
+/** A restore also reads later files, for their erasures. So any damaged file can stop it. */
+async function offered(archive: Archive, problems: string[]): Promise<readonly RestorableWindow[] | null> {
+  const names = suspects(archive);
+  const { damaged, mixed } = await checkFiles(archive, undefined, ({ name }) => names.has(name));
+  problems.push(...damaged.values(), ...(mixed === null ? [] : [mixed.message]));
+  findMissing(archive, problems, []);
+  if (damaged.size > 0) return [];
+  if (archive.isLocked) return null;
+  try {
+    return (await restorableWindows(archive)).filter(({ to }) => to <= (mixed?.position ?? Infinity));
+  } catch (error) {
+    if (!(error instanceof ArchiveDamage)) throw error;
+    problems.push(error.message);
+    return [];
+  }
 }
 
 async function listed(archive: Archive): Promise<Listed> {
   const { clusterId, lineage, ancestors, keyCheck } = archive.manifest;
-  const windows = keyCheck !== null && archive.key === null ? null : await restorableWindows(archive);
+  const problems: string[] = [];
+  const windows = await offered(archive, problems);
   const { files, end } = archive;
   return {
     clusterId,
@@ -72,6 +107,7 @@ async function listed(archive: Archive): Promise<Listed> {
     files: files.length,
     bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
     incomplete: end < (archive.mark('end')?.position ?? 0),
+    problems,
     restorable:
       windows?.map(({ from, to, fromTime, toTime }) => {
         return { from, to, fromTime: formatEventTime(fromTime), toTime: formatEventTime(toTime) };
@@ -88,16 +124,21 @@ function textOf({
   files,
   bytes,
   incomplete,
+  problems,
   restorable,
 }: Listed): string {
   const lines = [
     `lineage ${lineage} of cluster ${clusterId}`,
     ...(parent === null ? [] : [`forked from lineage ${parent.lineage} at position ${parent.position}`]),
     `${counted(events, 'event')} in ${counted(files, 'file')}, ${sizeText(bytes)}${encrypted ? ', encrypted' : ''}`,
+    ...problems,
     ...(incomplete ? ['later files are missing: run "graveyar backup verify"'] : []),
   ].map(printable);
   if (restorable === null) lines.push('its --key-file shows the restorable moments');
-  else if (restorable.length === 0) lines.push('no moment is restorable yet');
+  else if (restorable.length === 0)
+    lines.push(
+      problems.length === 0 ? 'no moment is restorable yet' : 'no moment is offered: run "graveyar backup verify"',
+    );
   else {
     const rows = restorable.map(({ from, to, fromTime, toTime }) => [fromTime, toTime, `${from} to ${to}`]);
     lines.push(renderTable([{ title: 'RESTORABLE FROM' }, { title: 'TO' }, { title: 'POSITIONS' }], rows));

@@ -2,12 +2,15 @@
  * `graveyar backup prune`: frees what only old moments need.
  */
 import type { Command } from 'commander';
+import { defined } from '../../lib/assert.ts';
 import { counted, describeDuration } from '../../lib/text/quantities.ts';
+import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
 import { pruneArchive } from '../../transfer/backup/upkeep/prune-archive.ts';
+import type { PruneOptions, PruneReport } from '../../transfer/backup/upkeep/prune-archive.ts';
 import { durationArgument } from '../server-address.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { addArchiveFlags, sizeText, warn, withArchive } from './archive-flags.ts';
+import { addArchiveFlags, sizeText, warn, withLineages } from './archive-flags.ts';
 import type { ArchiveFlags } from './archive-flags.ts';
 
 const HELP = `
@@ -28,9 +31,26 @@ export function addPruneCommand(backup: Command, terminal: Terminal): void {
 
 async function prune(flags: PruneFlags, terminal: Terminal): Promise<void> {
   const before = terminal.clock.nowMicros() - 1000 * flags.keep;
-  const report = await withArchive(flags, terminal, (archive) => pruneArchive(archive, { before }));
+  const report = await withLineages(flags, terminal, (found) => pruneAll(found, { before }));
   warn(terminal, report.warnings);
   const freed = `freed ${sizeText(report.freedBytes)} in ${counted(report.rewritten, 'file')}`;
   if (flags.json === true) await writeJson(terminal.stdout, report);
   else await write(terminal.stdout, `${freed}; the moments of the last ${describeDuration(flags.keep)} are kept\n`);
+}
+
+/** Reports the sums, with the position of the lineage that has the newest event. */
+async function pruneAll({ archives, unusable }: Lineages, options: PruneOptions): Promise<PruneReport> {
+  const reports: PruneReport[] = [];
+  const skipped = unusable.map(({ error }) => `skipped a folder: ${error.message}`);
+  // The newest comes first, so that damage in an old lineage does not let it grow.
+  for (const archive of archives.toReversed()) {
+    if (archive.isLocked) skipped.push(`skipped lineage ${archive.manifest.lineage}: it needs another --key-file`);
+    else reports.push(await pruneArchive(archive, options));
+  }
+  return {
+    ...defined(reports[0], 'the report of an unlocked lineage'),
+    rewritten: reports.reduce((sum, { rewritten }) => sum + rewritten, 0),
+    freedBytes: reports.reduce((sum, { freedBytes }) => sum + freedBytes, 0),
+    warnings: [...new Set([...skipped, ...reports.flatMap(({ warnings }) => warnings)])],
+  };
 }

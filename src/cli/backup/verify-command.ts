@@ -1,17 +1,24 @@
 /**
- * `graveyar backup verify`: reads a whole archive, without a server.
+ * `graveyar backup verify`: reads whole archives, without a server.
  */
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
+import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
 import { verifyArchive } from '../../transfer/backup/upkeep/verify-archive.ts';
+import type { VerifyReport } from '../../transfer/backup/upkeep/verify-archive.ts';
 import { Progress } from '../progress.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { addArchiveFlags, sizeText, withArchive } from './archive-flags.ts';
+import { addArchiveFlags, sizeText, withLineages } from './archive-flags.ts';
 import type { ArchiveFlags } from './archive-flags.ts';
+
+/** The sums over all lineages, and each by itself. `--json` prints these names. */
+interface Verified extends VerifyReport {
+  readonly lineages: readonly (VerifyReport & { readonly lineage: string })[];
+}
 
 /** Adds the command. */
 export function addVerifyCommand(backup: Command, terminal: Terminal): void {
@@ -21,23 +28,41 @@ export function addVerifyCommand(backup: Command, terminal: Terminal): void {
 }
 
 async function verify(flags: ArchiveFlags, terminal: Terminal): Promise<void> {
-  const { clock, stdout, stderr } = terminal;
-  const report = await withArchive(flags, terminal, (archive) => {
-    const progress = new Progress({ clock, stream: stderr, unit: 'events verified' });
-    return verifyArchive(archive, (done, total) => {
-      progress.update(done, done / total);
-    }).finally(() => {
-      progress.finish();
-    });
-  });
-  const { events, files, bytes, problems, notes } = report;
-  const intact = `the archive is intact: ${counted(events, 'event')} in ${counted(files, 'file')}, ${sizeText(bytes)}`;
+  const { stdout } = terminal;
+  const report = await withLineages(flags, terminal, (found) => verifyAll(found, terminal));
+  const { events, files, bytes, problems, notes, lineages } = report;
+  const subject = lineages.length === 1 ? 'the archive is' : `the archives of ${lineages.length} lineages are`;
+  const intact = `${subject} intact: ${counted(events, 'event')} in ${counted(files, 'file')}, ${sizeText(bytes)}`;
   const lines = [...problems, ...notes.map((note) => `note: ${note}`), ...(problems.length === 0 ? [intact] : [])];
   if (flags.json === true) await writeJson(stdout, report);
   else await write(stdout, lines.map((line) => `${printable(line)}\n`).join(''));
   if (problems.length === 0) return;
   throw new CommandFailure(
-    `the archive has ${counted(problems.length, 'problem')}: put intact files back, or remove the damaged ones and run "graveyar backup create"`,
+    `the archive has ${counted(problems.length, 'problem')}: if files are lost or damaged, put them back, or remove them and run "graveyar backup create"; if the store is gone, restore with --salvage`,
     EXIT.corrupt,
   );
+}
+
+async function verifyAll({ archives, unusable }: Lineages, { clock, stderr }: Terminal): Promise<Verified> {
+  const lineages: Verified['lineages'][number][] = [];
+  for (const archive of archives) {
+    const progress = new Progress({ clock, stream: stderr, unit: 'events verified' });
+    const verifying = verifyArchive(archive, (done, total) => progress.update(done, done / total));
+    lineages.push({ lineage: archive.manifest.lineage, ...(await verifying.finally(() => progress.finish())) });
+  }
+  const sum = (field: 'files' | 'bytes' | 'events'): number => lineages.reduce((total, one) => total + one[field], 0);
+  const texts = (field: 'problems' | 'notes'): readonly string[] => [
+    ...lineages.flatMap((one) =>
+      one[field].map((text) => (lineages.length === 1 ? text : `lineage ${one.lineage}: ${text}`)),
+    ),
+    ...unusable.filter(({ isCopy }) => isCopy === (field === 'notes')).map(({ error }) => error.message),
+  ];
+  return {
+    files: sum('files'),
+    bytes: sum('bytes'),
+    events: sum('events'),
+    problems: texts('problems'),
+    notes: texts('notes'),
+    lineages,
+  };
 }

@@ -11,11 +11,12 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
+import { openNewest } from '../../transfer/backup/choose-lineage.ts';
 import { folderOf } from '../../transfer/backup/format/names.ts';
-import { manifestIn, openArchive } from '../../transfer/backup/open-archive.ts';
+import { manifestIn } from '../../transfer/backup/open-archive.ts';
 import type { Comparison } from '../../transfer/restore/compare-records.ts';
 import type { WantedMoment } from '../../transfer/restore/restore-store.ts';
-import { addArchiveFlags, withTarget } from '../backup/archive-flags.ts';
+import { addArchiveFlags, warn, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { Progress } from '../progress.ts';
@@ -29,7 +30,7 @@ import { restoreInto } from './restore-command.ts';
 const HELP = `
 Restores into a temporary directory, verifies it as "graveyar check" does, compares each record with the running store, and
 removes the directory. That needs as much free space as the store, and the action full-backup. Exits with 1 on any problem.
-Of several lineages, it takes that of the running store. Without a running store, use --offline.
+Of several lineages, it takes that of the running store. Without a running store, use --offline: it takes the newest.
 
 Example:
   graveyar backup drill --from s3://backups/orders --scratch /mnt/scratch`;
@@ -74,7 +75,9 @@ async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
       // Before the restore, which may take long.
       const live = (await store?.source()) ?? null;
       const own = live === null ? null : await manifestIn(target, folderOf(live.identity.lineage));
-      const archive = await openArchive(target, { lineage: flags.lineage ?? own?.lineage ?? null, key });
+      const archive = await openNewest(target, { lineage: flags.lineage ?? own?.lineage ?? null, key }, (text) =>
+        warn(terminal, [text]),
+      );
       if (live !== null && !isSameStore(live.identity, archive.manifest)) {
         const lineages = `the archive is of lineage ${archive.manifest.lineage}, but the server has ${live.identity.lineage}`;
         throw new CommandFailure(`${lineages}: name its store with --address, or use --offline`, EXIT.conflict);

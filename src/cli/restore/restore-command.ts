@@ -1,6 +1,7 @@
 /**
  * `graveyar backup restore`: makes a new store from an archive.
  */
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -34,6 +35,7 @@ const LENGTHS_MAX = { '--name': 63, '--owner': 256, '--cluster-id': 128 };
 
 interface RestoreFlags extends ArchiveFlags {
   readonly into: string;
+  readonly salvage?: boolean;
   readonly toTime?: string;
   readonly toPosition?: number;
   readonly name: string;
@@ -49,6 +51,12 @@ export function addRestoreCommand(backup: Command, terminal: Terminal): void {
     .description('make a new store from an archive, as of any moment')
     .requiredOption('--into <store>', 'the new data directory, or cql://host:port/keyspace?datacenter=name');
   addMomentFlags(command, '--to-time', '--to-position')
+    .addOption(
+      new Option('--salvage', 'also restore the events behind lost or damaged files, and name the gaps').conflicts([
+        'toTime',
+        'toPosition',
+      ]),
+    )
     .option('--name <name>', 'name of its only member, the same as --name of the server', 'node-1')
     .option('--owner <text>', 'who will run it, the same as --owner of the server')
     .option('--cluster-id <id>', 'id of the new cluster (default: that of the archive)')
@@ -77,7 +85,7 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
       throw new CommandFailure(`${found}: restore into a new directory or keyspace`, EXIT.conflict);
     return unchanged(`${found} and was not changed`);
   }
-  const options = { moment, clusterId, member: { name, owner } };
+  const options = { moment, clusterId, member: { name, owner }, salvage: flags.salvage === true };
   const report = await fillPlace(into, async () => {
     const lineages =
       flags.ifArchiveExists === true
@@ -100,17 +108,17 @@ function checkName(flag: keyof typeof LENGTHS_MAX, text: string | null | undefin
 export async function restoreInto(
   archive: Archive,
   into: StorePlace,
-  options: Omit<RestoreOptions, 'signal' | 'onProgress'>,
+  options: Omit<RestoreOptions, 'signal' | 'onProgress'> & { readonly salvage?: boolean },
   { clock, stderr, interrupted: signal }: Terminal,
 ): Promise<RestoreReport> {
   const { useTarget } = await import('../copy/copy-places.ts');
   const { restoreStore } = await import('../../transfer/restore/restore-store.ts');
+  const { salvageStore } = await import('../../transfer/restore/salvage-store.ts');
+  const run = options.salvage === true ? salvageStore : restoreStore;
   const progress = new Progress({ clock, stream: stderr, unit: 'events restored' });
   const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
   try {
-    return await useTarget(into, clock, signal, (open) =>
-      restoreStore(archive, open, { ...options, signal, onProgress }),
-    );
+    return await useTarget(into, clock, signal, (open) => run(archive, open, { ...options, signal, onProgress }));
   } finally {
     progress.finish();
   }

@@ -25,7 +25,7 @@ export function restoreText(report: RestoreReport, into: StorePlace, member: Mem
   const { position, time, leftOut, erasures, restrictions, warnings } = report;
   const later = leftOut === 0 ? '' : `; left out ${counted(leftOut, 'later event')}`;
   const lines = [
-    `restored ${counted(position, 'event')}, the last from ${formatEventTime(time)}${later}`,
+    `restored ${counted(position + (report.salvage?.events ?? 0), 'event')}, the last from ${formatEventTime(time)}${later}`,
     `the store is cluster ${report.clusterId}, lineage ${report.lineage}; checkpoints below position ${position} stay valid`,
     ...(erasures === 0 ? [] : [`applied ${counted(erasures, 'later erasure')}`]),
     ...restrictions.map(({ kind, name, details }) => RESTRICTIONS[kind](name, details.join(', '))),

@@ -60,7 +60,7 @@ export function resolveMoment(
     if ((wanted === null || position > end) && end < (archive.mark('end')?.position ?? 0)) {
       throw new BackupError(
         'STORAGE_CORRUPT',
-        `${archive.target.url} lacks the file with position ${end}: put it back, or choose a moment up to that position`,
+        `${archive.target.url} lacks the file with position ${end}: put it back, choose a moment up to that position, or restore with --salvage`,
       );
     }
     const moment = position > end ? null : await momentAt(archive, position);

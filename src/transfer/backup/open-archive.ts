@@ -12,11 +12,23 @@ import type { BackupTarget } from './target/target.ts';
 
 /** A few files are tried, because one may be damaged. */
 const KEY_TRIALS_MAX = 4;
+const RANDOM_LINEAGE = /^[\da-f-]{36}$/;
 
 /** A folder that does not open as an archive: a stray copy, or an archive with a bad manifest. */
 export interface UnusableFolder {
   readonly folder: string;
   readonly error: BackupError;
+  /** Whether its name or its manifest shows it to be a copy of an archive beside it. */
+  readonly isCopy: boolean;
+}
+
+class MisnamedFolder extends BackupError {
+  readonly lineage: string;
+
+  constructor(where: string, lineage: string) {
+    super('STORAGE_CORRUPT', `${where} was copied or renamed: as an archive, its name must be ${folderOf(lineage)}`);
+    this.lineage = lineage;
+  }
 }
 
 /** What the folders of a target hold. */
@@ -32,16 +44,23 @@ export async function surveyTarget(target: BackupTarget): Promise<Survey> {
     throw new BackupError('INVALID_ARGUMENT', `${target.url} is the folder of one lineage: name the folder above it`);
   }
   const manifests: Manifest[] = [];
-  const unusable: UnusableFolder[] = [];
+  const failures = new Map<string, BackupError>();
   for (const folder of folders.toSorted()) {
     try {
       const manifest = await manifestIn(target, folder);
       if (manifest !== null) manifests.push(manifest);
     } catch (error) {
-      if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
-      unusable.push({ folder, error });
+      if (!(error instanceof BackupError) || error.code === 'UNAVAILABLE') throw error;
+      failures.set(folder, error);
     }
   }
+  const unusable = [...failures].map(([folder, error]) => {
+    const named = error instanceof MisnamedFolder ? error.lineage : null;
+    // The name of an old cluster may be part of a random lineage by chance.
+    const isCopied = ({ lineage }: Manifest): boolean =>
+      lineage === named || (!RANDOM_LINEAGE.test(folder) && folder.includes(lineage));
+    return { folder, error, isCopy: manifests.some(isCopied) };
+  });
   return { manifests, unusable };
 }
 
@@ -111,6 +130,17 @@ async function ownManifest(
   }
 }
 
+/** For a salvage. The cluster id and the ancestors are unknown, and nothing is written. */
+export async function openWithoutManifest(
+  target: BackupTarget,
+  lineage: string,
+  key: Uint8Array | null,
+): Promise<Archive> {
+  await assertKeyFits(target, lineage, key);
+  const identity = { clusterId: lineage, lineage, ancestors: [] };
+  return withKey(target, { ...identity, keyCheck: key && keyCheckOf(identity, key) }, key);
+}
+
 /** Without a manifest, only a file that opens shows that the lineage and the key are right. */
 async function assertKeyFits(target: BackupTarget, lineage: string, key: Uint8Array | null): Promise<void> {
   const io = new ArchiveFiles(target, lineage, key);
@@ -159,20 +189,23 @@ export async function manifestIn(target: BackupTarget, folder: string): Promise<
   const [manifest = null] = found;
   if (found.length > 1)
     throw new BackupError('STORAGE_CORRUPT', `${where} is damaged: it has several manifests; remove the newer ones`);
-  if (manifest !== null && folderOf(manifest.lineage) !== folder) {
-    throw new BackupError(
-      'STORAGE_CORRUPT',
-      `${where} was copied or renamed: as an archive, its name must be ${folderOf(manifest.lineage)}`,
-    );
-  }
+  if (manifest !== null && folderOf(manifest.lineage) !== folder) throw new MisnamedFolder(where, manifest.lineage);
   if (manifest === null && folders.includes(RECORDS) && (await recordFilesIn(target, folder)).length > 0) {
-    const advice = 'run "graveyar backup create", or restore with --salvage if the store is gone';
+    const advice = `run "graveyar backup create", or restore with --salvage --lineage ${folder} if the store is gone`;
     throw new ArchiveDamage(`${where} is damaged: its manifest is missing; ${advice}`);
   }
   return manifest;
 }
 
 async function withKey(target: BackupTarget, manifest: Manifest, key: Uint8Array | null): Promise<Archive> {
+  assertKey(target, manifest, key);
+  const archive = new Archive(target, manifest, key);
+  await archive.refresh();
+  return archive;
+}
+
+/** Throws PERMISSION_DENIED unless the archive has this key, or neither has one. */
+export function assertKey(target: BackupTarget, manifest: Manifest, key: Uint8Array | null): void {
   const what = `the archive of lineage ${manifest.lineage} in ${target.url}`;
   if (manifest.keyCheck !== (key === null ? null : keyCheckOf(manifest, key))) {
     const [isPlain, hasKey] = [manifest.keyCheck === null, key !== null];
@@ -181,9 +214,6 @@ async function withKey(target: BackupTarget, manifest: Manifest, key: Uint8Array
     const advice = 'name its key file with --key-file (servers: --archive-key-file)';
     throw new BackupError('PERMISSION_DENIED', `${what} ${isPlain ? plain : `${encrypted}: ${advice}`}`);
   }
-  const archive = new Archive(target, manifest, key);
-  await archive.refresh();
-  return archive;
 }
 
 function anotherStore(target: BackupTarget, found: Manifest, own: ArchiveIdentity): BackupError {

@@ -48,6 +48,18 @@ export interface RestoreReport extends StoreIdentity {
   /** The users with the role of administrators. Null: the store never had users. */
   readonly administrators: readonly string[] | null;
   readonly warnings: readonly string[];
+  /** Only after a salvage that found positions lost. `time` is then that of its last event. */
+  readonly salvage?: Salvage;
+}
+
+/** What a salvage has saved, and what it could not. */
+export interface Salvage {
+  /** How many events follow the fork, with new numbers. */
+  readonly events: number;
+  /** The archive's positions from <= position < to, and the times of the events around them. */
+  readonly lost: readonly { from: number; to: number; after: number | null; before: number | null }[];
+  /** The streams that go on after a lost event. */
+  readonly incompleteStreams: readonly string[];
 }
 
 /**
@@ -92,10 +104,10 @@ export async function restoreStore(
   }
 }
 
-/** Reads what the store itself wrote to some streams, from a position to the archive's end. */
-function ownRecords(archive: Archive, from: number) {
+/** Reads what the store itself wrote to some streams, from a position on, in all files. */
+export function ownRecords(archive: Archive, from: number) {
   return async function* (streamIds: readonly string[]): AsyncGenerator<readonly StoredRecord[]> {
-    for await (const items of recordsOfStreams(archive, streamIds, from, archive.end)) {
+    for await (const items of recordsOfStreams(archive, streamIds, from, Infinity)) {
       yield recordsIn(items).filter(({ isSystem }) => isSystem);
     }
   };
@@ -108,5 +120,7 @@ async function forksBehind(archive: Archive, position: number): Promise<readonly
 
 function warningsOf({ end, reach }: Archive): readonly string[] {
   if (end >= reach) return [];
-  return [`the archive lacks the file with position ${end}: repeat the erasures and revocations that came after it`];
+  return [
+    `the archive lacks the file with position ${end}: repeat the erasures and revocations in it; --salvage also restores the later events`,
+  ];
 }

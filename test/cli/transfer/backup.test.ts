@@ -1,9 +1,10 @@
 // `graveyar backup create`, `list`, `verify` and `prune` with a real server and a directory.
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { cp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { afterAll, expect, it } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../src/transfer/backup/archive.ts';
+import { encodeManifest } from '../../../src/transfer/backup/format/manifest.ts';
 import { openArchive, openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { openTarget } from '../../../src/transfer/backup/target/open-target.ts';
 import type { BackupTarget } from '../../../src/transfer/backup/target/target.ts';
@@ -92,6 +93,42 @@ it('says that the last file is missing', async () => {
     stdout: 'the file with positions 0 to 1 is missing\n',
   });
   expect((await backup('list', '--from', at('cut'))).stdout).toContain('later files are missing');
+});
+
+it('lists, verifies and prunes all lineages, beside a stray copy', async () => {
+  const history = new History().append('a').delete('a').append('b');
+  const parent = await archived('all', history);
+  await cp(at('all/first'), at('all/before-repair'), { recursive: true });
+  const identity = { ...SHOP, lineage: 'second', ancestors: [{ lineage: 'first', position: 3 }] };
+  const child = await openOrCreateArchive(await target('all'), identity, null);
+  await appendRecords(child, history.append('c').source());
+  const from = ['--from', at('all')];
+  expect((await backup('list', ...from)).stdout.match(/RESTORABLE/g)).toHaveLength(2);
+  expect(await backup('verify', ...from)).toMatchObject({ code: 0, stdout: containing('2 lineages are intact') });
+  expect(await backup('prune', ...from, '--keep', '1ms')).toMatchObject({ code: 0, stderr: containing('copied') });
+  expect(dataIn([...(await storedIn(parent)), ...(await storedIn(child))])).toEqual(['b:2', 'b:2', 'c:3']);
+  await rm(at(`all/first/${encodeManifest(SHOP, null).name}`));
+  expect(await backup('verify', ...from)).toMatchObject({ code: 4, stdout: containing('manifest is missing') });
+});
+
+it('offers no moment of an archive with an altered file, and salvages it even without its manifest', async () => {
+  const history = new History();
+  for (let i = 0; i < 2; i += 1) await archived('damaged', history.append('a'));
+  const { links } = await archived('damaged', history.append('a'));
+  await writeFile(at(`damaged/first/records/${links[1]?.file.name ?? ''}`), 'x'.repeat(links[1]?.file.bytes ?? 0));
+  const from = ['--from', at('damaged')];
+  const lineages = [{ restorable: [], problems: [containing('is damaged')] }];
+  expect(JSON.parse((await backup('list', ...from, '--json')).stdout)).toMatchObject({ lineages });
+  const restore = ['restore', ...from, '--into', at('salvaged')];
+  expect(await backup(...restore)).toMatchObject({ code: 4 });
+  await rm(at('salvaged'), { recursive: true });
+  await rm(at(`damaged/first/${encodeManifest(SHOP, null).name}`));
+  expect(await backup(...restore)).toMatchObject({ code: 4, stderr: containing('--salvage --lineage first') });
+  expect((await backup(...restore, '--salvage', '--lineage', 'first')).stdout).toContain('positions 1 to 1 are lost');
+  await withServer(at('salvaged'), [], async (client) => {
+    await client.append('a', [{ type: 'new' }], { expectedVersion: 1 });
+    expect(await client.readStream('a').toArray()).toHaveLength(3);
+  });
 });
 
 it('explains wrong arguments, and creates nothing', async () => {

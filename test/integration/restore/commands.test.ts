@@ -227,14 +227,15 @@ describe('backup drill', () => {
     expect(await readdir(directory.path)).toEqual(before);
   });
 
-  it('takes the lineage of the running store, refuses another, and never guesses', async () => {
+  it('takes the lineage of the running store, refuses another, and takes the newest offline', async () => {
     await backUp();
     const { lineage } = JSON.parse(
       await graveyar('backup', 'restore', ...FROM, '--into', at('child'), '--json'),
     ) as RestoreReport;
     await graveyar('backup', 'create', '--from', at('child'), '--to', at('archive'));
-    expect((await run(['backup', 'restore', ...FROM, '--into', at('refused')])).stderr).toContain('several lineages');
-    expect((await run(['backup', 'drill', ...FROM, '--offline'])).stderr).toContain('several lineages');
+    const newest = { code: 0, stderr: expect.stringContaining(`using lineage ${lineage}`) as string };
+    expect(await run(['backup', 'restore', ...FROM, '--into', at('grandchild')])).toMatchObject(newest);
+    expect(await run(['backup', 'drill', ...FROM, '--offline'])).toMatchObject(newest);
     expect(await graveyar('backup', 'drill', ...FROM)).toContain('the archive restores');
     expect(await run(['backup', 'drill', ...FROM, '--lineage', lineage])).toMatchObject({ code: 9 });
     expect(await graveyar('backup', 'drill', ...FROM, '--lineage', lineage, '--offline')).toContain(

@@ -141,8 +141,12 @@ export interface Restored {
   readonly report: RestoreReport;
 }
 
-export async function restoreInMemory(archive: Archive, moment: WantedMoment): Promise<Restored> {
-  const keyValue = new MemoryKeyValue();
+export async function restoreInMemory(
+  archive: Archive,
+  moment: WantedMoment,
+  restore = restoreStore,
+  keyValue = new MemoryKeyValue(),
+): Promise<Restored> {
   const state = await openState(keyValue);
   const done = (): Promise<void> => Promise.resolve();
   const open = ({ kept }: CopyPurpose): Promise<CopyTarget> =>
@@ -155,6 +159,6 @@ export async function restoreInMemory(archive: Archive, moment: WantedMoment): P
       add: (group) => state.applyRecords(group).then(done),
       ...{ flush: done, noteVerified: done, complete: done, close: done },
     });
-  const report = await restoreStore(archive, open, { moment, signal: NEVER, onProgress: () => undefined });
+  const report = await restore(archive, open, { moment, signal: NEVER, onProgress: () => undefined });
   return { state, keyValue, report };
 }

@@ -1,0 +1,145 @@
+/**
+ * Gives the records behind a lost file new positions and revisions, because a store can have no
+ * hole in either. Deletions and erasures are translated, so that they cover the same events. Pure.
+ *
+ * Invariant: equal input gives equal records, so an interrupted salvage can go on. It keeps about
+ * 200 bytes for each stream.
+ */
+import type { DecidedAppend } from '../../domain/append.ts';
+import { GROUP_STREAMS } from '../../domain/consumer-group.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { decodeErasure, encodeErasure, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
+import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { decodeRetention, encodeRetention } from '../../domain/removal/retention.ts';
+import { readMetadataRules, subjectOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
+import { defined } from '../../lib/assert.ts';
+import { endOf } from '../../ports/record-source.ts';
+import { eraseEvents } from '../../record/erase-events.ts';
+import { encodeGroup } from '../../record/group.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem, RecordStub } from '../../record/removed-records.ts';
+
+interface Stream {
+  readonly number: number;
+  /** Its next revision in the archive. */
+  next: number;
+  /** The archived revisions that the new store does not get, ascending. */
+  readonly skipped: RevisionRange[];
+}
+
+interface Renumbered extends DecidedAppend {
+  readonly events: readonly RecordedEvent[];
+}
+
+export class Renumbering {
+  /** For each stream that lacks events which readers would see, the last such archived revision. */
+  readonly incomplete = new Map<string, number>();
+  /** The position of the next record in the new store. */
+  end = 0;
+  readonly #keptBelow: number;
+  readonly #streams = new Map<string, Stream>();
+  readonly #transaction: Renumbered[] = [];
+  /** For each stream, the archived revision below which its events are known to be removed. */
+  readonly #removedBelow = new Map<string, number>();
+
+  /** The items below the restorable position `keptBelow` stay as they are. */
+  constructor(keptBelow: number) {
+    this.#keptBelow = keptBelow;
+  }
+
+  /** Takes the archive's next item, and returns the items of the new store that it completes. */
+  take(item: PageItem): readonly PageItem[] {
+    if (item.firstPosition < this.#keptBelow) return [this.#keep(item)];
+    if (item instanceof StoredRecord) {
+      if (!isOfGroups(item)) this.#add(item);
+      if (item.continues) return [];
+    } else if (!(item instanceof RemovedRange)) this.#noteRemoved(item.streamId, item.firstRevision + item.count);
+    return this.#transaction.splice(0).map((append, i, all) => encode(append, i < all.length - 1));
+  }
+
+  #keep(item: PageItem): PageItem {
+    this.end = Math.min(endOf(item), this.#keptBelow);
+    if (item instanceof RemovedRange)
+      return RemovedRange.of(item.firstPosition, this.end - item.firstPosition, item.createdAt);
+    this.#streamOf(item, item.streamNumber).next = item.firstRevision + item.count;
+    return item;
+  }
+
+  #add(record: StoredRecord): void {
+    const { streamId, firstRevision, count, createdAt, isSystem } = record;
+    const stream = this.#streamOf(record, this.end);
+    if (firstRevision > stream.next) {
+      stream.skipped.push([stream.next, firstRevision - 1]);
+      if (!isSystem && firstRevision > (this.#removedBelow.get(streamId) ?? 0))
+        this.incomplete.set(streamId, firstRevision - 1);
+    }
+    stream.next = firstRevision + count;
+    const events = Array.from({ length: count }, (_, ordinal) => record.event(ordinal));
+    this.#transaction.push({
+      streamId,
+      streamNumber: stream.number,
+      firstRevision: this.#revisionOf(streamId, firstRevision),
+      firstPosition: this.end,
+      createdAt,
+      events: isSystem ? events.map((event) => this.#translated(event)) : events,
+    });
+    this.end += count;
+  }
+
+  #streamOf({ streamId }: StoredRecord | RecordStub, number: number): Stream {
+    const stream = this.#streams.get(streamId) ?? { number, next: 0, skipped: [] };
+    this.#streams.set(streamId, stream);
+    return stream;
+  }
+
+  #noteRemoved(streamId: string, below: number): void {
+    this.#removedBelow.set(streamId, Math.max(below, this.#removedBelow.get(streamId) ?? 0));
+    if ((this.incomplete.get(streamId) ?? 0) < below) this.incomplete.delete(streamId);
+  }
+
+  /** The new revision of the first event that is kept from this archived revision on. */
+  #revisionOf(streamId: string, archived: number): number {
+    const { next = 0, skipped = [] } = this.#streams.get(streamId) ?? {};
+    const below = Math.min(archived, next);
+    return skipped.reduce((revision, [from, to]) => revision - Math.max(0, Math.min(to + 1, below) - from), below);
+  }
+
+  #translated(event: RecordedEvent): RecordedEvent {
+    const subject = subjectOf(event.streamId);
+    if (subject !== null && event.erased !== true) {
+      const retention = decodeRetention(event.metadata);
+      this.#noteRemoved(subject, retention.removedBelow);
+      const removedBelow = this.#revisionOf(subject, retention.removedBelow);
+      const forgottenBelow = this.#revisionOf(subject, retention.forgottenBelow);
+      // The next change of the metadata applies its `$tb` again.
+      const { truncateBefore, deletes } = readMetadataRules(event.data);
+      const data =
+        truncateBefore === null || deletes
+          ? event.data
+          : withTruncation(event.data, String(this.#revisionOf(subject, truncateBefore)));
+      return { ...event, data, metadata: encodeRetention({ ...retention, removedBelow, forgottenBelow }) };
+    }
+    const erasure = event.streamId === ERASURES_STREAM ? decodeErasure(event.data) : null;
+    if (erasure === null) return event;
+    const ranges = erasure.ranges
+      .map(([from, to]): RevisionRange => [
+        this.#revisionOf(erasure.streamId, from),
+        this.#revisionOf(erasure.streamId, to + 1) - 1,
+      ])
+      .filter(([from, to]) => from <= to);
+    // Without ranges, the event erases nothing, and stays for the audit.
+    return { ...event, data: encodeErasure({ ...erasure, ranges: mergeRanges(ranges) }) };
+  }
+}
+
+/** The state of a consumer group is made of the old positions and revisions. */
+function isOfGroups({ streamId, isSystem }: StoredRecord): boolean {
+  const subject = subjectOf(streamId) ?? streamId;
+  return isSystem && (subject === '$groups' || subject.startsWith(GROUP_STREAMS));
+}
+
+function encode(append: Renumbered, continues: boolean): StoredRecord {
+  const record = defined(encodeGroup([{ ...append, continues }]).appends[0], 'the encoded record');
+  return eraseEvents(record, (revision) => append.events[revision - append.firstRevision]?.erased === true);
+}

@@ -54,6 +54,8 @@ export interface AllRead {
   readonly filter: Filter | null;
   /** Whether to include events of system streams. Default: false. */
   readonly includeSystem?: boolean;
+  /** Whether to include removal notices (`read/removal-notices.ts`). Default: false. */
+  readonly includeRemovals?: boolean | undefined;
   /** Absent: all streams. */
   readonly visibility?: Visibility;
   readonly consistency: ReadConsistency;
@@ -105,6 +107,7 @@ export type SubscriptionTarget = (
       readonly start: SubscriptionStart;
       /** As in {@link AllRead}. */
       readonly includeSystem?: boolean;
+      readonly includeRemovals?: boolean | undefined;
       readonly visibility?: Visibility;
       /**
        * Each time this many more positions were examined, counted from the start, a message reports
@@ -138,7 +141,12 @@ export type SubscriptionStart =
  * one that will be.
  */
 export type SubscriptionMessage =
-  | { readonly kind: 'confirmed'; readonly subscriptionId: string; readonly nextPosition: number }
+  | {
+      readonly kind: 'confirmed';
+      readonly subscriptionId: string;
+      readonly nextPosition: number;
+      readonly includesRemovals?: true;
+    }
   | { readonly kind: 'events'; readonly batch: EventBatch }
   | { readonly kind: 'caught-up'; readonly position: number | null }
   | { readonly kind: 'fell-behind'; readonly position: number | null }

@@ -76,6 +76,8 @@ export interface ReadAllOptions extends ReadOptions {
   readonly filter?: Filter;
   /** Also returns events of system streams, such as `$users`. Default: false. */
   readonly includeSystem?: boolean;
+  /** Also returns a `$removal` notice for each deletion, truncation and erasure. */
+  readonly includeRemovals?: boolean;
 }
 
 /** A read of one stream. */
@@ -128,8 +130,14 @@ function readAllRequests(options: ReadAllOptions): ReadRequest {
       consistency: consistencyMessage(options.consistency),
       store: progress.store ?? options.store ?? undefined,
       includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
+      includeRemovals: removalsField(options),
     }).finish();
   };
+}
+
+/** The field that asks for removal notices. Throws InvalidArgumentError. */
+export function removalsField({ includeRemovals }: Pick<ReadAllOptions, 'includeRemovals'>): true | undefined {
+  return checkBoolean(includeRemovals ?? false, 'includeRemovals') ? true : undefined;
 }
 
 function checkReadOptions({ direction, limit, store }: ReadOptions): void {

@@ -6,7 +6,7 @@ import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkBoolean, checkKeys, checkOptionalWhole, checkSpelling, checkText, invalid } from '../arguments.ts';
-import { filterMessage } from './read-requests.ts';
+import { filterMessage, removalsField } from './read-requests.ts';
 import { readEvents } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 
@@ -26,6 +26,8 @@ export type SubscriptionTarget =
       readonly filter?: Filter;
       /** Also returns events of system streams, such as `$users`. Default: false. */
       readonly includeSystem?: boolean;
+      /** Also returns a `$removal` notice for each deletion, truncation and erasure. */
+      readonly includeRemovals?: boolean;
       /**
        * Starts after this position; `end`: with new events only. Default: the store's first event.
        */
@@ -46,6 +48,8 @@ export type SubscriptionMessage =
       readonly store: StoreIdentity | null;
       /** The first position that the server examines; null when it does not send it. */
       readonly nextPosition: number | null;
+      /** Set if the server honours `includeRemovals`, which it does from 0.3.0 on. */
+      readonly includesRemovals?: true;
     }
   /** One or more events, in order. */
   | { readonly kind: 'events'; readonly events: readonly RecordedEvent[] }
@@ -106,7 +110,12 @@ function targetMessage(target: SubscriptionTarget): SubscribeRequest['target'] {
   const start = typeof after === 'number' ? ({ $case: 'afterPosition', afterPosition: after } as const) : end;
   return {
     $case: 'all',
-    all: { filter: filterMessage(target.filter), includeSystem: target.includeSystem ?? false, start },
+    all: {
+      filter: filterMessage(target.filter),
+      includeSystem: target.includeSystem ?? false,
+      includeRemovals: removalsField(target),
+      start,
+    },
   };
 }
 
@@ -128,6 +137,7 @@ export function decodeSubscriptionMessage(message: Uint8Array): SubscriptionMess
         subscriptionId: kind.confirmed.subscriptionId,
         store: kind.confirmed.store ?? null,
         nextPosition: kind.confirmed.nextPosition ?? null,
+        ...(kind.confirmed.includesRemovals === true ? { includesRemovals: true } : {}),
       };
     case 'caughtUp':
       return { kind: 'caught-up', position: kind.caughtUp.position ?? null, store: kind.caughtUp.store ?? null };

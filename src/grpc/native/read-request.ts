@@ -76,6 +76,7 @@ export function readAllRequest(message: Uint8Array): AllRead {
     limit: toLimit(request.limit),
     filter: toFilter(request.filter, 'filter'),
     includeSystem: request.includeSystem,
+    includeRemovals: request.includeRemovals,
     consistency: toConsistency(request.consistency),
     store: toStoreIdentity(request.store, 'store'),
   };

@@ -33,11 +33,12 @@ export function readSubscribeRequest(message: Uint8Array): SubscriptionTarget {
       };
     }
     case 'all': {
-      const { filter, start, includeSystem } = target.all;
+      const { filter, start, includeSystem, includeRemovals } = target.all;
       return {
         kind: 'all',
         filter: toFilter(filter, 'all.filter'),
         includeSystem,
+        includeRemovals,
         start: start?.$case === 'afterPosition' ? after(start.afterPosition) : startOf(start),
         store,
       };
@@ -67,7 +68,12 @@ export function encodeSubscriptionMessage(message: SubscriptionMessage, identity
     case 'confirmed':
       return encode({
         $case: 'confirmed',
-        confirmed: { subscriptionId: message.subscriptionId, store, nextPosition: message.nextPosition },
+        confirmed: {
+          subscriptionId: message.subscriptionId,
+          store,
+          nextPosition: message.nextPosition,
+          includesRemovals: message.includesRemovals,
+        },
       });
     case 'caught-up':
       return encode({ $case: 'caughtUp', caughtUp: { position: message.position ?? undefined, store } });

@@ -3,7 +3,7 @@
  * would cost more than its events. Contracts: `EventPipeline`.
  *
  * Invariant: a load that resolves to null has waited for its consistency, unless it is a read of
- * all streams without a query.
+ * all streams without a query or with removal notices.
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Query } from '../../domain/query/query.ts';
@@ -62,7 +62,7 @@ export class Loads {
   }
 
   async all(read: AllRead, signal: AbortSignal): Promise<Loaded | null> {
-    if (read.filter?.kind !== 'query') return null;
+    if (read.filter?.kind !== 'query' || read.includeRemovals === true) return null;
     const { store } = this.#parts;
     this.#operations.enter(signal);
     try {

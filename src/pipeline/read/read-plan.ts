@@ -8,10 +8,12 @@
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
 import type { Store } from '../../ports/store.ts';
 import type { AllRead, StreamRead } from '../event-pipeline.ts';
 import { awaitPositions, awaitRevisions } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
+import { chunksWithNotices } from './removal-notices.ts';
 import { wholeScan } from './scan.ts';
 import type { ScanPlan } from './scan.ts';
 
@@ -92,7 +94,7 @@ export async function planAllRead(
   const { includeSystem = false, visibility = null } = read;
   return {
     ...wholeScan,
-    ...openAll(store, filter, direction, includeSystem),
+    ...openAll(store, filter, direction, read.includeRemovals, includeSystem),
     ...{ direction, from, limit, filter, includeSystem, visibility },
   };
 }
@@ -102,8 +104,19 @@ export function openAll(
   store: Store,
   filter: CompiledFilter | null,
   direction: ScanPlan['direction'],
+  includeRemovals = false,
   needsSystem = true,
 ): Pick<ScanPlan, 'open' | 'isIndexed' | 'store'> {
+  if (includeRemovals) {
+    // The index of types finds the system events, but the index of a stream prefix does not.
+    const query =
+      filter?.scope === 'query' ? { items: [...filter.query.items, { types: REMOVING_TYPES, tags: [] }] } : null;
+    const open: ScanPlan['open'] = (from) => {
+      const chunks = query === null ? store.readAll(from, direction, '') : store.readQuery(query, from, direction);
+      return chunksWithNotices(chunks, direction === 'backwards');
+    };
+    return { open, isIndexed: query !== null, store };
+  }
   if (filter?.scope === 'query') {
     return { open: (from) => store.readQuery(filter.query, from, direction), isIndexed: true, store };
   }

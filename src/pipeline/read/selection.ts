@@ -8,6 +8,7 @@ import { decodeRetention } from '../../domain/removal/retention.ts';
 import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { unreachable } from '../../lib/assert.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
+import { NoticeRecord } from './removal-notices.ts';
 
 export type Runs = readonly number[];
 
@@ -17,6 +18,8 @@ const NONE: Runs = [];
 export function selectRuns(append: StoredAppend, from: number, to: number, filter: CompiledFilter | null): Runs {
   if (from >= to) return NONE;
   if (filter === null) return [from, to];
+  // The types and tags of removed events are unknown, so any of them may have matched.
+  if (filter.scope !== 'stream' && append instanceof NoticeRecord) return [from, to];
   const tombstoned = filter.filter.showsTombstones === true ? tombstonedStream(append) : null;
   if (tombstoned !== null && filter.scope !== 'query') {
     return filter.test(filter.scope === 'stream' ? tombstoned : TOMBSTONE_TYPE) ? [from, to] : NONE;

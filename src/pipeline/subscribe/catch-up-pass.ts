@@ -69,7 +69,14 @@ async function* passSteps(
   } else {
     const from = progress.position;
     const { includeSystem = false, visibility = null } = target;
-    plan = { ...bounds, from, filter, includeSystem, visibility, ...openAll(store, filter, 'forwards') };
+    plan = {
+      ...bounds,
+      from,
+      filter,
+      includeSystem,
+      visibility,
+      ...openAll(store, filter, 'forwards', target.includeRemovals),
+    };
   }
   yield* scan(plan, slices);
 }

@@ -7,6 +7,7 @@
 import { assert, defined } from '../../lib/assert.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { BatchBuilder } from '../read/batch-builder.ts';
+import { NoticeRecord } from '../read/removal-notices.ts';
 import type { LiveEvents } from './live-consumer.ts';
 
 export interface LiveQueueBounds {
@@ -69,7 +70,8 @@ export class LiveQueue {
   /** Whether an event of the stream waits. */
   holds(streamId: string): boolean {
     for (let at = this.#head; at < this.#entries.length; at += 1) {
-      if (this.#entries[at]?.events.append.streamId === streamId) return true;
+      const append = this.#entries[at]?.events.append;
+      if (append?.streamId === streamId && !(append instanceof NoticeRecord)) return true;
     }
     return false;
   }

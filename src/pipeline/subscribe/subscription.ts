@@ -17,6 +17,8 @@ import type { SubscriptionObserver } from '../../telemetry/subscription-observer
 import type { EventBatch, SubscriptionMessage, SubscriptionTarget, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from '../read/batch-builder.ts';
 import type { SharedBatches } from '../read/batch-builder.ts';
+import { withNotices } from '../read/removal-notices.ts';
+import { selectRuns } from '../read/selection.ts';
 import { CatchUpPass } from './catch-up-pass.ts';
 import type { DeliveryTurns } from './delivery-turns.ts';
 import type { LiveConsumer, LiveEvents } from './live-consumer.ts';
@@ -57,6 +59,7 @@ export class Subscription implements LiveConsumer {
   readonly #builder: BatchBuilder;
   readonly #leave: () => void;
   readonly #wantsSystem: boolean;
+  readonly #wantsRemovals: boolean;
   readonly #visibility: Visibility | null;
   #phase: Phase = 'new';
   #ended: Error | null = null;
@@ -81,6 +84,7 @@ export class Subscription implements LiveConsumer {
     this.#id = id;
     this.#target = target;
     this.#wantsSystem = target.kind === 'stream' || target.includeSystem === true;
+    this.#wantsRemovals = target.kind === 'all' && target.includeRemovals === true;
     this.#visibility = (target.kind === 'all' ? target.visibility : undefined) ?? null;
     this.#filter = filter;
     this.#progress = new Progress(target, hub.end);
@@ -125,6 +129,18 @@ export class Subscription implements LiveConsumer {
   }
 
   offer(events: LiveEvents): void {
+    if (!this.#wantsRemovals) {
+      this.#enqueue(events);
+      return;
+    }
+    // The hub cannot route notices, so it offers everything, and the filter is applied here.
+    for (const append of withNotices(events.append)) {
+      const runs = selectRuns(append, 0, append.count, this.#filter);
+      if (runs.length > 0 && this.#detach !== null) this.#enqueue({ append, runs, age: events.age });
+    }
+  }
+
+  #enqueue(events: LiveEvents): void {
     if (events.append.isSystem && !this.#wantsSystem) return;
     // The position of an append that may be hidden must not reach the consumer with `fell-behind`.
     const isNext = this.#phase === 'live' && this.#queue.length === 0 && this.#visibility === null;
@@ -211,7 +227,12 @@ export class Subscription implements LiveConsumer {
     switch (this.#phase) {
       case 'new':
         this.#phase = 'catching-up';
-        return { kind: 'confirmed', subscriptionId: this.#id, nextPosition: this.#progress.position };
+        return {
+          kind: 'confirmed',
+          subscriptionId: this.#id,
+          nextPosition: this.#progress.position,
+          ...(this.#wantsRemovals ? { includesRemovals: true } : {}),
+        };
       case 'behind':
         this.#phase = 'catching-up';
         return { kind: 'fell-behind', position: this.#progress.looked };
@@ -274,7 +295,7 @@ export class Subscription implements LiveConsumer {
       const route =
         this.#target.kind === 'stream'
           ? ({ kind: 'stream', streamId: this.#target.streamId } as const)
-          : ({ kind: 'all', filter: this.#filter } as const);
+          : ({ kind: 'all', filter: this.#wantsRemovals ? null : this.#filter } as const);
       this.#detach = hub.attach(route, this);
     }
     const end = this.#detach === null ? hub.end : this.#liveFrom;

@@ -44,7 +44,10 @@ function filterAt(path: string): Route['short'] {
 }
 
 const liveStream = within('stream', 'streamId', 'afterRevision', 'end');
-const liveAll = { ...within('all', 'afterPosition', 'end', 'includeSystem'), ...filterAt('all.filter') };
+const liveAll = {
+  ...within('all', 'afterPosition', 'end', 'includeSystem', 'includeRemovals'),
+  ...filterAt('all.filter'),
+};
 
 export const ROUTES: readonly Route[] = [
   route('GET /streams', Store.listStreams, 'List streams'),

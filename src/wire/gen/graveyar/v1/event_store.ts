@@ -456,6 +456,13 @@ export interface ReadAllRequest {
     | undefined;
   /** Whether to return events of system streams, such as "$users". */
   includeSystem: boolean;
+  /**
+   * Whether to return a removal notice in place of each system event that deletes, truncates or
+   * erases events of a stream that the caller may read. A notice is an event of that stream with
+   * an empty id, the type "$removal", and JSON data: "kind" ("deleted", "truncated" or "erased"),
+   * "streamId", and "ranges" of [first, last] revisions. Only filters on stream ids apply to it.
+   */
+  includeRemovals?: boolean | undefined;
 }
 
 /** Some of the events, in order. A read without matching events ends without a message. */
@@ -556,6 +563,10 @@ export interface SubscribeRequest_AllTarget {
     | undefined;
   /** Whether to send events of system streams, such as "$users". */
   includeSystem: boolean;
+  /** Whether to send removal notices, as in ReadAllRequest. */
+  includeRemovals?:
+    | boolean
+    | undefined;
   /** Where to start. Not set: at the store's first event. */
   start:
     | //
@@ -614,7 +625,11 @@ export interface SubscribeResponse_Confirmed {
    * The first position that the subscription examines. A subscription from the end that is
    * interrupted before `caught_up` resumes here.
    */
-  nextPosition?: number | undefined;
+  nextPosition?:
+    | number
+    | undefined;
+  /** Set if the subscription sends removal notices. Servers before 0.3.0 ignore the request. */
+  includesRemovals?: boolean | undefined;
 }
 
 /** See caught_up. */
@@ -2615,6 +2630,7 @@ function createBaseReadAllRequest(): ReadAllRequest {
     consistency: undefined,
     store: undefined,
     includeSystem: false,
+    includeRemovals: undefined,
   };
 }
 
@@ -2645,6 +2661,9 @@ export const ReadAllRequest: MessageFns<ReadAllRequest> = {
     }
     if (message.includeSystem !== false) {
       writer.uint32(160).bool(message.includeSystem);
+    }
+    if (message.includeRemovals !== undefined) {
+      writer.uint32(168).bool(message.includeRemovals);
     }
     return writer;
   },
@@ -2724,6 +2743,14 @@ export const ReadAllRequest: MessageFns<ReadAllRequest> = {
             }
 
             message.includeSystem = reader.bool();
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.includeRemovals = reader.bool();
             continue;
           }
         }
@@ -3215,7 +3242,7 @@ export const SubscribeRequest_StreamTarget: MessageFns<SubscribeRequest_StreamTa
 };
 
 function createBaseSubscribeRequest_AllTarget(): SubscribeRequest_AllTarget {
-  return { filter: undefined, includeSystem: false, start: undefined };
+  return { filter: undefined, includeSystem: false, includeRemovals: undefined, start: undefined };
 }
 
 export const SubscribeRequest_AllTarget: MessageFns<SubscribeRequest_AllTarget> = {
@@ -3225,6 +3252,9 @@ export const SubscribeRequest_AllTarget: MessageFns<SubscribeRequest_AllTarget> 
     }
     if (message.includeSystem !== false) {
       writer.uint32(160).bool(message.includeSystem);
+    }
+    if (message.includeRemovals !== undefined) {
+      writer.uint32(168).bool(message.includeRemovals);
     }
     switch (message.start?.$case) {
       case "afterPosition":
@@ -3264,6 +3294,14 @@ export const SubscribeRequest_AllTarget: MessageFns<SubscribeRequest_AllTarget> 
             }
 
             message.includeSystem = reader.bool();
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.includeRemovals = reader.bool();
             continue;
           }
           case 2: {
@@ -3432,7 +3470,7 @@ export const SubscribeResponse: MessageFns<SubscribeResponse> = {
 };
 
 function createBaseSubscribeResponse_Confirmed(): SubscribeResponse_Confirmed {
-  return { subscriptionId: "", store: undefined, nextPosition: undefined };
+  return { subscriptionId: "", store: undefined, nextPosition: undefined, includesRemovals: undefined };
 }
 
 export const SubscribeResponse_Confirmed: MessageFns<SubscribeResponse_Confirmed> = {
@@ -3445,6 +3483,9 @@ export const SubscribeResponse_Confirmed: MessageFns<SubscribeResponse_Confirmed
     }
     if (message.nextPosition !== undefined) {
       writer.uint32(24).uint64(message.nextPosition);
+    }
+    if (message.includesRemovals !== undefined) {
+      writer.uint32(32).bool(message.includesRemovals);
     }
     return writer;
   },
@@ -3484,6 +3525,14 @@ export const SubscribeResponse_Confirmed: MessageFns<SubscribeResponse_Confirmed
             }
 
             message.nextPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.includesRemovals = reader.bool();
             continue;
           }
         }

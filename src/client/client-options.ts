@@ -42,8 +42,9 @@ export interface ClientOptions {
   /** Enables TLS. Without it, connections are not encrypted. */
   readonly tls?: ClientTls | ClientTlsFiles;
   /**
-   * Called with a problem that fails no call yet: a certificate that expires within 30 days, or TLS
-   * files that cannot be read again. Default: `process.emitWarning`.
+   * Called with a problem that fails no call yet: a certificate that expires within 30 days, TLS
+   * files that cannot be read again, or a projection that retries, skips or stands by.
+   * Default: `process.emitWarning`.
    */
   readonly onWarning?: (message: string) => void;
   /**

@@ -78,7 +78,8 @@ export type { CommandHandler, CommandHandlerOptions, CommandOptions } from './co
 export type { CommandResult } from './commands/command-run.ts';
 export type { Decider } from './commands/decider.ts';
 export type { QueryTarget } from './commands/query-boundary.ts';
-export type { Projection, ProjectionLag, ProjectionOptions } from './projections/projection.ts';
+export type { Projection, ProjectionLag } from './projections/projection.ts';
+export type { ProjectionOptions, Removal } from './projections/definition.ts';
 export type { Checkpoint, ReadModelDatabase } from './projections/database.ts';
 export { memoryDatabase } from './projections/database.ts';
 export { postgresDatabase } from './projections/postgres-database.ts';

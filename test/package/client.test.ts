@@ -1,11 +1,12 @@
 // The client package as applications install, import, compile and bundle it.
-import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as sdk from '../../src/client/index.ts';
 import { codeBlocks, commandsOf } from '../docs/markdown.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
+import { startPostgres } from '../support/processes/postgres.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
@@ -199,7 +200,7 @@ it("the manual's application compiles, passes its tests and runs", async () => {
   const folder = join(scratch.path, 'accounts');
   await install(folder, { type: 'module' });
   mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
-  for (const name of ['@types', '.bin/tsc']) {
+  for (const name of ['@types', '.bin/tsc', 'pg']) {
     symlinkSync(join(ROOT, 'node_modules', name), join(folder, 'node_modules', name));
   }
   const blocks = codeBlocks(readFileSync(join(ROOT, 'docs/applications/example.md'), 'utf8'));
@@ -207,7 +208,15 @@ it("the manual's application compiles, passes its tests and runs", async () => {
     expect(text).not.toMatch(/\bas (?!const\b)|\bany\b|@ts-/);
     writeFileSync(join(folder, text.slice('// '.length, text.indexOf('\n'))), text);
   }
-  const env = { ...userShell(NEWEST, scratch.path), GRAVEYAR_ADDRESS: (await serviceOfTest()).address };
+  const data = await temporaryDirectory();
+  chmodSync(data.path, 0o755);
+  const postgres = await startPostgres(data.path);
+  onTestFinished(() => postgres.end().then(data.remove));
+  const env = {
+    ...userShell(NEWEST, scratch.path),
+    DATABASE_URL: `postgres://postgres@${postgres.address}/postgres`,
+    GRAVEYAR_ADDRESS: (await serviceOfTest()).address,
+  };
   const commands = blocks.filter(({ language }) => language === 'console').flatMap(commandsOf);
   const outputs = [];
   for (const { command } of commands) outputs.push(await run(folder, env, 'sh', '-c', command));

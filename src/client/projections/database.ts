@@ -1,15 +1,24 @@
 /**
  * The port to the database of a read model, and its adapter for memory.
  */
+import { errorMessage } from '../../lib/error-message.ts';
 
 /** How far a projection has come. The database keeps it as it is given. */
 export interface Checkpoint {
   /** All events up to here are in the read model. Null: none yet. */
   readonly position: number | null;
-  /** The store that the position belongs to, as JSON. */
+  /** The store that the position belongs to, and what has projected it, as JSON. */
   readonly store: string | null;
-  /** Text of the active instance, new with each of its transactions. Null: none is active. */
+  /** The version, and text that is new with each transaction of the active instance. */
   readonly claim: string | null;
+}
+
+/** Marks the transaction in which a standby instance tries to become the active one. */
+export interface TakeOver {
+  /** The database may end the transaction of an instance that was silent for this long. */
+  readonly silentMillis: number;
+  /** Whether the active instance has a lower version, and is replaced even while it works. */
+  readonly isUpgrade: boolean;
 }
 
 /** Where a read model and its checkpoints are. `Tx` is what a handler writes with. */
@@ -19,8 +28,20 @@ export interface ReadModelDatabase<Tx> {
   /**
    * Runs `work` while no other transaction of this name runs, in any process. Commits its writes
    * together with the checkpoint that it returns, or neither. Null: `work` has changed nothing.
+   * With `takeOver`, it may resolve without calling `work` instead of waiting for its turn.
    */
-  transaction(name: string, work: (saved: Checkpoint | null, tx: Tx) => Promise<Checkpoint | null>): Promise<void>;
+  transaction(
+    name: string,
+    work: (saved: Checkpoint | null, tx: Tx) => Promise<Checkpoint | null>,
+    takeOver?: TakeOver,
+  ): Promise<void>;
+  /**
+   * Whether the error comes from the state of the database, so that a later attempt may succeed.
+   * Default: every error of the two methods above is transient, unless a handler has thrown it.
+   */
+  isTransientError?(error: unknown): boolean;
+  /** Throws if the transaction has ended by itself. Called after each event. */
+  checkTransaction?(tx: Tx): void;
 }
 
 /** The statements of the SQL adapters. */
@@ -37,6 +58,28 @@ export function checkpointOf(row: unknown): Checkpoint | null {
   if (row === undefined) return null;
   const { position, store, claim } = row as Omit<Checkpoint, 'position'> & { position: unknown };
   return { position: position === null ? null : Number(position), store, claim };
+}
+
+/** The error and its causes: handlers and their libraries wrap the errors of the driver. */
+export function causesOf(error: unknown): readonly Readonly<Record<string, unknown>>[] {
+  const causes = new Set<Record<string, unknown>>();
+  let next = error as Record<string, unknown> | null;
+  while (typeof next === 'object' && next !== null && !causes.has(next)) {
+    causes.add(next);
+    next = next['cause'] as Record<string, unknown> | null;
+  }
+  return [...causes];
+}
+
+/** See {@link ReadModelDatabase.isTransientError}. */
+export function isTransient(database: ReadModelDatabase<unknown>, error: unknown, isOfHandler: boolean): boolean {
+  return database.isTransientError?.(error) ?? !isOfHandler;
+}
+
+/** Describes a transient error. A failure to connect to several addresses has only a code. */
+export function describeOutage(error: unknown): string {
+  const message = errorMessage(error);
+  return `its database failed: ${message === '' ? String(causesOf(error)[0]?.['code']) : message}`;
 }
 
 /** Returns a function that runs its tasks one after the other. */

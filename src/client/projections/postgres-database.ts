@@ -1,10 +1,17 @@
 /**
  * Read models in PostgreSQL, through the application's `pg` pool. It imports nothing of `pg`. Locks
  * last only for a transaction, so it works behind a pooler too.
+ *
+ * An instance that freezes within a transaction keeps its lock. So a transaction sends heartbeats,
+ * and a standby ends the session of one that has stopped them. Release 0.2.0 sends none, so only
+ * transactions that announce heartbeats, by holding a second lock, are ended.
  */
+import { systemClock } from '../../lib/clock.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkObject, invalid } from '../arguments.ts';
-import { checkpointOf, SQL } from './database.ts';
-import type { Checkpoint, ReadModelDatabase } from './database.ts';
+import { waitFor } from '../connection/pause.ts';
+import { causesOf, checkpointOf, SQL } from './database.ts';
+import type { Checkpoint, ReadModelDatabase, TakeOver } from './database.ts';
 
 /** The part of `pg.PoolClient` that is used. */
 export interface PostgresClient {
@@ -20,11 +27,40 @@ export interface PostgresPool<Client> {
   connect(callback: never): void;
 }
 
-/** A frozen instance loses its lock after a minute, before another one gives up waiting for it. */
+/** Runs a statement of the adapter, and returns its rows. */
+type Query = (text: string, values?: unknown[], millisMax?: number) => Promise<unknown[]>;
+
+const ANSWER_MILLIS_MAX = 60_000;
+const LOCK_MILLIS_MAX = 600_000;
+const HEARTBEAT_MILLIS = 250;
+const SILENT_MILLIS_MIN = 1_000;
+/** Heartbeats end after this time, so that a handler that hangs loses the lock too. */
+const HEARTBEATS_MILLIS_MAX = 60_000;
+
+const USUAL_LOCK_TIMEOUT = `set local lock_timeout = ${LOCK_MILLIS_MAX}`;
 const BEGIN = `begin isolation level read committed;
-  set local idle_in_transaction_session_timeout = '60s'; set local lock_timeout = '10min'`;
-const LOCK = "select pg_advisory_xact_lock(hashtext('graveyar_checkpoints'), hashtext($1))";
-/** The next query reports a lost connection. Without a listener, it would end the process. */
+  set local idle_in_transaction_session_timeout = '60s'; ${USUAL_LOCK_TIMEOUT}`;
+const KEY = "hashtext('graveyar_checkpoints'), hashtext($1)";
+const ANNOUNCE = "pg_advisory_xact_lock_shared(hashtext('graveyar_heartbeats'), hashtext($1))";
+const LOCK = `select pg_advisory_xact_lock(${KEY}), ${ANNOUNCE}`;
+const TRY_LOCK = `select ${ANNOUNCE} where pg_try_advisory_xact_lock(${KEY})`;
+const END_FROZEN = `select pg_terminate_backend(pid) from pg_locks join pg_stat_activity using (pid)
+  where locktype = 'advisory' and classid = hashtext('graveyar_heartbeats')::oid and objid = hashtext($1)::oid
+    and objsubid = 2 and datname = current_database() and usename = current_user
+    and state like 'idle in transaction%' and extract(epoch from clock_timestamp() - state_change) * 1000 > $2`;
+
+const UNDEFINED_TABLE = '42P01';
+/** A lock timeout and a statement timeout. */
+const TIMEOUTS = /^(?:55P03|57014)$/u;
+/**
+ * The SQLSTATE classes of connections, deadlocks, resources, shutdowns and I/O. Then a lock
+ * timeout, an idle timeout, and a server that is read-only during a failover. 08P01 is left out,
+ * because a statement with too few values has that code.
+ */
+const TRANSIENT = /^(?:080..|(?:40|53|57|58)...|55P03|25P03|25006)$/u;
+
+/** Errors that came with a failed connection. Most of them have no code. */
+const connectionErrors = new WeakSet<object>();
 const ignore = (): void => undefined;
 
 /** Handlers get a client of the pool. Checkpoints are in the table `graveyar_checkpoints`. */
@@ -32,40 +68,135 @@ export function postgresDatabase<Client extends PostgresClient>(pool: PostgresPo
   checkObject(pool, 'pool');
   // A pg.Client has `connect` too.
   if (!('totalCount' in pool)) throw invalid('pool', 'is no pool', 'a pg.Pool');
-  let hasTable = false;
-  const withClient = async <T>(work: (client: Client) => Promise<T>): Promise<T> => {
-    const client = await pool.connect();
-    let isBroken = true;
-    client.on('error', ignore);
-    try {
-      if (!hasTable) await createTable(client);
-      hasTable = true;
-      const result = await work(client);
-      isBroken = false;
-      return result;
-    } finally {
-      // Closing the connection rolls back whatever it has begun.
-      if (!isBroken) client.off('error', ignore);
-      client.release(isBroken);
-    }
-  };
-  const read = async (client: Client, name: string): Promise<Checkpoint | null> =>
-    checkpointOf((await client.query(SQL.select, [name])).rows[0]);
+  // Without a listener, the loss of an idle connection ends the process. The pool replaces it.
+  const emitter = pool as Partial<Pick<PostgresClient, 'on' | 'off'>>;
+  emitter.off?.('error', ignore);
+  emitter.on?.('error', ignore);
   return {
-    checkpoint: (name) => withClient((client) => read(client, name)),
-    transaction: (name, work) =>
-      withClient(async (client) => {
-        await client.query(BEGIN);
-        await client.query(LOCK, [name]);
-        const next = await work(await read(client, name), client);
-        if (next !== null) await client.query(SQL.save, [name, next.position, next.store, next.claim]);
-        await client.query('commit');
+    checkpoint: (name) => withClient(pool, (_, query) => withTable(query, () => read(query, name))),
+    transaction: (name, work, takeOver) =>
+      withClient(pool, async (client, query) => {
+        const saved = await withTable(query, async () =>
+          (await begin(query, name, takeOver)) ? read(query, name) : 'busy',
+        );
+        if (saved === 'busy') {
+          await query('rollback');
+          return;
+        }
+        const next = await withHeartbeats(client, () => work(saved, client));
+        if (next !== null) await query(SQL.save, [name, next.position, next.store, next.claim]);
+        await query('commit', [], LOCK_MILLIS_MAX);
       }),
+    isTransientError: (error) =>
+      Reflect.get(pool, 'ending') !== true &&
+      causesOf(error).some(
+        // The pool's option `query_timeout` fails with only this message.
+        (cause) =>
+          connectionErrors.has(cause) || TRANSIENT.test(stateOf(cause)) || cause['message'] === 'Query read timeout',
+      ),
   };
 }
 
+/** The SQLSTATE of an error that the server has sent; empty for other errors. */
+function stateOf(error: unknown): string {
+  const { severity, code } = causesOf(error)[0] ?? {};
+  return severity !== undefined && typeof code === 'string' ? code : '';
+}
+
+function blameConnection(error: unknown): void {
+  if (typeof error === 'object' && error !== null) connectionErrors.add(error);
+}
+
+/** Asks the server. A failure that is not the server's answer is one of the connection. */
+async function ask<T>(request: (signal: AbortSignal) => Promise<T>, millisMax = ANSWER_MILLIS_MAX): Promise<T> {
+  const late = (): Error => new Error(`PostgreSQL did not answer within ${describeDuration(millisMax)}`);
+  try {
+    return await waitFor(request, systemClock, millisMax, undefined, late);
+  } catch (error) {
+    if (stateOf(error) === '') blameConnection(error);
+    throw error;
+  }
+}
+
+async function withClient<Client extends PostgresClient, T>(
+  pool: PostgresPool<Client>,
+  work: (client: Client, query: Query) => Promise<T>,
+): Promise<T> {
+  const client = await ask(async (late) => {
+    const connected = await pool.connect();
+    if (late.aborted) connected.release();
+    return connected;
+  });
+  const connection = { isLost: false };
+  const onError = (): void => {
+    connection.isLost = true;
+  };
+  client.on('error', onError);
+  const query: Query = async (text, values, millisMax) => (await ask(() => client.query(text, values), millisMax)).rows;
+  try {
+    const result = await work(client, query);
+    client.off('error', onError);
+    client.release();
+    return result;
+  } catch (error) {
+    if (connection.isLost) blameConnection(error);
+    // Closing the connection rolls back whatever it has begun.
+    client.release(true);
+    throw error;
+  }
+}
+
+async function read(query: Query, name: string): Promise<Checkpoint | null> {
+  return checkpointOf((await query(SQL.select, [name]))[0]);
+}
+
 /** "If not exists" needs the right to create in any case, and fails when two try at once. */
-async function createTable(client: PostgresClient): Promise<void> {
-  const { rows } = await client.query("select 1 where to_regclass('graveyar_checkpoints') is null");
-  if (rows.length > 0) await client.query(`${BEGIN}; ${LOCK.replace('$1', "''")}; ${SQL.create}; commit`);
+async function withTable<T>(query: Query, attempt: () => Promise<T>): Promise<T> {
+  try {
+    return await attempt();
+  } catch (error) {
+    if (stateOf(error) !== UNDEFINED_TABLE) throw error;
+  }
+  await query('rollback');
+  await query(`${BEGIN}; ${LOCK.replaceAll('$1', "''")}; ${SQL.create}; commit`);
+  return attempt();
+}
+
+/** Begins a transaction, and returns whether it has the lock. */
+async function begin(query: Query, name: string, takeOver: TakeOver | undefined): Promise<boolean> {
+  await query(BEGIN);
+  if (takeOver === undefined) {
+    await query(LOCK, [name], LOCK_MILLIS_MAX);
+    return true;
+  }
+  if ((await query(TRY_LOCK, [name])).length > 0) return true;
+  const ended = await query(END_FROZEN, [name, Math.max(SILENT_MILLIS_MIN, takeOver.silentMillis)]);
+  if (ended.length === 0 && !takeOver.isUpgrade) return false;
+  // An ended session needs a moment to go, and a busy instance lets in only those that queue.
+  await query("set local lock_timeout = '1s'");
+  try {
+    await query(LOCK, [name]);
+  } catch (error) {
+    if (TIMEOUTS.test(stateOf(error))) return false;
+    throw error;
+  }
+  await query(USUAL_LOCK_TIMEOUT);
+  return true;
+}
+
+async function withHeartbeats<T>(client: PostgresClient, work: () => Promise<T>): Promise<T> {
+  let end = systemClock.monotonicMillis() + HEARTBEATS_MILLIS_MAX;
+  let cancel = ignore;
+  const schedule = (): void => {
+    if (systemClock.monotonicMillis() >= end) return;
+    // An empty statement is valid in any state. If it fails, the next real one reports why.
+    cancel = systemClock.setTimer(HEARTBEAT_MILLIS, () => void client.query(';').then(schedule, ignore));
+  };
+  schedule();
+  try {
+    return await work();
+  } finally {
+    end = 0;
+    cancel();
+  }
 }

@@ -1,39 +1,25 @@
 /**
  * A projection as applications use it. Only `run` applies events; the other methods work in any
  * process that reaches the store and the database.
+ *
+ * Invariant: a checkpoint counts only if the store confirms that it is of its history, and if no
+ * lower version has written it.
  */
-import type { Filter } from '../../domain/query/filter.ts';
-import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { Backoff } from '../../lib/flow/backoff.ts';
+import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import { checkFunction, checkKeys, checkObject, checkOptions, checkText, checkWhole } from '../arguments.ts';
+import { checkBoolean, checkKeys, checkOptions, checkWhole } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
-import { pause, waitFor } from '../connection/pause.ts';
+import { waitFor } from '../connection/pause.ts';
 import { DeadlineExceededError } from '../errors.ts';
-import { filterMessage } from '../read/read-requests.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
-import type { DomainEvent, TypedEvent } from '../typed/typed-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
-import type { Checkpoint, ReadModelDatabase } from './database.ts';
-import { BEGINNING, Projector } from './projector.ts';
-import type { Definition } from './projector.ts';
-
-/** Options of `TypedClient.projection`. */
-export interface ProjectionOptions<E extends DomainEvent, Tx> {
-  /** Names its checkpoint. Instances with the same name and database take turns. */
-  readonly name: string;
-  readonly database: ReadModelDatabase<Tx>;
-  /** Default: all events, except those of system streams. Rebuild after changing it. */
-  readonly filter?: Filter;
-  /** Makes the read model empty, or creates it. Runs before the first event, and for a rebuild. */
-  readonly reset: (tx: NoInfer<Tx>) => unknown;
-  /** Applies an event. Only what it writes with `tx` takes effect exactly once. */
-  readonly handle: (event: TypedEvent<E>, tx: NoInfer<Tx>) => unknown;
-  /** The most events in a transaction. Default: 500. */
-  readonly batchSize?: number;
-  /** Another instance takes over when the active one was silent for this long. Default: 5,000. */
-  readonly takeOverMillis?: number;
-}
+import { beginning, checkFingerprint, conflict, outdated, storeOf, versionOf } from './checkpoint.ts';
+import type { ProjectionParts } from './claim.ts';
+import { describeOutage, isTransient } from './database.ts';
+import type { Checkpoint } from './database.ts';
+import type { Definition } from './definition.ts';
+import { Projector } from './projector.ts';
+import { Waiters } from './waiters.ts';
 
 /** How far a read model is behind the store. Both are 0 when it has all its events. */
 export interface ProjectionLag {
@@ -43,112 +29,181 @@ export interface ProjectionLag {
   readonly millis: number;
 }
 
-const KEYS = ['name', 'database', 'filter', 'reset', 'handle', 'batchSize', 'takeOverMillis'];
-const POLL_MILLIS = { first: 2, longest: 100 };
-
-/** Checks the options. Throws InvalidArgumentError. */
-export function defineProjection<E extends DomainEvent, Tx>(
-  options: ProjectionOptions<E, Tx>,
-  decode: (event: RecordedEvent) => TypedEvent<E>,
-): Definition {
-  checkKeys(options, KEYS, 'options');
-  const { name, database, filter, reset, handle, batchSize = 500, takeOverMillis = 5_000 } = options;
-  checkObject(database, 'options.database');
-  checkFunction(Reflect.get(database, 'checkpoint'), 'options.database.checkpoint');
-  checkFunction(reset, 'options.reset');
-  checkFunction(handle, 'options.handle');
-  filterMessage(filter);
-  return {
-    name: checkText(name, 'options.name'),
-    database,
-    filter: filter === undefined ? {} : { filter },
-    reset: (tx) => reset(tx as Tx),
-    apply: (event, tx) => handle(decode(event), tx as Tx),
-    batchSize: checkWhole(batchSize, 'options.batchSize', 1),
-    takeOverMillis: checkWhole(takeOverMillis, 'options.takeOverMillis', 1),
-  };
+/** Options of {@link Projection.run}. */
+interface RunOptions extends Pick<CallOptions, 'signal'> {
+  /**
+   * Resolves once the read model has the events that existed at the call, whichever instance
+   * applies them. An abort before that rejects with the signal's reason. Default: false.
+   */
+  readonly untilCaughtUp?: boolean;
 }
+
+/** The poll asks again after this time, so that one lost answer does not hold up all calls. */
+const ANSWER_MILLIS_MAX = 10_000;
+const SILENT = new Error(`it did not answer within ${describeDuration(ANSWER_MILLIS_MAX)}`);
+/** While the checkpoint is behind a known event, the poll asks the store only this often. */
+const RECHECK_MILLIS = 1_000;
 
 /** Made by `TypedClient.projection`. */
 export class Projection {
-  readonly #parts: ClientParts;
+  readonly #parts: ProjectionParts;
   readonly #definition: Definition;
+  readonly #waiters: Waiters;
+  /** An event that the read model lacked, and until when the poll relies on that. */
+  #lacking = { position: -1, until: 0 };
+  /** Ends the message of a deadline while the poll cannot read the checkpoint. */
+  #trouble = '';
 
   constructor(parts: ClientParts, definition: Definition) {
-    this.#parts = parts;
+    let warned = '';
+    const warnOnce = (message: string): void => {
+      if (message !== warned) parts.warn(message);
+      warned = message;
+    };
+    this.#parts = { ...parts, warnOnce };
     this.#definition = definition;
+    this.#waiters = new Waiters(parts.clock, (wanted, signal) => this.#look(wanted, signal));
   }
 
   /**
-   * Applies existing events and then new ones, while no other instance does. When the signal is
-   * aborted, it commits the current batch and resolves. Rejects with PROJECTION_FAILED when the
-   * handler throws, with the errors of the database, and with those that end a subscription.
+   * Applies existing events and then new ones, while no other instance does. It waits through
+   * outages of the store and the database. When the signal is aborted, it commits the current batch
+   * and resolves. Rejects with PROJECTION_FAILED at a bad event, with PROJECTION_CONFLICT, with
+   * lasting errors of the database, and with the errors that end a subscription.
    */
-  async run(options: Pick<CallOptions, 'signal'> = {}): Promise<void> {
-    checkKeys(options, ['signal'], 'options');
+  async run(options: RunOptions = {}): Promise<void> {
+    checkKeys(options, ['signal', 'untilCaughtUp'], 'options');
     checkOptions(options, 'options');
-    await new Projector(this.#parts, this.#definition).run(options.signal ?? new AbortController().signal);
+    const stop = options.signal ?? new AbortController().signal;
+    const untilCaughtUp = checkBoolean(options.untilCaughtUp ?? false, 'options.untilCaughtUp');
+    const projector = new Projector(this.#parts, this.#definition);
+    if (!untilCaughtUp) return projector.run(stop);
+    const end = (await this.#last(stop))?.position ?? -1;
+    const waiters = new Waiters(this.#parts.clock, (wanted, signal) => this.#look(wanted, signal, true));
+    const done = new AbortController();
+    const outcomes = await withAnySignal([stop, done.signal], (signal) =>
+      Promise.allSettled(
+        [projector.run(signal), waiters.until(end, signal)].map((task) => task.finally(() => done.abort())),
+      ),
+    );
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
 
-  /** Empties the read model. The running instance notices it, and begins anew. */
-  rebuild(): Promise<void> {
-    const { name, database, reset } = this.#definition;
-    return database.transaction(name, async (_, tx) => {
+  /**
+   * Empties the read model. A running instance of this version notices it, and begins anew. Rejects
+   * with PROJECTION_CONFLICT if the read model has a higher version.
+   */
+  async rebuild(): Promise<void> {
+    const { name, version, database, reset } = this.#definition;
+    let found: Checkpoint | null = null;
+    await database.transaction(name, async (saved, tx) => {
+      found = saved;
+      if (versionOf(saved) > version) return null;
       await reset(tx);
-      return BEGINNING;
+      return beginning(version);
     });
+    this.#refuseOutdated(found);
   }
 
   /**
    * Resolves when the read model has all its events up to the position, such as that of an append.
-   * Rejects with DeadlineExceededError after the client's `deadlineMillis`, or the one given here.
+   * Rejects with DeadlineExceededError after the client's `deadlineMillis`, or the one given here,
+   * and with StoreChangedError if the read model has events that a restore has lost.
    * Null, the position of a command that found and caused no events, is always reached.
    */
   async until(position: number | null, options: CallOptions = {}): Promise<void> {
     if (position === null) return;
     checkWhole(position, 'position');
-    const { name, database } = this.#definition;
-    const backoff = new Backoff(POLL_MILLIS);
-    await this.#within(options, `the wait for position ${position} in`, async (signal) => {
-      for (let looks = 0, lacks = -1; ; looks += 1) {
-        if (looks > 0) await pause(this.#parts.clock, backoff.next(), signal);
-        const saved = await database.checkpoint(name);
-        const reached = saved?.position ?? -1;
-        if (reached >= position) return;
-        if (saved === null || reached < lacks) continue;
-        // The checkpoint passes events that do not match only now and then.
-        lacks = (await this.#firstAfter(saved, signal))?.position ?? Infinity;
-        if (lacks > position) return;
-      }
+    await this.#within(options, `the wait for position ${position} in`, (signal) =>
+      this.#waiters.until(position, signal),
+    );
+  }
+
+  /** How far the read model is behind. One of a lower version lacks all events. */
+  lag(options: CallOptions = {}): Promise<ProjectionLag> {
+    const { name, version, database } = this.#definition;
+    return this.#within(options, 'measuring the lag of', async (signal) => {
+      const saved = this.#trusted(await database.checkpoint(name));
+      const first = await this.#firstAfter(saved ?? beginning(version), signal);
+      if (first === undefined) return { positions: 0, millis: 0 };
+      const last = (await this.#last(signal)) ?? first;
+      const millis = Math.max(0, Math.round((this.#parts.clock.nowMicros() - first.createdAt) / 1000));
+      return { positions: Math.max(0, last.position - first.position) + 1, millis };
     });
   }
 
-  /** How far the read model is behind. */
-  lag(options: CallOptions = {}): Promise<ProjectionLag> {
-    const { client, clock } = this.#parts;
-    return this.#within(options, 'measuring the lag of', async (signal) => {
-      const saved = await this.#definition.database.checkpoint(this.#definition.name);
-      const first = await this.#firstAfter(saved ?? BEGINNING, signal);
-      if (first === undefined) return { positions: 0, millis: 0 };
-      const [last = first] = await client.readAll({ signal, direction: 'backwards', limit: 1 }).toArray();
-      const millis = Math.max(0, Math.round((clock.nowMicros() - first.createdAt) / 1000));
-      return { positions: last.position - first.position + 1, millis };
-    });
+  /** One look of a poll; see `Waiters`. */
+  async #look(wanted: number, signal: AbortSignal, needsOwnVersion = false): Promise<number> {
+    const { clock } = this.#parts;
+    const saved = this.#trusted(await this.#checkpointUnlessAway(signal));
+    if (saved === null) return -1;
+    if (needsOwnVersion) this.#refuseOutdated(saved);
+    const { position, until } = this.#lacking;
+    if ((saved.position ?? -1) < position && position <= wanted && clock.monotonicMillis() < until) return -1;
+    // The checkpoint passes events that do not match only now and then.
+    const lacks = (await this.#firstAfter(saved, signal))?.position ?? Infinity;
+    this.#lacking = { position: lacks, until: clock.monotonicMillis() + RECHECK_MILLIS };
+    return lacks;
+  }
+
+  async #checkpointUnlessAway(signal: AbortSignal): Promise<Checkpoint | null> {
+    const { name, database } = this.#definition;
+    try {
+      const saved = await waitFor(
+        async () => database.checkpoint(name),
+        this.#parts.clock,
+        ANSWER_MILLIS_MAX,
+        signal,
+        () => SILENT,
+      );
+      this.#trouble = '';
+      return saved;
+    } catch (error) {
+      if (signal.aborted || (error !== SILENT && !isTransient(database, error, false))) throw error;
+      this.#trouble = `; ${describeOutage(error)}`;
+      return null;
+    }
+  }
+
+  /** The checkpoint, unless it is of a lower version. Throws PROJECTION_CONFLICT. */
+  #trusted(saved: Checkpoint | null): Checkpoint | null {
+    const warning = checkFingerprint(saved, this.#definition);
+    if (warning !== null) this.#parts.warnOnce(warning);
+    return versionOf(saved) < this.#definition.version ? null : saved;
+  }
+
+  #refuseOutdated(saved: Checkpoint | null): void {
+    const behind = outdated(saved, this.#definition);
+    if (behind !== null) throw conflict(`${behind}: to go back to this code, give it a higher version`);
   }
 
   /** Ends at the deadline or the abort, even while the database does not answer. */
   async #within<T>(options: CallOptions, what: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     checkOptions(options, 'options');
     const { signal, deadlineMillis = this.#parts.deadlineMillis } = options;
-    const subject = `${what} the projection ${JSON.stringify(this.#definition.name)}`;
+    const subject = `${what} ${this.#definition.title}`;
     const late = (): Error =>
-      new DeadlineExceededError(`${subject} did not end within its deadline of ${describeDuration(deadlineMillis)}`);
+      new DeadlineExceededError(
+        `${subject} did not end within its deadline of ${describeDuration(deadlineMillis)}${this.#trouble}`,
+      );
     return waitFor(work, this.#parts.clock, deadlineMillis, signal, late);
   }
 
-  async #firstAfter({ position, store }: Checkpoint, signal: AbortSignal): Promise<RecordedEvent | undefined> {
-    const within = store === null ? {} : { store: JSON.parse(store) as StoreIdentity };
-    const read = { signal, ...this.#definition.filter, ...within, from: (position ?? -1) + 1, limit: 1 };
+  async #firstAfter(saved: Checkpoint, signal: AbortSignal): Promise<RecordedEvent | undefined> {
+    const read = {
+      signal,
+      ...this.#definition.source,
+      store: storeOf(saved),
+      from: (saved.position ?? -1) + 1,
+      limit: 1,
+    };
     return (await this.#parts.client.readAll(read).toArray())[0];
+  }
+
+  async #last(signal: AbortSignal): Promise<RecordedEvent | undefined> {
+    const { includeRemovals } = this.#definition.source;
+    return (
+      await this.#parts.client.readAll({ signal, includeRemovals, direction: 'backwards', limit: 1 }).toArray()
+    )[0];
   }
 }

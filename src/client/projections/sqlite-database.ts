@@ -5,7 +5,7 @@
 import { systemClock } from '../../lib/clock.ts';
 import { checkFunction, checkObject } from '../arguments.ts';
 import { pause } from '../connection/pause.ts';
-import { checkpointOf, oneAtATime, SQL } from './database.ts';
+import { causesOf, checkpointOf, oneAtATime, SQL } from './database.ts';
 import type { Checkpoint, ReadModelDatabase } from './database.ts';
 
 /** The part of `DatabaseSync` that is used. */
@@ -15,7 +15,11 @@ export interface SqliteConnection {
 }
 
 const SQLITE_BUSY = 5;
+/** SQLITE_BUSY, SQLITE_NOMEM, SQLITE_IOERR, SQLITE_FULL and SQLITE_CANTOPEN. */
+const TRANSIENT_CODES = [SQLITE_BUSY, 7, 10, 13, 14];
 const BUSY_MILLIS_MAX = 60_000;
+/** The lock covers the whole file, so a standby must outwait the batches of other projections. */
+const TAKE_OVER_MILLIS_MAX = 1_000;
 const BUSY_PAUSE_MILLIS = 10;
 
 /** A connection has one transaction at a time, whichever projections use it. */
@@ -35,11 +39,20 @@ export function sqliteDatabase<Connection extends SqliteConnection>(
   };
   return {
     checkpoint: (name) => inTurn(() => whenFree(() => read(name))),
-    transaction: (name, work) =>
+    isTransientError: (error) => causesOf(error).some((cause) => TRANSIENT_CODES.includes(codeOf(cause))),
+    checkTransaction: () => checkTransaction(connection),
+    transaction: (name, work, takeOver) =>
       inTurn(async () => {
-        await whenFree(() => connection.exec('begin immediate'));
         try {
+          await whenFree(() => connection.exec('begin immediate'), takeOver && TAKE_OVER_MILLIS_MAX);
+        } catch (error) {
+          if (takeOver !== undefined && codeOf(error) === SQLITE_BUSY) return;
+          throw error;
+        }
+        try {
+          connection.exec('savepoint graveyar');
           const next = await work(read(name), connection);
+          checkTransaction(connection);
           if (next !== null)
             connection.prepare(SQL.save).get({ $1: name, $2: next.position, $3: next.store, $4: next.claim });
           await whenFree(() => connection.exec('commit'));
@@ -51,6 +64,24 @@ export function sqliteDatabase<Connection extends SqliteConnection>(
   };
 }
 
+/**
+ * A full disk or a conflict rule can roll the whole transaction back, and later statements then
+ * commit one by one. The savepoint is gone in that case. `isTransaction` needs Node 22.16.
+ */
+function checkTransaction(connection: SqliteConnection): void {
+  try {
+    connection.exec('release graveyar; savepoint graveyar');
+  } catch (cause) {
+    const advice = 'a handler must not commit, or catch an error after which SQLite rolls back';
+    throw new Error(`the transaction has ended early: ${advice}`, { cause });
+  }
+}
+
+/** The primary result code of an error of SQLite; 0 for other errors. */
+function codeOf(error: unknown): number {
+  return ((error as { errcode?: number }).errcode ?? 0) % 256;
+}
+
 function rollBack(connection: SqliteConnection): void {
   try {
     connection.exec('rollback');
@@ -60,13 +91,12 @@ function rollBack(connection: SqliteConnection): void {
 }
 
 /** SQLite's own waiting would block the process, which may be the one that has the lock. */
-async function whenFree<T>(statement: () => T): Promise<T> {
+async function whenFree<T>(statement: () => T, millisMax = BUSY_MILLIS_MAX): Promise<T> {
   for (let waited = 0; ; waited += BUSY_PAUSE_MILLIS) {
     try {
       return statement();
     } catch (error) {
-      const isBusy = ((error as { errcode?: number }).errcode ?? 0) % 256 === SQLITE_BUSY;
-      if (!isBusy || waited >= BUSY_MILLIS_MAX) throw error;
+      if (codeOf(error) !== SQLITE_BUSY || waited >= millisMax) throw error;
     }
     await pause(systemClock, BUSY_PAUSE_MILLIS, undefined);
   }

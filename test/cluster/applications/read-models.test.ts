@@ -1,10 +1,16 @@
 // Projections into a real PostgreSQL, also while projectors and the leader are killed.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import pg from 'pg';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { postgresDatabase } from '../../../src/client/index.ts';
+import { GraveyarClient, postgresDatabase } from '../../../src/client/index.ts';
+import { startTestStore } from '../../../src/testing/index.ts';
+import { ROOT } from '../../tooling/source-tree.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { startServerProcess } from '../../support/processes/server-process.ts';
+import { importFromManual } from '../../support/read-models/manual.ts';
+import { runCli } from '../../support/run-cli.ts';
 import { startPostgres } from '../../support/processes/postgres.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startCluster } from '../../support/processes/cluster-processes.ts';
@@ -15,7 +21,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 const PROJECTOR = new URL('../../support/read-models/postgres-list.ts', import.meta.url).pathname;
 const directory = await temporaryDirectory();
 chmodSync(directory.path, 0o755);
-const server = await startPostgres(directory.path);
+let server = await startPostgres(directory.path);
 afterAll(() => server.end().then(directory.remove));
 let databases = 0;
 
@@ -27,6 +33,29 @@ async function newDatabase(): Promise<{ url: string; pool: pg.Pool }> {
   onTestFinished(() => pool.end());
   return { url: `${url}model${databases}`, pool };
 }
+
+/** A store with five events, a database, and the options of a projection that lists the events. */
+async function scene() {
+  const { url, pool } = await newDatabase();
+  const store = await startTestStore();
+  onTestFinished(store.stop);
+  const warnings: string[] = [];
+  const client = new GraveyarClient(store.address, {
+    deadlineMillis: 60_000,
+    onWarning: (message) => warnings.push(message),
+  });
+  onTestFinished(() => client.close());
+  await client.append(
+    'in',
+    Array.from({ length: 5 }, () => ({ type: 't' })),
+  );
+  const { reset, add, list } = postgresList(pool);
+  const handle = ({ position }: { position: number }, tx: pg.PoolClient) => add(tx, position);
+  const options = { name: 'list', database: postgresDatabase(pool), reset, handle };
+  return { url, pool, address: store.address, client, warnings, options, list };
+}
+
+const ONCE = { untilCaughtUp: true };
 
 describe('a projection in PostgreSQL', () => {
   projectionSuite(async () => postgresList((await newDatabase()).pool));
@@ -46,6 +75,107 @@ describe('a projection in PostgreSQL', () => {
     expect(await database.checkpoint('n')).toBeNull();
     await database.transaction('n', () => Promise.resolve(checkpoint));
     expect(await database.checkpoint('n')).toEqual(checkpoint);
+  });
+
+  it('creates the table of checkpoints again', async () => {
+    const { pool, client, options, list } = await scene();
+    const projection = client.typed().projection(options);
+    for (const first of [() => projection.run(ONCE), () => projection.rebuild(), () => projection.lag()]) {
+      await pool.query('drop schema public cascade; create schema public');
+      await first();
+      await projection.run(ONCE);
+      expect(await list()).toEqual([0, 1, 2, 3, 4]);
+    }
+  });
+
+  it.each<[string, (tx: pg.PoolClient) => Promise<unknown>]>([
+    ['hides its error', (tx) => tx.query('no statement').catch(() => 0)],
+    ['has too few values', (tx) => tx.query('select $1::int, $2::int', [1])],
+    [
+      'fails at the commit',
+      (tx) => tx.query('create table late (n int unique initially deferred); insert into late values (1), (1)'),
+    ],
+  ])('blames the right event if its handler %s', async (_, fail) => {
+    const { client, options, list } = await scene();
+    const handle: typeof options.handle = (event, tx) => (event.position === 2 ? fail(tx) : options.handle(event, tx));
+    await expect(
+      client
+        .typed()
+        .projection({ ...options, handle })
+        .run(),
+    ).rejects.toThrow('failed at event 2');
+    expect(await list()).toEqual([0, 1]);
+    await client
+      .typed()
+      .projection({ ...options, handle, version: 1, skip: () => 0 })
+      .run(ONCE);
+    expect(await list()).toEqual([0, 1, 3, 4]);
+  });
+
+  it('skips no event whose connection is lost, and gives up on a database that does not exist', async () => {
+    const { url, client, options, list } = await scene();
+    let losses = 0;
+    const handle: typeof options.handle = async (event, tx) => {
+      if (event.position === 2 && ++losses <= 3)
+        await tx.query('select pg_terminate_backend(pg_backend_pid())').catch(() => 0);
+      return options.handle(event, tx);
+    };
+    await client
+      .typed()
+      .projection({ ...options, handle, skip: () => 0 })
+      .run(ONCE);
+    expect(await list()).toEqual([0, 1, 2, 3, 4]);
+    const database = postgresDatabase(new pg.Pool({ connectionString: `${url}x` }));
+    await expect(
+      client
+        .typed()
+        .projection({ ...options, database })
+        .run(),
+    ).rejects.toThrow('does not exist');
+  });
+
+  it('stands by without a lock while a handler of the active instance waits', async () => {
+    const { pool, client, warnings, options, list } = await scene();
+    const begun = Promise.withResolvers<null>();
+    const mayEnd = Promise.withResolvers<null>();
+    const handle: typeof options.handle = (event, tx) => (
+      begun.resolve(null),
+      mayEnd.promise.then(() => options.handle(event, tx))
+    );
+    const active = client
+      .typed()
+      .projection({ ...options, handle })
+      .run(ONCE);
+    await begun.promise;
+    let attempts = 0;
+    const database: typeof options.database = {
+      ...options.database,
+      transaction: (...args) => (attempts++, options.database.transaction(...args)),
+    };
+    const stop = new AbortController();
+    const standby = client
+      .typed()
+      .projection({ ...options, database, takeOverMillis: 2_500 })
+      .run({ signal: stop.signal });
+    await eventually('two attempts to take over to have failed', () => attempts > 2);
+    expect((await pool.query("select distinct pid from pg_locks where locktype = 'advisory'")).rows).toHaveLength(1);
+    stop.abort();
+    await standby;
+    mayEnd.resolve(null);
+    await active;
+    expect([await list(), warnings]).toEqual([[0, 1, 2, 3, 4], []]);
+  });
+
+  it('takes over from a process that is frozen within a transaction, which later goes on', async () => {
+    const { url, pool, address, client, list } = await scene();
+    const child = spawn(process.execPath, [PROJECTOR, url, address, '0'], { stdio: 'ignore' });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    await eventually('the freeze', () => readFileSync(`/proc/${child.pid}/status`, 'utf8').includes('(stopped)'));
+    // PostgreSQL itself would end the session after 60 s.
+    await listProjection(client, pool).run({ ...ONCE, signal: AbortSignal.timeout(30_000) });
+    child.kill('SIGCONT');
+    await listProjection(client, pool).until((await client.append('in', [{ type: 't' }])).lastPosition);
+    expect(await list()).toEqual([0, 1, 2, 3, 4, 5]);
   });
 
   it('applies each event once while projectors and the leader are killed', async () => {
@@ -92,5 +222,86 @@ describe('a projection in PostgreSQL', () => {
     startProjector();
     await listProjection(client, pool).until(appended.at(-1) ?? 0);
     expect(await postgresList(pool).list()).toEqual(appended);
+  });
+});
+
+describe('the manual', () => {
+  interface Levels {
+    startLevels(
+      client: GraveyarClient,
+      pool: pg.Pool,
+      signal: AbortSignal,
+    ): Promise<{ running: Promise<void>; list(): Promise<unknown> }>;
+  }
+  interface Service extends AsyncDisposable {
+    handle(command: object): Promise<void>;
+    emailOf(id: string): Promise<string | undefined>;
+  }
+  interface Example {
+    startService(client: GraveyarClient, pool: pg.Pool, welcome: () => unknown): Promise<Service>;
+  }
+
+  it('switches to a new version while both answer completely', async () => {
+    const { client, pool } = await scene();
+    const stop = new AbortController();
+    const start = async (changes: Record<string, string>) =>
+      ((await importFromManual('read-models.md', 'levels.ts', changes)) as Levels).startLevels(
+        client,
+        pool,
+        stop.signal,
+      );
+    const add = () => client.append('stock-tea', [{ type: 'stock-changed', data: { by: 2 } }]);
+    await add();
+    const versions = [await start({}), await start({ 'version = 1': 'version = 2', 'data.by]': 'data.by * 10]' })];
+    const lists = () => Promise.all(versions.map((one) => one.list()));
+    expect(await lists()).toMatchObject([[{ level: 2 }], [{ level: 20 }]]);
+    await add();
+    await expect.poll(lists).toMatchObject([[{ level: 4 }], [{ level: 40 }]]);
+    stop.abort();
+    await Promise.all(versions.map(({ running }) => running));
+  });
+
+  it('takes its application through a rolling update, a dead database, a restore and an erasure', async () => {
+    const { pool } = await newDatabase();
+    const data = await temporaryDirectory();
+    const flags = ['--port', String((await freePorts(1))[0])];
+    let store = await startServerProcess({ dataDirectory: `${data.path}/first`, flags });
+    onTestFinished(() => store.stop().then(data.remove));
+    const warnings: string[] = [];
+    using client = new GraveyarClient(store.address, {
+      deadlineMillis: 60_000,
+      onWarning: (message) => warnings.push(message),
+    });
+    const start = async (changes: Record<string, string>) =>
+      ((await importFromManual('example.md', 'service.ts', changes)) as Example).startService(client, pool, () => 0);
+    const open = (service: Service, id: string) => service.handle({ action: 'open', id, email: `${id}@x` });
+    const backup = async (...args: string[]) =>
+      expect(await runCli(ROOT, ['backup', ...args])).toMatchObject({ code: 0 });
+
+    const old = await start({});
+    await open(old, 'a');
+    await using updated = await start({ 'version: 1': 'version: 2', 'data.email]': 'data.email.toUpperCase()]' });
+    const listed = async () =>
+      (await Promise.all(['a', 'b', 'c', 'd', 'e'].map((id) => updated.emailOf(id)))).filter(Boolean).join();
+    await open(updated, 'b');
+    await open(old, 'c');
+    expect(await listed()).toBe('A@X,B@X,C@X');
+    await old[Symbol.asyncDispose]();
+    await backup('create', '--address', store.address, '--to', `${data.path}/archive`);
+
+    await server.end();
+    const opening = open(updated, 'd');
+    await eventually('a failed attempt', () => warnings.some((message) => message.includes('ECONNREFUSED')));
+    server = await startPostgres(directory.path, 'select 1', Number(server.address.split(':')[1]));
+    await opening;
+    expect(await listed()).toBe('A@X,B@X,C@X,D@X');
+
+    await store.stop();
+    await backup('restore', '--from', `${data.path}/archive`, '--into', `${data.path}/restored`);
+    store = await startServerProcess({ dataDirectory: `${data.path}/restored`, flags });
+    await expect.poll(listed).toBe('A@X,B@X,C@X');
+    await client.eraseStream('account-b', { reason: 'asked' });
+    await open(updated, 'e');
+    expect(await listed()).toBe('A@X,C@X,E@X');
   });
 });

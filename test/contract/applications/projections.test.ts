@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { DeadlineExceededError, GraveyarClient, memoryDatabase, sqliteDatabase } from '../../../src/client/index.ts';
+import type { ReadModelDatabase } from '../../../src/client/index.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
+import { eventually } from '../../support/eventually.ts';
 import { projectionSuite } from '../../support/read-models/suite.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -41,6 +43,93 @@ describe('a projection in SQLite', () => {
           .all()
           .map((row) => Number(row['position'])),
     };
+  });
+});
+
+describe('four events and a table in SQLite', () => {
+  async function scene() {
+    const store = await startTestStore();
+    onTestFinished(() => store.stop());
+    const warnings: string[] = [];
+    const client = new GraveyarClient(store.address, {
+      deadlineMillis: 60_000,
+      onWarning: (message) => warnings.push(message),
+    });
+    onTestFinished(() => client.close());
+    await client.append(
+      'in',
+      Array.from({ length: 4 }, () => ({ type: 'counted' })),
+    );
+    const db = new DatabaseSync(':memory:');
+    const options = {
+      name: 'n',
+      database: sqliteDatabase(db),
+      reset: () => db.exec('create table list (position integer not null on conflict rollback, padding blob)'),
+      handle: ({ position }: { position: number | null }) =>
+        db.prepare('insert into list values (?, zeroblob(9000))').run(position),
+    };
+    const list = () =>
+      db
+        .prepare('select position from list')
+        .all()
+        .map((row) => row['position']);
+    return { events: client.typed(), db, options, list, warnings };
+  }
+
+  it('saves no checkpoint without its events when a handler hides a rollback', async () => {
+    const { events, options, list } = await scene();
+    const handle = ({ position }: { position: number }): void => {
+      if (position === 2) expect(() => options.handle({ position: null })).toThrow('NOT NULL');
+      else options.handle({ position });
+    };
+    await expect(events.projection({ ...options, handle }).run()).rejects.toThrow(/event 2 .* has ended early/u);
+    expect([list(), await options.database.checkpoint('n')]).toMatchObject([[0, 1], { position: 1 }]);
+  });
+
+  it('waits for space, and skips nothing meanwhile', async () => {
+    const { events, db, options, list, warnings } = await scene();
+    db.exec('pragma max_page_count = 9');
+    const running = events.projection({ ...options, skip: () => 0 }).run({ untilCaughtUp: true });
+    await eventually('three attempts', () => warnings.length >= 3);
+    db.exec('pragma max_page_count = 1000');
+    await running;
+    expect([list(), warnings[0]]).toEqual([[0, 1, 2, 3], expect.stringContaining('disk is full')]);
+  });
+
+  it('applies nothing twice when an adapter with only two methods loses the answer to a commit', async () => {
+    const { events, options, list, warnings } = await scene();
+    let commits = 0;
+    const database: ReadModelDatabase<unknown> = {
+      checkpoint: (name) => options.database.checkpoint(name),
+      async transaction(name, work) {
+        await options.database.transaction(name, work);
+        if (++commits === 2) throw new Error('lost');
+      },
+    };
+    await events
+      .projection({ ...options, database, version: 1, batchSize: 2, takeOverMillis: 100 })
+      .run({ untilCaughtUp: true });
+    expect([list(), warnings]).toEqual([[0, 1, 2, 3], [expect.stringContaining('its database failed: lost')]]);
+  });
+
+  it('shares one poll among waiting calls, each with its own deadline', async () => {
+    const { events, options } = await scene();
+    let looks = 0;
+    const checkpoint = (name: string) => (looks++, options.database.checkpoint(name));
+    const projection = events.projection({ ...options, database: { ...options.database, checkpoint } });
+    const impatient = projection.until(3, { deadlineMillis: 1 });
+    const waiting = Array.from({ length: 1_000 }, (_, at) => projection.until(at % 4));
+    await expect(impatient).rejects.toThrow(DeadlineExceededError);
+    await Promise.all([...waiting, events.projection(options).run({ untilCaughtUp: true })]);
+    expect(looks).toBeLessThan(250);
+  });
+
+  it('stops at its signal while it waits for a lock, and does not claim to have caught up', async () => {
+    const { events, options } = await scene();
+    const stop = new AbortController();
+    const transaction = () => new Promise<never>(() => stop.abort(new Error('stopped')));
+    const projection = events.projection({ ...options, database: { ...options.database, transaction } });
+    await expect(projection.run({ signal: stop.signal, untilCaughtUp: true })).rejects.toThrow('stopped');
   });
 });
 
@@ -90,6 +179,9 @@ it.each([
   [{ batchSize: 0 }, 'options.batchSize'],
   [{ takeOverMillis: 0 }, 'options.takeOverMillis'],
   [{ database: new DatabaseSync(':memory:') }, 'options.database.checkpoint'],
+  [{ version: 0 }, 'options.version'],
+  [{ skip: true }, 'options.skip'],
+  [{ handleRemoval: null }, 'options.handleRemoval'],
   [{ reset: undefined }, 'options.reset'],
   [{ stream: 'in' }, 'options.stream'],
   [{ filter: { prefix: 'in' } }, 'filter.kind'],
@@ -101,6 +193,7 @@ it.each([
     database: memoryDatabase({}),
     reset: nothing,
     handle: nothing,
+    version: 1,
     batchSize: 1,
     takeOverMillis: 1,
   };

@@ -17,7 +17,11 @@ import type { RunningPeer } from './peer-process.ts';
 const VERSIONS = '/usr/lib/postgresql';
 
 /** Starts the server with its data in the directory, which its user must be able to reach. */
-export async function startPostgres(directory: string, firstStatement = 'select 1'): Promise<RunningPeer> {
+export async function startPostgres(
+  directory: string,
+  firstStatement = 'select 1',
+  formerPort?: number,
+): Promise<RunningPeer> {
   installPackages('PostgreSQL', existsSync(VERSIONS) ? [] : ['postgresql']);
   const major = Math.max(...readdirSync(VERSIONS).map(Number));
   const program = (name: string): string => join(VERSIONS, String(major), 'bin', name);
@@ -27,7 +31,7 @@ export async function startPostgres(directory: string, firstStatement = 'select 
   const data = join(directory, 'data');
   if (!existsSync(data))
     await promisify(execFile)(program('initdb'), ['-D', data, '-U', 'postgres', '-A', 'trust'], options);
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = formerPort === undefined ? await freePorts(1) : [formerPort];
   const args = ['-D', data, '-p', String(port), '-k', directory, '-h', '127.0.0.1'];
   const server = new PeerProcess(program('postgres'), args, join(directory, 'log'), options);
   const address = `127.0.0.1:${port}`;

@@ -1,6 +1,6 @@
 /**
  * The read model of the suite in PostgreSQL. Run as a program, it projects into it until it is
- * killed: `postgres-list.ts URL ADDRESSES`.
+ * killed: `postgres-list.ts URL ADDRESSES [POSITION]`. It freezes itself at that position.
  */
 import pg from 'pg';
 import { GraveyarClient, postgresDatabase } from '../../../src/client/index.ts';
@@ -17,20 +17,27 @@ export function postgresList(pool: pg.Pool): ListDatabase<pg.PoolClient> {
   };
 }
 
-export function listProjection(client: GraveyarClient, pool: pg.Pool): Projection {
+export function listProjection(client: GraveyarClient, pool: pg.Pool, freezeAt = -1): Projection {
   const { reset, add } = postgresList(pool);
   const database = postgresDatabase(pool);
   return client.typed().projection({
     name: 'list',
     database,
     reset,
-    handle: ({ position }, tx) => add(tx, position),
+    async handle({ position }, tx) {
+      await add(tx, position);
+      if (position === freezeAt) process.kill(process.pid, 'SIGSTOP');
+    },
     batchSize: 50,
     takeOverMillis: 500,
   });
 }
 
 if (import.meta.main) {
-  const [connectionString = '', addresses = ''] = process.argv.slice(2);
-  await listProjection(new GraveyarClient(addresses.split(',')), new pg.Pool({ connectionString })).run();
+  const [connectionString = '', addresses = '', freezeAt = -1] = process.argv.slice(2);
+  await listProjection(
+    new GraveyarClient(addresses.split(',')),
+    new pg.Pool({ connectionString }),
+    Number(freezeAt),
+  ).run();
 }

@@ -3,8 +3,8 @@
  * a gap, a duplicate and a wrong order all show.
  */
 import { expect, it, onTestFinished } from 'vitest';
-import { DeadlineExceededError, StoreChangedError } from '../../../src/client/index.ts';
-import type { GraveyarClient, ProjectionOptions, ReadModelDatabase } from '../../../src/client/index.ts';
+import { DeadlineExceededError, GraveyarClient, StoreChangedError } from '../../../src/client/index.ts';
+import type { ProjectionOptions, ReadModelDatabase } from '../../../src/client/index.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
 import { eventually } from '../eventually.ts';
 
@@ -20,17 +20,26 @@ export interface ListDatabase<Tx> {
 interface Counted {
   type: 'counted';
 }
+const ONCE = { untilCaughtUp: true };
+const CONFLICT = { code: 'PROJECTION_CONFLICT' };
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-async function startStore(): Promise<GraveyarClient> {
+async function startStore(warnings: string[] = []): Promise<GraveyarClient> {
   const store = await startTestStore();
   onTestFinished(() => store.stop());
-  return store.client;
+  const client = new GraveyarClient(store.address, {
+    deadlineMillis: 60_000,
+    onWarning: (message) => warnings.push(message),
+  });
+  onTestFinished(() => client.close());
+  return client;
 }
 
 export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): void {
   async function scene(count: number) {
-    const [client, db] = [await startStore(), await create()];
+    const warnings: string[] = [];
+    const client = await startStore(warnings);
+    const db = await create();
     const append = async (more: number, stream = 'in') =>
       (
         await client.append(
@@ -57,7 +66,7 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
       return stop;
     };
     await append(count);
-    return { db, append, define, start };
+    return { client, warnings, db, append, define, start };
   }
 
   it('applies old and new events once, stops quietly, and goes on where it stopped', async () => {
@@ -89,7 +98,7 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
     await expect(define().until(null)).resolves.toBeUndefined();
   });
 
-  it('names the event at which a handler fails, and keeps nothing of its batch', async () => {
+  it('names the event at which a handler fails, and keeps nothing of that event', async () => {
     const { db, define, start } = await scene(25);
     const handle: ProjectionOptions<Counted, Tx>['handle'] = async ({ position }, tx) => {
       await db.add(tx, position);
@@ -146,6 +155,91 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
     expect(await db.list()).toEqual(upTo(last + 1));
   });
 
+  it('runs until it has caught up: without events, alone, and beside an active instance', async () => {
+    const { db, append, define, start } = await scene(25);
+    await define({ name: 'empty' }, await startStore()).run(ONCE);
+    expect(await db.list()).toEqual([]);
+    await define().run(ONCE);
+    expect(await db.list()).toEqual(upTo(25));
+    start({ takeOverMillis: 3_600_000 });
+    await define().until(await append(1));
+    await append(30);
+    await append(1, 'other');
+    await define({ takeOverMillis: 3_600_000 }).run(ONCE);
+    expect(await db.list()).toEqual(upTo(56));
+  });
+
+  it('is rebuilt by a higher version, and never written by a lower one again', async () => {
+    const { db, warnings, append, define, start } = await scene(3);
+    const database = db.open();
+    let looks = 0;
+    start({ version: 9, database: { ...database, checkpoint: (name) => (looks++, database.checkpoint(name)) } });
+    await define({ version: 9 }).until(2);
+    const higher = define({ version: 10, handle: ({ position }, tx) => db.add(tx, position + 100) });
+    expect(await higher.lag()).toMatchObject({ positions: 3 });
+    await expect(higher.until(2, { deadlineMillis: 50 })).rejects.toThrow(DeadlineExceededError);
+    await higher.run(ONCE);
+    await append(1);
+    const before = looks;
+    await eventually('more looks than a take-over needs', () => looks > before + 7);
+    await expect(define({ version: 9 }).rebuild()).rejects.toMatchObject(CONFLICT);
+    expect(warnings).toEqual([expect.stringContaining('has version 9, but its read model has version 10')]);
+    await expect(define().run(ONCE)).rejects.toMatchObject(CONFLICT);
+    expect(await db.list()).toEqual([100, 101, 102]);
+  });
+
+  it('notices another projection of the same name', async () => {
+    const { db, warnings, define } = await scene(3);
+    const filter = { kind: 'type-prefix', prefix: 'c' } as const;
+    await define().run(ONCE);
+    await define({ filter }).run(ONCE);
+    await define({ version: 1 }).run(ONCE);
+    await define({ version: 1, handle: () => 0 }).run(ONCE);
+    expect(warnings).toEqual([expect.stringContaining('another filter'), expect.stringContaining('other code')]);
+    await expect(define({ version: 1, filter }).run()).rejects.toMatchObject(CONFLICT);
+    await expect(define({ version: 1, filter }).until(0)).rejects.toMatchObject(CONFLICT);
+    expect(await db.list()).toEqual(upTo(3));
+  });
+
+  it('skips and records bad and unreadable events, but not one that fails only once', async () => {
+    const { client, db, append, define } = await scene(12);
+    await client.append('in', [{ type: 'counted', data: Buffer.from('{'), contentType: 'application/json' }]);
+    await append(2);
+    const bad = [0, 4, 5, 14];
+    const failsOnce = new Set([7]);
+    await define({
+      async handle({ position }, tx) {
+        await db.add(tx, position);
+        if (bad.includes(position) || failsOnce.delete(position)) throw new Error('no good');
+      },
+      skip: ({ event, error }, tx) => db.add(tx, event.position + (error.message === 'no good' ? 100 : 200)),
+    }).run(ONCE);
+    expect(await db.list()).toEqual([100, 1, 2, 3, 104, 105, 6, 7, 8, 9, 10, 11, 212, 13, 114]);
+  });
+
+  it('stops if the policy throws, and never skips a removal', async () => {
+    const { client, define } = await scene(3);
+    const fail = (): Promise<never> => Promise.reject(new Error('no good'));
+    await expect(define({ handle: fail, skip: fail }).run()).rejects.toThrow('failed at event 0');
+    await client.eraseEvents('in', [1], { reason: 'asked' });
+    await expect(define({ handleRemoval: fail, skip: () => 0 }).run()).rejects.toThrow(
+      'failed at the removal of events of "in"',
+    );
+  });
+
+  it('applies removals in order with the events, and waits for them', async () => {
+    const { client, db, append, define } = await scene(3);
+    const projection = define({ handleRemoval: ({ toRevision }, tx) => db.add(tx, toRevision + 100) });
+    await projection.run(ONCE);
+    const erased = await client.eraseEvents('in', [0, 2], { reason: 'asked' });
+    await expect(projection.until(erased, { deadlineMillis: 50 })).rejects.toThrow(DeadlineExceededError);
+    expect(await projection.lag()).toMatchObject({ positions: 1 });
+    const appended = await append(1);
+    await client.setStreamMetadata('in', { truncateBefore: 2 });
+    await projection.run(ONCE);
+    expect(await db.list()).toEqual([0, 1, 2, 100, 102, appended, 101]);
+  });
+
   it('refuses a store that its checkpoint is not from, until it is rebuilt', async () => {
     const { db, define, start } = await scene(3);
     const stop = start();
@@ -157,6 +251,7 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
       upTo(5).map(() => ({ type: 'counted' })),
     );
     await expect(define({}, other).run()).rejects.toThrow(StoreChangedError);
+    await expect(define({}, other).until(1)).rejects.toThrow(StoreChangedError);
     await define({}, other).rebuild();
     expect([await db.list(), await define({}, other).lag()]).toMatchObject([[], { positions: 5 }]);
   });

@@ -1,0 +1,163 @@
+/**
+ * Applies events in transactions, and decides what a bad event does.
+ *
+ * A failed transaction is rolled back, and the events before the suspect are applied again without
+ * it. That needs no savepoints, and also finds an event that fails only later: at the commit, or at
+ * the next statement after its handler has caught an error.
+ *
+ * Invariant: nothing that a handler wrote for a skipped event is kept. An event is skipped only if
+ * it is unreadable, or has failed twice with no outage in between, the second time alone.
+ */
+import { isNotice } from '../../domain/removal/removal-notice.ts';
+import { errorMessage } from '../../lib/error-message.ts';
+import { GraveyarError } from '../errors.ts';
+import type { RecordedEvent } from '../read/recorded-event.ts';
+import type { ClientParts } from '../typed/untyped-client.ts';
+import { LOST, Outage } from './claim.ts';
+import type { Claim } from './claim.ts';
+import type { Definition } from './definition.ts';
+
+/** A batch takes no further event after this time, so that stops and upgrades need not wait. */
+const BATCH_MILLIS_MAX = 1_000;
+
+interface Failure {
+  readonly event: RecordedEvent;
+  readonly error: unknown;
+}
+
+/** How far one transaction has come. */
+interface Attempt {
+  /** The number of events that it has begun. */
+  count: number;
+  isCommitting: boolean;
+  readonly skipped: Failure[];
+}
+
+export class Batches {
+  readonly #parts: ClientParts;
+  readonly #definition: Definition;
+  readonly #claim: Claim;
+  /**
+   * Events at which the handler has failed, by {@link keyOf}. They are kept until they are
+   * committed, or, if each failure makes the read model begin anew, for as long as it runs.
+   */
+  readonly #suspects = new Map<string, { readonly error: unknown; readonly isBad: boolean }>();
+  #cannotRollBack = false;
+
+  constructor(parts: ClientParts, definition: Definition, claim: Claim) {
+    this.#parts = parts;
+    this.#definition = definition;
+    this.#claim = claim;
+  }
+
+  /** Tells that this instance has become active, at this position of the read model. */
+  beginAt(position: number | null): void {
+    this.#cannotRollBack = position === null && this.#suspects.size > 0;
+    if (!this.#cannotRollBack) this.#suspects.clear();
+  }
+
+  /** Rejects with PROJECTION_FAILED, and as `Claim.commit` does. `store` is for the checkpoint. */
+  async apply(events: readonly RecordedEvent[], store: string | null, signal: AbortSignal): Promise<void> {
+    const { batchSize, skip } = this.#definition;
+    let size = batchSize;
+    for (let first = 0; first < events.length;) {
+      const batch = events.slice(first, first + size);
+      const attempt: Attempt = { count: 0, isCommitting: false, skipped: [] };
+      try {
+        await this.#commit(batch, store, attempt, signal);
+        first += attempt.count;
+        size = Math.min(batchSize, size * 2);
+      } catch (error) {
+        if (error instanceof Outage) this.#suspects.clear();
+        const event = batch[attempt.count - 1];
+        if (event === undefined || error instanceof Outage) throw error;
+        const hasFailedBefore = this.#suspects.has(keyOf(event));
+        const maySkip = !isNotice(event) && attempt.skipped.at(-1)?.event !== event;
+        if (attempt.isCommitting && attempt.count > 1) {
+          size = Math.ceil(attempt.count / 2);
+        } else if (skip !== undefined && (maySkip || !hasFailedBefore)) {
+          this.#suspects.set(keyOf(event), { error, isBad: hasFailedBefore });
+        } else {
+          await this.#keepGood(batch.slice(0, attempt.count - 1), store, signal);
+          throw new GraveyarError('PROJECTION_FAILED', this.#describe('failed at', { event, error }), false, {
+            cause: error,
+          });
+        }
+      }
+    }
+  }
+
+  /**
+   * Commits the events before the one that stops the projection. Rejects if one of them is the real
+   * cause, or if the database is away.
+   */
+  async #keepGood(events: readonly RecordedEvent[], store: string | null, signal: AbortSignal): Promise<void> {
+    try {
+      await (events.length > 0 ? this.apply(events, store, signal) : this.#claim.commit(() => ({}), signal));
+    } catch (error) {
+      if (error !== LOST && !signal.aborted) throw error;
+    }
+  }
+
+  async #commit(
+    batch: readonly RecordedEvent[],
+    store: string | null,
+    attempt: Attempt,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, warn } = this.#parts;
+    await this.#claim.commit(async (tx) => {
+      // An application's adapter may run this again after a conflict.
+      Object.assign(attempt, { count: 0, isCommitting: false, skipped: [] });
+      const end = clock.monotonicMillis() + BATCH_MILLIS_MAX;
+      for (const event of batch) {
+        const isAlone = this.#suspects.get(keyOf(event))?.isBad === false;
+        if (isAlone && attempt.count > 0) break;
+        attempt.count += 1;
+        await this.#applyOne(event, tx, attempt.skipped);
+        this.#definition.database.checkTransaction?.(tx);
+        if (isAlone || clock.monotonicMillis() >= end) break;
+      }
+      attempt.isCommitting = true;
+      return { position: batch[attempt.count - 1]?.position ?? null, store };
+    }, signal);
+    for (const failure of attempt.skipped) warn(this.#describe('skipped', failure));
+    if (this.#cannotRollBack || this.#suspects.size === 0) return;
+    for (const event of batch.slice(0, attempt.count)) this.#suspects.delete(keyOf(event));
+  }
+
+  #applyOne(event: RecordedEvent, tx: unknown, skipped: Failure[]): unknown {
+    const { name, prepare, skip } = this.#definition;
+    const skipFor = (error: unknown): unknown => {
+      if (skip === undefined) throw error;
+      skipped.push({ event, error });
+      return skip(
+        { event, error: error instanceof Error ? error : new Error(errorMessage(error), { cause: error }) },
+        tx,
+      );
+    };
+    const run = (): unknown => {
+      const suspect = this.#suspects.get(keyOf(event));
+      if (suspect?.isBad === true) return skipFor(suspect.error);
+      let apply;
+      try {
+        apply = prepare(event);
+      } catch (error) {
+        return skipFor(error);
+      }
+      return apply(tx);
+    };
+    return this.#parts.traces.handle(event, run, name);
+  }
+
+  #describe(verb: string, { event, error }: Failure): string {
+    const what = isNotice(event) ? 'the removal of events' : `event ${event.revision}`;
+    const place = `${what} of ${JSON.stringify(event.streamId)} (position ${event.position})`;
+    return `${this.#definition.title} ${verb} ${place}: ${errorMessage(error)}`;
+  }
+}
+
+/** After a restore, a position may belong to another event. */
+function keyOf({ position, id }: RecordedEvent): string {
+  return `${position} ${id}`;
+}

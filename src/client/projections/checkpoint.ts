@@ -1,0 +1,79 @@
+/**
+ * What the texts of a checkpoint mean. Tables and adapters of release 0.2.0 keep only its three
+ * fields, so the version and the fingerprint are within those.
+ *
+ * - `claim` is `v2:UUID` while an instance of version 2 is active, and `v2:` while none is. Without
+ *   a version, it is `UUID` or null.
+ * - `store` is the store's identity as JSON, with the fingerprint as a further member.
+ *
+ * Invariant: release 0.2.0 cannot write a read model without replacing the claim. That removes the
+ * version, so a projection with a version never trusts what such an instance has written.
+ */
+import { randomUUID } from 'node:crypto';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { GraveyarError } from '../errors.ts';
+import type { Checkpoint } from './database.ts';
+import type { Definition, Fingerprint } from './definition.ts';
+
+type StoreText = StoreIdentity & { readonly by?: Fingerprint };
+
+/** The checkpoint of an empty read model, with no active instance. */
+export function beginning(version: number): Checkpoint {
+  return { position: null, store: null, claim: freeClaim(version) };
+}
+
+/** The claim that says that no instance is active. */
+export function freeClaim(version: number): string | null {
+  return version === 0 ? null : `v${version}:`;
+}
+
+/** A claim that no transaction has saved before. */
+export function newClaim(version: number): string {
+  return (freeClaim(version) ?? '') + randomUUID();
+}
+
+/** The version of the read model; -1 if there is no read model yet. */
+export function versionOf(saved: Checkpoint | null): number {
+  return saved === null ? -1 : Number(/^v(\d+):/u.exec(saved.claim ?? '')?.[1] ?? 0);
+}
+
+/** The field `store` for positions that this projection has reached in this store. */
+export function storeText(store: StoreIdentity | null, { fingerprint }: Definition): string | null {
+  return store && JSON.stringify({ ...store, by: fingerprint } satisfies StoreText);
+}
+
+/** The store that the position belongs to; null if that is unknown. */
+export function storeOf({ store }: Checkpoint): StoreIdentity | null {
+  if (store === null) return null;
+  const { clusterId, lineage } = JSON.parse(store) as StoreText;
+  return { clusterId, lineage };
+}
+
+/**
+ * Compares the projection with the one that has written the same version of the read model. Throws
+ * PROJECTION_CONFLICT for another filter. Returns a warning for other code, which may be only
+ * another build, and for projections without a version, which release 0.2.0 did not refuse.
+ */
+export function checkFingerprint(saved: Checkpoint | null, { title, version, fingerprint }: Definition): string | null {
+  const store = saved?.store ?? null;
+  if (store === null || versionOf(saved) !== version) return null;
+  const { by = fingerprint } = JSON.parse(store) as StoreText;
+  const hasOtherFilter = by.filter !== fingerprint.filter;
+  if (!hasOtherFilter && by.code === fingerprint.code) return null;
+  const message =
+    `${title} finds a read model of its name and version that was written with ${hasOtherFilter ? 'another filter' : 'other code'}: ` +
+    'give each projection its own name, and raise the version when its results change';
+  if (hasOtherFilter && version > 0) throw conflict(message);
+  return message;
+}
+
+/** Says that the read model has a higher version than the projection; null if it has not. */
+export function outdated(saved: Checkpoint | null, { title, version }: Definition): string | null {
+  if (versionOf(saved) <= version) return null;
+  return `${title} has ${version === 0 ? 'no version' : `version ${version}`}, but its read model has version ${versionOf(saved)}`;
+}
+
+/** The error for a read model that belongs to another projection or version. */
+export function conflict(message: string): GraveyarError {
+  return new GraveyarError('PROJECTION_CONFLICT', message, false);
+}

@@ -1,0 +1,166 @@
+/**
+ * One instance's right to write a read model: standing by, taking over, and its transactions.
+ *
+ * Invariant: a transaction writes only if the saved claim is the one that this instance saved last.
+ * So each event takes effect once, however many instances believe that they are active. Time only
+ * decides when another one takes over, and no clocks are compared.
+ */
+import { unlessAborted } from '../../lib/flow/deadline.ts';
+import { pause, waitFor } from '../connection/pause.ts';
+import type { ClientParts } from '../typed/untyped-client.ts';
+import { beginning, checkFingerprint, freeClaim, newClaim, outdated, versionOf } from './checkpoint.ts';
+import { describeOutage, isTransient, oneAtATime } from './database.ts';
+import type { Checkpoint, TakeOver } from './database.ts';
+import type { Definition } from './definition.ts';
+
+/** How often within `takeOverMillis` the active instance shows that it lives, and others look. */
+const BEATS = 5;
+const RELEASE_MILLIS_MAX = 5_000;
+
+/** The reason why an instance goes back to standing by. */
+export const LOST = new Error('another instance has taken over, or the read model is being rebuilt');
+
+/** A failure that is no fault of the projection or an event, and that may pass. */
+export class Outage extends Error {}
+
+/** What the parts of one projection share. */
+export interface ProjectionParts extends ClientParts {
+  /** Like `warn`, for a finding that every look at the checkpoint repeats. */
+  readonly warnOnce: (message: string) => void;
+}
+
+export class Claim {
+  readonly #parts: ProjectionParts;
+  readonly #definition: Definition;
+  readonly #inTurn = oneAtATime();
+  /** What this instance has saved last; null while it is not active. */
+  #own: Checkpoint | null = null;
+
+  constructor(parts: ProjectionParts, definition: Definition) {
+    this.#parts = parts;
+    this.#definition = definition;
+  }
+
+  /** Resolves with the checkpoint when this instance is the active one. */
+  async take(signal: AbortSignal): Promise<Checkpoint> {
+    const { version, reset, takeOverMillis } = this.#definition;
+    const { clock } = this.#parts;
+    const beatMillis = takeOverMillis / BEATS;
+    // A claim may be one beat old when it is first seen.
+    const silentMillis = takeOverMillis - beatMillis;
+    let seen: { claim: string | null; since: number } | undefined;
+    for (let looks = 0; ; looks += 1) {
+      if (looks > 0) await pause(clock, beatMillis, signal);
+      const found = await this.#look(signal);
+      const claim = found?.claim ?? null;
+      if (claim !== this.#own?.claim) this.#own = null;
+      if (versionOf(found) > version) continue;
+      if (seen?.claim !== claim) seen = { claim, since: clock.monotonicMillis() };
+      const isFree = versionOf(found) < version || claim === freeClaim(version) || this.#own !== null;
+      if (!isFree && clock.monotonicMillis() - seen.since < silentMillis) continue;
+      const takeOver = { silentMillis, isUpgrade: found !== null && versionOf(found) < version };
+      const work = async (saved: Checkpoint | null, tx: unknown): Promise<Checkpoint | null> => {
+        if (saved === null || versionOf(saved) < version) {
+          await reset(tx);
+          return { ...beginning(version), claim: newClaim(version) };
+        }
+        const isUnchanged = saved.claim === claim && saved.store === found?.store;
+        return isUnchanged ? { ...saved, claim: newClaim(version) } : null;
+      };
+      const taken = await this.#transaction(work, signal, takeOver);
+      if (taken !== null) return taken;
+    }
+  }
+
+  /** Renews the claim while no other transaction does. */
+  async keep(signal: AbortSignal): Promise<never> {
+    for (;;) {
+      const before = this.#own;
+      await pause(this.#parts.clock, this.#definition.takeOverMillis / BEATS, signal);
+      if (this.#own === before) await this.commit(() => ({}), signal);
+    }
+  }
+
+  /**
+   * Runs `work` in a transaction, and saves what it changes of the checkpoint. Rejects with
+   * {@link LOST}, an {@link Outage}, or the error of `work` or the database.
+   */
+  commit(
+    work: (tx: unknown) => Partial<Checkpoint> | Promise<Partial<Checkpoint>>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#inTurn(async () => {
+      const own = this.#own;
+      const next = await this.#transaction(async (saved, tx) => {
+        if (own === null || saved?.claim !== own.claim) return null;
+        return { ...own, claim: newClaim(this.#definition.version), ...(await work(tx)) };
+      }, signal);
+      if (next === null) throw LOST;
+    });
+  }
+
+  /** Lets another instance take over at once. If this fails, it takes over after its time. */
+  async release(): Promise<void> {
+    if (this.#own === null) return;
+    const free = (signal: AbortSignal): Promise<void> =>
+      this.commit(() => ({ claim: freeClaim(this.#definition.version) }), signal);
+    await waitFor(free, this.#parts.clock, RELEASE_MILLIS_MAX, undefined, () => LOST).catch(() => undefined);
+  }
+
+  /** Reads the checkpoint, and reports if another projection or version has written it. */
+  async #look(signal: AbortSignal): Promise<Checkpoint | null> {
+    const { name, title, database } = this.#definition;
+    const found = await unlessAborted(signal, () => database.checkpoint(name)).catch((error: unknown) => {
+      signal.throwIfAborted();
+      throw this.#classified(error, false);
+    });
+    if (found !== null && versionOf(found) < versionOf(this.#own)) {
+      this.#parts.warn(`${title} rebuilds its read model, because an instance with the SDK 0.2.0 has taken it over`);
+    }
+    const behind = outdated(found, this.#definition);
+    const warning =
+      behind === null ? checkFingerprint(found, this.#definition) : `${behind}, so this instance stands by`;
+    if (warning !== null) this.#parts.warnOnce(warning);
+    return found;
+  }
+
+  /** The signal ends only the wait for the database. Work that has begun is finished. */
+  async #transaction(
+    work: (saved: Checkpoint | null, tx: unknown) => Promise<Checkpoint | null>,
+    signal: AbortSignal,
+    takeOver?: TakeOver,
+  ): Promise<Checkpoint | null> {
+    signal.throwIfAborted();
+    const { name, database } = this.#definition;
+    const attempt: { phase: 'waiting' | 'working' | 'committing'; next: Checkpoint | null } = {
+      phase: 'waiting',
+      next: null,
+    };
+    const guarded: typeof work = async (saved, tx) => {
+      if (signal.aborted && attempt.phase === 'waiting') return null;
+      attempt.phase = 'working';
+      attempt.next = await work(saved, tx);
+      attempt.phase = 'committing';
+      return attempt.next;
+    };
+    const run = async (): Promise<void> => {
+      try {
+        await database.transaction(name, guarded, takeOver);
+      } catch (error) {
+        throw this.#classified(error, attempt.phase === 'working');
+      }
+    };
+    const running = run();
+    await Promise.race([running, unlessAborted(signal, () => running)]).catch((error: unknown) => {
+      if (attempt.phase === 'waiting') throw error;
+      return running;
+    });
+    this.#own = attempt.next ?? this.#own;
+    return attempt.next;
+  }
+
+  #classified(cause: unknown, isOfHandler: boolean): unknown {
+    if (!isTransient(this.#definition.database, cause, isOfHandler)) return cause;
+    return new Outage(describeOutage(cause), { cause });
+  }
+}

@@ -1,0 +1,144 @@
+/**
+ * The options of a projection, and their checked form. Makes no calls.
+ */
+import { createHash } from 'node:crypto';
+import type { Filter } from '../../domain/query/filter.ts';
+import { canonicalQuery } from '../../domain/query/query.ts';
+import { isNotice } from '../../domain/removal/removal-notice.ts';
+import type { NoticeData } from '../../domain/removal/removal-notice.ts';
+import { checkFunction, checkKeys, checkObject, checkText, checkWhole } from '../arguments.ts';
+import { filterMessage } from '../read/read-requests.ts';
+import type { RecordedEvent } from '../read/recorded-event.ts';
+import type { DomainEvent, TypedEvent } from '../typed/typed-event.ts';
+import type { ReadModelDatabase } from './database.ts';
+
+/** Events of one stream that were erased or deleted. Both revisions are inclusive. */
+export interface Removal extends Pick<NoticeData, 'kind' | 'streamId'> {
+  readonly fromRevision: number;
+  readonly toRevision: number;
+  /** The place of the removal itself among the events of the store. */
+  readonly position: number;
+}
+
+/** Options of `TypedClient.projection`. */
+export interface ProjectionOptions<E extends DomainEvent, Tx> {
+  /** Names its checkpoint. Instances with the same name and database take turns. */
+  readonly name: string;
+  /**
+   * From 1. Raise it with each change of the filter or of what the handlers write. A higher version
+   * takes over and rebuilds, and a lower one stands by. Default: none, which is lower than all.
+   */
+  readonly version?: number;
+  readonly database: ReadModelDatabase<Tx>;
+  /** Default: all events, except those of system streams. */
+  readonly filter?: Filter;
+  /** Makes the read model empty, or creates it. Runs before the first event, and for a rebuild. */
+  readonly reset: (tx: NoInfer<Tx>) => unknown;
+  /** Applies an event. Only what it writes with `tx` takes effect exactly once. */
+  readonly handle: (event: TypedEvent<E>, tx: NoInfer<Tx>) => unknown;
+  /**
+   * Applies an erasure, deletion or truncation, in order with the events. It may name events that
+   * the read model never had, or has removed already.
+   */
+  readonly handleRemoval?: (removal: Removal, tx: NoInfer<Tx>) => unknown;
+  /**
+   * Skips events that are unreadable, or at which `handle` fails twice. It runs in their place to
+   * record them, and may throw to stop instead. Default: the projection stops at such an event.
+   */
+  readonly skip?: (failure: { readonly event: RecordedEvent; readonly error: Error }, tx: NoInfer<Tx>) => unknown;
+  /** The most events in a transaction. Default: 500. */
+  readonly batchSize?: number;
+  /** Another instance takes over within this time of the active one's death. Default: 5,000. */
+  readonly takeOverMillis?: number;
+}
+
+/** Hashes that tell projections with the same name apart. */
+export interface Fingerprint {
+  readonly filter: string;
+  readonly code: string;
+}
+
+/** A projection whose options are checked and complete. */
+export interface Definition {
+  readonly name: string;
+  /** What messages call it. */
+  readonly title: string;
+  /** 0: it declares none. */
+  readonly version: number;
+  readonly fingerprint: Fingerprint;
+  /** What it reads of the store. */
+  readonly source: { readonly filter?: Filter; readonly includeRemovals: boolean };
+  readonly database: ReadModelDatabase<unknown>;
+  readonly reset: (tx: unknown) => unknown;
+  /** Decodes an event or notice, and returns what applies it. Throws UnreadableEventError. */
+  readonly prepare: (event: RecordedEvent) => (tx: unknown) => unknown;
+  readonly skip: ProjectionOptions<DomainEvent, unknown>['skip'];
+  readonly batchSize: number;
+  readonly takeOverMillis: number;
+}
+
+const KEYS = [
+  'name',
+  'version',
+  'database',
+  'filter',
+  'reset',
+  'handle',
+  'handleRemoval',
+  'skip',
+  'batchSize',
+  'takeOverMillis',
+];
+
+/** Checks the options. Throws InvalidArgumentError. */
+export function defineProjection<E extends DomainEvent, Tx>(
+  options: ProjectionOptions<E, Tx>,
+  decode: (event: RecordedEvent) => TypedEvent<E>,
+): Definition {
+  checkKeys(options, KEYS, 'options');
+  const { name, version, database, filter, reset, handle, handleRemoval, skip } = options;
+  const { batchSize = 500, takeOverMillis = 5_000 } = options;
+  checkObject(database, 'options.database');
+  checkFunction(Reflect.get(database, 'checkpoint'), 'options.database.checkpoint');
+  checkFunction(reset, 'options.reset');
+  checkFunction(handle, 'options.handle');
+  if (handleRemoval !== undefined) checkFunction(handleRemoval, 'options.handleRemoval');
+  if (skip !== undefined) checkFunction(skip, 'options.skip');
+  const remove = async (notice: RecordedEvent, tx: Tx): Promise<void> => {
+    const { kind, streamId, ranges } = notice.json() as NoticeData;
+    for (const [fromRevision, toRevision] of ranges) {
+      await handleRemoval?.({ kind, streamId, fromRevision, toRevision, position: notice.position }, tx);
+      database.checkTransaction?.(tx);
+    }
+  };
+  return {
+    name: checkText(name, 'options.name'),
+    title: `the projection ${JSON.stringify(name)}`,
+    version: version === undefined ? 0 : checkWhole(version, 'options.version', 1),
+    fingerprint: {
+      filter: hashOf(filterText(filter)),
+      code: hashOf([reset, handle, handleRemoval].map(String).join().replaceAll(/\s/gu, '')),
+    },
+    source: { ...(filter === undefined ? {} : { filter }), includeRemovals: handleRemoval !== undefined },
+    database,
+    reset: (tx) => reset(tx as Tx),
+    prepare(event) {
+      if (isNotice(event)) return (tx) => remove(event, tx as Tx);
+      const decoded = decode(event);
+      return (tx) => handle(decoded, tx as Tx);
+    },
+    skip: skip && ((failure, tx) => skip(failure, tx as Tx)),
+    batchSize: checkWhole(batchSize, 'options.batchSize', 1),
+    takeOverMillis: checkWhole(takeOverMillis, 'options.takeOverMillis', 1),
+  };
+}
+
+/** Checkpoints keep the hash of this text, so it must be the same in every release. */
+function filterText(filter: Filter | undefined): string {
+  const kind = filterMessage(filter)?.kind;
+  return kind?.$case === 'query' ? canonicalQuery(kind.query) : JSON.stringify(kind ?? null);
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('base64url').slice(0, 8);
+}

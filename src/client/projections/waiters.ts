@@ -1,0 +1,78 @@
+/**
+ * Calls that wait for a read model to reach their positions. They share one poll, which runs only
+ * while one of them waits.
+ *
+ * Invariant: a look settles only the calls that began before it. An earlier look may have missed
+ * their append, or a rebuild.
+ */
+import type { Clock } from '../../lib/clock.ts';
+import { Backoff } from '../../lib/flow/backoff.ts';
+import { unlessAborted } from '../../lib/flow/deadline.ts';
+import { withResolvers } from '../../lib/with-resolvers.ts';
+import { pause } from '../connection/pause.ts';
+
+const POLL_MILLIS = { first: 2, longest: 100 };
+
+/**
+ * Returns a position below which the read model has all its events; -1 if that is unknown. `wanted`
+ * is the lowest position that a call waits for.
+ */
+type Look = (wanted: number, signal: AbortSignal) => Promise<number>;
+
+interface Waiter {
+  readonly position: number;
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class Waiters {
+  readonly #clock: Clock;
+  readonly #look: Look;
+  readonly #waiters = new Set<Waiter>();
+  readonly #backoff = new Backoff(POLL_MILLIS);
+  #polling: AbortController | null = null;
+
+  constructor(clock: Clock, look: Look) {
+    this.#clock = clock;
+    this.#look = look;
+  }
+
+  /** Rejects with the signal's reason, or the error of a look. */
+  async until(position: number, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    const { promise, resolve, reject } = withResolvers<undefined>();
+    const waiter = { position, resolve: () => resolve(undefined), reject };
+    this.#waiters.add(waiter);
+    this.#backoff.reset();
+    if (this.#polling === null) {
+      this.#polling = new AbortController();
+      void this.#poll(this.#polling.signal);
+    }
+    try {
+      await unlessAborted(signal, () => promise);
+    } finally {
+      this.#waiters.delete(waiter);
+      if (this.#waiters.size === 0) this.#stop();
+    }
+  }
+
+  #stop(): void {
+    this.#polling?.abort();
+    this.#polling = null;
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const waiters = [...this.#waiters];
+      const wanted = waiters.reduce((lowest, { position }) => Math.min(lowest, position), Infinity);
+      try {
+        const lacks = await this.#look(wanted, signal);
+        for (const { position, resolve } of waiters) if (position < lacks) resolve();
+      } catch (error) {
+        for (const { reject } of waiters) reject(error as Error);
+      }
+      // Only the signal rejects the pause, and it ends the loop too.
+      await pause(this.#clock, this.#backoff.next(), signal).catch(() => undefined);
+    }
+  }
+}

@@ -111,7 +111,7 @@ function createRefusalMetrics(registry: Registry): Pick<ClusterObserver, 'messag
   };
 }
 
-/** Metrics of the free space. They have no value before the first measurement. */
+/** Metrics of the disk. The free space has no value before the first measurement. */
 function createDiskMetrics(registry: Registry): Pick<ClusterObserver, 'diskMeasured'> {
   const registers = [registry];
   const free = new Gauge({
@@ -124,6 +124,8 @@ function createDiskMetrics(registry: Registry): Pick<ClusterObserver, 'diskMeasu
     help: '1 while the free space is below the reserve. New events need a majority with free space.',
     registers,
   });
+  // A gauge without labels begins at 0. A server on a CQL database never measures.
+  free.remove();
   return {
     diskMeasured: (freeBytes, isFull) => {
       free.set(freeBytes);

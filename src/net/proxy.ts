@@ -59,7 +59,8 @@ export function isThisMachine(host: string): boolean {
   return /(^|\.)localhost$/i.test(host) || has(ownAddresses, host);
 }
 
-function isExcluded({ host, port }: HostPort, environment: Environment): boolean {
+/** Whether `no_proxy` names the place. */
+export function isExcluded({ host, port }: HostPort, environment: Environment): boolean {
   const list = first(environment, ['no_grpc_proxy', 'no_proxy', 'NO_PROXY']) ?? '';
   return list.split(/[\s,]+/).some((entry) => entry !== '' && matches(entry.toLowerCase(), host.toLowerCase(), port));
 }

@@ -20,6 +20,14 @@ const ATTEMPTS_MAX = 6;
 const BACKOFF = { first: 100, longest: 3_000 };
 /** Errors with a status of 400 that are caused on the way. */
 const PASSING = /^(BadDigest|InvalidDigest|IncompleteBody|RequestTimeout|\w*SHA256Mismatch|ExpiredToken)$/;
+const WRONG_KEYS = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidSecurity|InvalidToken)$/;
+
+/** `code` is that of the system, and `Code` that of the provider. */
+interface SdkError extends Error {
+  readonly code?: string;
+  readonly Code?: string;
+  readonly $metadata?: { readonly httpStatusCode?: number };
+}
 
 /** `url` and `bucket` are for messages. */
 export function s3Requests(url: string, bucket: string, options: TargetOptions): Ask {
@@ -43,8 +51,9 @@ export function s3Requests(url: string, bucket: string, options: TargetOptions):
 }
 
 function explain(error: unknown, bucket: string): readonly [BackupError['code'], string] {
-  const { name, code, $metadata } = error as Error & { code?: string; $metadata?: { httpStatusCode?: number } };
-  const [status, message] = [$metadata?.httpStatusCode ?? 0, errorMessage(error) || (code ?? name)];
+  const { name, code, Code, $metadata } = error as SdkError;
+  const status = $metadata?.httpStatusCode ?? 0;
+  const message = errorMessage(error) || (code ?? name);
   const keys = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
   if (name === 'NoSuchBucket') {
     return ['INVALID_ARGUMENT', `the bucket ${bucket} does not exist; check its name and the endpoint, or create it`];
@@ -54,12 +63,28 @@ function explain(error: unknown, bucket: string): readonly [BackupError['code'],
   }
   if (message === 'Region is missing') return ['INVALID_ARGUMENT', 'no region is set; add ?region= or set AWS_REGION'];
   if (name === 'RequestTimeTooSkewed') return ['UNAVAILABLE', "this machine's clock differs from the provider's"];
-  if (status === 401 || status === 403) {
-    const rights = 'that they may list, get, put and delete objects';
-    return ['PERMISSION_DENIED', `the credentials were refused (${name}); check ${keys} or the role, and ${rights}`];
-  }
   if (status < 300) return ['UNAVAILABLE', message];
+  // The SDK keeps the provider's code. Without one, its message is about parsing the answer.
+  const answer =
+    Code === undefined
+      ? `the answer has status ${status} and no error of S3, so it may be from a proxy or another server`
+      : `the provider answered ${status} (${name}: ${message.split('\n')[0] ?? ''})`;
+  if (name === 'InvalidObjectState') {
+    const advice = "restore the archive's objects at the provider, and remove the rule that moves them";
+    return ['PERMISSION_DENIED', `the object is in cold storage: ${answer}; ${advice}`];
+  }
+  if (WRONG_KEYS.test(name)) {
+    return ['PERMISSION_DENIED', `the credentials were refused: ${answer}; check ${keys} or the role`];
+  }
+  if ([401, 403, 407].includes(status)) {
+    const rights = /\bkms\b/i.test(message) ? "use the bucket's KMS key" : 'list, get, put and delete objects';
+    return [
+      'PERMISSION_DENIED',
+      name === 'AccessDenied' ? `${answer}; check that the credentials may ${rights}` : answer,
+    ];
+  }
   const isPassing = (status >= 500 && status !== 501) || [408, 409, 429].includes(status) || PASSING.test(name);
-  const answer = `the provider answered ${status} (${name}: ${message.split('\n')[0] ?? ''})`;
-  return isPassing ? ['UNAVAILABLE', answer] : ['INVALID_ARGUMENT', `${answer}; check the endpoint and the region`];
+  if (isPassing) return ['UNAVAILABLE', answer];
+  const isMisdirected = Code === undefined || /Redirect|AuthorizationHeader|Location|Region/.test(name);
+  return ['INVALID_ARGUMENT', isMisdirected ? `${answer}; check the endpoint and the region` : answer];
 }

@@ -12,6 +12,8 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { BackupError } from '../backup-error.ts';
+import { s3Proxy } from './s3-proxy.ts';
+import type { S3Proxy } from './s3-proxy.ts';
 import { s3Requests } from './s3-requests.ts';
 import type { Ask } from './s3-requests.ts';
 import type { BackupTarget, Listing, S3Place, TargetOptions } from './target.ts';
@@ -19,12 +21,20 @@ import type { BackupTarget, Listing, S3Place, TargetOptions } from './target.ts'
 /** What a read of a whole file gets time for. */
 const READ_BYTES = 16 * 1024 * 1024;
 
+const OLD_VERSIONS = 'replaced files, with erased and pruned events, stay readable until their old versions expire';
+
+interface Connection {
+  readonly client: S3Client;
+  readonly proxy: S3Proxy | null;
+  readonly isGoogle: boolean;
+}
+
 /** Sends no request yet. */
 export function s3Target(place: S3Place, options: TargetOptions): BackupTarget {
   const { bucket: Bucket, prefix } = place;
   const url = `s3://${Bucket}/${prefix}`.slice(0, -1);
-  const client = connect(place, options.environment);
-  const ask = s3Requests(url, Bucket, options);
+  const { client, proxy, isGoogle } = connect(place, options.environment);
+  const ask = s3Requests(proxy === null ? url : `${url} through the proxy ${proxy.host}`, Bucket, options);
   return {
     url,
     signal: options.signal,
@@ -53,18 +63,23 @@ export function s3Target(place: S3Place, options: TargetOptions): BackupTarget {
     },
     remove: async (path) => {
       await ask(`remove ${path} from`, 0, (abortSignal) =>
-        client.send(new DeleteObjectCommand({ Bucket, Key: prefix + path }), { abortSignal }),
+        client
+          .send(new DeleteObjectCommand({ Bucket, Key: prefix + path }), { abortSignal })
+          .catch((error: unknown) => {
+            // Google answers so for a missing object, where AWS reports success.
+            if ((error as Error).name !== 'NoSuchKey') throw error;
+          }),
       );
     },
     sweep: () => Promise.resolve(),
-    oldVersions: () => oldVersions(client, ask, Bucket),
+    oldVersions: () => (isGoogle ? Promise.resolve(softDeletion(Bucket)) : oldVersions(client, ask, Bucket)),
     close: () => {
       client.destroy();
     },
   };
 }
 
-function connect(place: S3Place, variables: TargetOptions['environment']): S3Client {
+function connect(place: S3Place, variables: TargetOptions['environment']): Connection {
   const variable = (name: string): string | undefined => (variables[name] === '' ? undefined : variables[name]);
   const endpoint = place.endpoint ?? variable('AWS_ENDPOINT_URL_S3') ?? variable('AWS_ENDPOINT_URL');
   const named = place.region ?? variable('AWS_REGION') ?? variable('AWS_DEFAULT_REGION');
@@ -76,7 +91,15 @@ function connect(place: S3Place, variables: TargetOptions['environment']): S3Cli
   );
   const hasKeys = accessKeyId !== undefined && secretAccessKey !== undefined;
   const session = sessionToken === undefined ? {} : { sessionToken };
-  return new S3Client({
+  const address = URL.parse(endpoint ?? `https://s3.${region ?? 'us-east-1'}.amazonaws.com`);
+  if (address === null) {
+    const what =
+      endpoint === undefined ? 'the region must be like eu-west-1' : 'AWS_ENDPOINT_URL must be like https://host:port';
+    throw new BackupError('INVALID_ARGUMENT', what);
+  }
+  const proxy = s3Proxy(address, variables);
+  const client = new S3Client({
+    ...(proxy === null ? {} : { requestHandler: proxy.agents }),
     ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint }),
     ...(region === undefined ? {} : { region }),
     ...(hasKeys ? { credentials: { accessKeyId, secretAccessKey, ...session } } : {}),
@@ -86,6 +109,7 @@ function connect(place: S3Place, variables: TargetOptions['environment']): S3Cli
     // The SDK does not repeat a download that is cut.
     maxAttempts: 1,
   });
+  return { client, proxy, isGoogle: address.hostname.endsWith('.googleapis.com') };
 }
 
 async function list(client: S3Client, ask: Ask, Bucket: string, Prefix: string): Promise<Listing> {
@@ -111,16 +135,20 @@ async function list(client: S3Client, ask: Ask, Bucket: string, Prefix: string):
   return { files, folders };
 }
 
+/** The versioning of a bucket says nothing about this, so the warning is unconditional. */
+function softDeletion(bucket: string): string {
+  return `the bucket ${bucket} is at Google, where soft delete keeps removed objects for 7 days by default: unless soft delete and versioning are off, ${OLD_VERSIONS}`;
+}
+
 /** Object lock requires versioning, so one request covers both. */
 async function oldVersions(client: S3Client, ask: Ask, Bucket: string): Promise<string | null> {
-  const effect = 'replaced files, with erased and pruned events, stay readable until their old versions expire';
   try {
     const { Status } = await ask('read the versioning of', 0, (abortSignal) =>
       client.send(new GetBucketVersioningCommand({ Bucket }), { abortSignal }),
     );
-    return Status === undefined ? null : `the bucket ${Bucket} has versioning or object lock: ${effect}`;
+    return Status === undefined ? null : `the bucket ${Bucket} has versioning or object lock: ${OLD_VERSIONS}`;
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    return `cannot tell whether the bucket ${Bucket} has versioning (s3:GetBucketVersioning failed); if so, ${effect}`;
+    return `cannot tell whether the bucket ${Bucket} has versioning (s3:GetBucketVersioning failed with ${(error.cause as Error).name}); if so, ${OLD_VERSIONS}`;
   }
 }

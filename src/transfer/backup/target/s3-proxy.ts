@@ -1,0 +1,41 @@
+/**
+ * Leads requests to S3 through the proxy that the environment names. The SDK's own agents ignore it.
+ */
+import http from 'node:http';
+import https from 'node:https';
+import { isExcluded, isThisMachine } from '../../../net/proxy.ts';
+import type { Environment } from '../../../net/proxy.ts';
+import { BackupError } from '../backup-error.ts';
+
+/** As in the SDK's own agents. */
+const SOCKETS_MAX = 50;
+
+export interface S3Proxy {
+  /** For messages. It has no password. */
+  readonly host: string;
+  /** Agents, and not their options: given options, the SDK sends large uploads past the proxy. */
+  readonly agents: { readonly httpAgent: http.Agent; readonly httpsAgent: https.Agent };
+}
+
+/** The proxy for an endpoint. Null: connect directly. Throws INVALID_ARGUMENT. */
+export function s3Proxy(endpoint: URL, environment: Environment): S3Proxy | null {
+  const variable = (name: string): string =>
+    [environment[name.toLowerCase()], environment[name]].find(Boolean)?.trim() ?? '';
+  const isSecure = endpoint.protocol === 'https:';
+  const name = isSecure ? 'HTTPS_PROXY' : 'HTTP_PROXY';
+  const text = variable(name);
+  const host = endpoint.hostname.replace(/^\[|\]$/g, '');
+  const port = Number(endpoint.port) || (isSecure ? 443 : 80);
+  const exceptions = { no_proxy: variable('NO_PROXY') };
+  // Node's own matching knows neither subnets nor the subdomains of a plain name.
+  if (text === '' || isExcluded({ host, port }, exceptions)) return null;
+  if (isThisMachine(host) && environment['NODE_USE_ENV_PROXY'] !== '1') return null;
+  const url = URL.parse(text.includes('://') ? text : `http://${text}`);
+  if (url === null || /%(?![\da-f]{2})/i.test(text)) {
+    throw new BackupError('INVALID_ARGUMENT', `${name} must be like http://user:password@host:port, percent-encoded`);
+  }
+  // A proxy of another kind, such as SOCKS, is meant for other programs.
+  if (!/^https?:$/.test(url.protocol)) return null;
+  const options = { keepAlive: true, maxSockets: SOCKETS_MAX, proxyEnv: { ...exceptions, [name]: url.href } };
+  return { host: url.host, agents: { httpAgent: new http.Agent(options), httpsAgent: new https.Agent(options) } };
+}

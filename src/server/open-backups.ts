@@ -55,13 +55,17 @@ export function openBackups(settings: Settings, parts: BackupParts): ServedBacku
   const common = { store: node.store, pipeline, leadership: node.admin, clock, logger };
   const watch = new ArchiveWatch({ ...common, own, overrun: () => node.overrun ?? null });
   createArchiveMetrics(registry, () => watch.status());
+  // The key may lie on the mount of the archive. If that hangs, all attempts share one thread.
+  let reading: Promise<Uint8Array> | null = null;
+  const readKey = (path: string): Promise<Uint8Array> =>
+    (reading ??= readKeyFile(path).finally(() => (reading = null)));
   const archiver =
     own === null || url === null
       ? null
       : startArchiver({
           ...{ ...common, own, memoryBytes: memory.archive },
           openTarget: (signal) => openTarget(url, { clock, signal, environment }),
-          readKey: async () => (keyFile === null ? null : readKeyFile(keyFile)),
+          readKey: async () => (keyFile === null ? null : readKey(keyFile)),
         });
   const metered = meterReads(node.store, accounts.responses, clock);
   return {

@@ -82,7 +82,7 @@ export interface MemoryPlan {
 const AT_REST = 160 * MiB;
 /** Beyond this much, parts with a quarter of the shares have reached their maximum. */
 const SPARE_FROM = 1_600 * MiB;
-/** The AWS SDK, which an archiver may load. */
+/** An archiver loads the AWS SDK, or starts a process for the files of a directory. */
 const ARCHIVER_AT_REST = 32 * MiB;
 const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */

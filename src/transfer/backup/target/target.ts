@@ -41,9 +41,9 @@ export interface BackupTarget {
 export interface TargetOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** The `AWS_…` variables for keys, region and endpoint. The SDK reads all others itself. */
+  /** The variables for keys, region, endpoint and proxy. The SDK reads all others itself. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** How long a request may take, besides the time for its bytes. Default: 30 s. */
+  /** How long a request may take. Default: 30 s for S3, plus time for its bytes; else 5 minutes. */
   readonly requestMillis?: number;
 }
 

@@ -93,7 +93,7 @@ describe('a data directory', () => {
       reset(content);
       return { run: () => graveyar(args), judge };
     });
-    expect(operations).toBeGreaterThan(20);
+    expect(operations).toBeGreaterThan(15);
   });
 
   it('never becomes a cluster of its own while its member discards it to rejoin', async () => {
@@ -121,7 +121,7 @@ describe('a data directory', () => {
       reset('the source');
       return { run, judge };
     });
-    expect(operations).toBeGreaterThan(20);
+    expect(operations).toBeGreaterThan(15);
   });
 
   it('is refused after a restore that could not read its target', async () => {

@@ -2,6 +2,7 @@
  * Interrupts a command at each of its operations in turn: those that change a data directory or its
  * RocksDB, and those that the test adds. It patches both, so only one command may run at a time.
  */
+import { existsSync } from 'node:fs';
 import { onTestFinished, vi } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
@@ -66,7 +67,9 @@ function patchDisk(step: Step): void {
     for (const name of names) {
       const original = methods[name];
       vi.spyOn(methods, name).mockImplementation(async function (this: unknown, ...args) {
-        step(typeof args[0] === 'string' ? `${name} ${args[0]}` : name);
+        const path = typeof args[0] === 'string' ? args[0] : '';
+        const changesNothing = name === (existsSync(path) ? 'makeDirectory' : 'unlink');
+        if (!changesNothing) step(`${name} ${path}`);
         return original?.apply(this, args);
       });
     }

@@ -4,8 +4,9 @@
  */
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { formatEventTime } from '../../lib/text/event-time.ts';
 
-export { formatEventTime } from '../../lib/text/event-time.ts';
+export { formatEventTime };
 
 /** RFC 3339, and what ISO 8601 and SQL tools leave out of it or write differently. */
 const DAY = /(?<year>\d{4})(?:-(?<month>\d\d)(?:-(?<day>\d\d))?)?/.source;
@@ -14,6 +15,17 @@ const ZONE = /(?<zone>Z|UTC|GMT|(?<hours>[+-]\d\d)(?::?(?<minutes>\d\d))?)/.sour
 const TIME = new RegExp(`^${DAY}(?:(?:T| +)${CLOCK} *${ZONE}?)?$`, 'i');
 /** Other forms that leave no doubt about day and month: `2026/01/31`, and the output of `date`. */
 const OTHER_TIME = /^\d{4}[/-]\d\d?[/-]\d|^(?=.*\b\d{4}\b).*\b(jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i;
+/** Names that `date` prints for several zones, with their offsets in hours. */
+const SHARED_ZONES: Readonly<Record<string, readonly number[]>> = {
+  CST: [-6, -5, 8],
+  CDT: [-5, -4],
+  PST: [-8, 8],
+  IST: [1, 2, 5.5],
+};
+const SHARED_NAME = new RegExp(`(?<![a-z])(?:${Object.keys(SHARED_ZONES).join('|')})\\b`, 'i');
+/** An offset after the time of day, or another name that `Date` knows. */
+const CLEAR_ZONE = /:[\d.]+(?: *[ap]m)?(?: +\d{4})? *[+-]\d|(?<![a-z])(?:Z|UTC?|GMT|[EM][SD]T|PDT)\b/i;
+const HOUR_MICROS = 3_600_000_000;
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
 
 /**
@@ -27,15 +39,50 @@ export function parseEventTime(text: string): number | null {
 
 /**
  * Microseconds since the epoch. As in JavaScript, a day alone begins at midnight UTC, and a time
- * without a zone is local. Throws a usage error that names the flag.
+ * without a zone is local. Throws a usage error that names the flag, also for an ambiguous time.
  */
 export function eventTimeOf(flag: string, text: string): number {
-  const parts = TIME.exec(text.trim())?.groups;
-  const other = OTHER_TIME.test(text) && !isBeyondMonth(text) ? Date.parse(text) * 1000 : NaN;
-  const time = parts === undefined ? other : microsOf(parts);
-  if (time !== null && time >= 0) return time;
-  const forms = '2026-01-31 (from midnight UTC), "2026-01-31 13:45" (local time) or 2026-01-31T13:45:00Z';
-  throw new CommandFailure(`${flag}: "${text}" is not a time like ${forms}`, EXIT.usage);
+  const readings = readingsOf(text.trim()).filter((reading) => reading >= 0);
+  const [time] = readings;
+  if (time === undefined) {
+    const forms = '2026-01-31 (from midnight UTC), "2026-01-31 13:45" (local time) or 2026-01-31T13:45:00Z';
+    throw new CommandFailure(`${flag}: "${text}" is not a time like ${forms}`, EXIT.usage);
+  }
+  if (readings.length === 1) return time;
+  const why = SHARED_NAME.test(text) ? 'several zones have that name' : 'local clocks are changed at that time';
+  const choice = readings.map(formatEventTime).join(' or ');
+  throw new CommandFailure(`${flag}: "${text}" is ambiguous, because ${why}: write ${choice}`, EXIT.usage);
+}
+
+/** The instants that the text may mean, in microseconds. NaN stands for an invalid one. */
+function readingsOf(text: string): readonly number[] {
+  const parts = TIME.exec(text)?.groups;
+  if (parts !== undefined) {
+    const time = microsOf(parts) ?? NaN;
+    return parts['zone'] === undefined && parts['hour'] !== undefined ? localReadings(time) : [time];
+  }
+  if (!OTHER_TIME.test(text) || isBeyondMonth(text)) return [];
+  // `Date` takes these names for American zones, even after an offset that says otherwise.
+  const bare = text.replace(SHARED_NAME, '');
+  if (CLEAR_ZONE.test(bare.replace(/\(.*\)/, ''))) return [Date.parse(bare) * 1000];
+  const wall = Date.parse(`${bare} UTC`) * 1000;
+  const offsets = SHARED_ZONES[SHARED_NAME.exec(text)?.[0].toUpperCase() ?? ''];
+  if (offsets === undefined) return text.includes(':') ? localReadings(wall) : [Date.parse(text) * 1000];
+  // In America, `Date` and the machine agree on what `date` has printed.
+  const american = Date.parse(text) * 1000;
+  if (american + localOffset(american) === wall) return [american];
+  return offsets.map((hours) => wall - hours * HOUR_MICROS);
+}
+
+/** `wall` is a local time, read as UTC. It has two readings if clocks repeat or skip it. */
+function localReadings(wall: number): readonly number[] {
+  const around = new Set([-24, 24].map((hours) => wall - localOffset(wall + hours * HOUR_MICROS)));
+  const real = [...around].filter((time) => time + localOffset(time) === wall);
+  return real.length === 1 ? real : [...around];
+}
+
+function localOffset(micros: number): number {
+  return new Date(micros / 1000).getTimezoneOffset() * -60_000_000;
 }
 
 /** Whether one of the other forms names a day that its month lacks. `Date` would carry it over. */
@@ -48,15 +95,14 @@ function isBeyondMonth(text: string): boolean {
   return Number(day) > new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate();
 }
 
-/** Null: the time does not exist, or is before 1970. */
+/** Without a zone, it takes UTC. Null: the time does not exist, or is before 1970. */
 function microsOf(parts: Readonly<Record<string, string | undefined>>): number | null {
   const { year = '', month = '01', day = '01', hour, minute = '00', second = '00', fraction = '' } = parts;
-  const { zone, hours, minutes = '00' } = parts;
+  const { hours, minutes = '00' } = parts;
   const date = `${year}-${month}-${day}`;
   // `Date` reads 30 February as 2 March.
   if (new Date(date).getUTCDate() !== Number(day)) return null;
-  const isLocal = zone === undefined && hour !== undefined;
-  const offset = isLocal ? '' : `${hours ?? '+00'}:${minutes}`;
+  const offset = `${hours ?? '+00'}:${minutes}`;
   const time = Date.parse(`${date}T${(hour ?? '').padStart(2, '0')}:${minute}:${second}${offset}`);
   return time >= 0 ? time * 1000 + Number(fraction.padEnd(6, '0').slice(0, 6)) : null;
 }

@@ -22,6 +22,8 @@ export interface RecordBatch {
   /** Only in the first one. */
   readonly ancestors?: readonly Ancestor[];
   readonly end: number;
+  /** Only in the first one. See `current_at` in cluster.proto. */
+  readonly currentAt?: number | undefined;
   readonly items: readonly PageItem[];
   /** See `LiveRecordSource`. Never decreases. */
   readonly consistentFrom: number;

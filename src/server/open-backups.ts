@@ -14,6 +14,7 @@ import { errorMessage } from '../lib/error-message.ts';
 import type { Contact } from '../pipeline/contact.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import { createRecordReads } from '../pipeline/read/read-records.ts';
+import { storeTime } from '../pipeline/store-time.ts';
 import type { Backups } from '../ports/backups.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { meterReads } from '../storage/metered-store.ts';
@@ -64,12 +65,15 @@ export function openBackups(settings: Settings, parts: BackupParts): ServedBacku
       ? null
       : startArchiver({
           ...{ ...common, own, memoryBytes: memory.archive },
+          onCurrent: (time) => watch.noteCurrent(time),
           openTarget: (signal) => openTarget(url, { clock, signal, environment }),
           readKey: async () => (keyFile === null ? null : readKey(keyFile)),
         });
   const metered = meterReads(node.store, accounts.responses, clock);
   return {
-    records: createRecordReads({ store: metered, clock, contact, waitMillis: CATCH_UP_MILLIS }),
+    records: createRecordReads({ store: metered, clock, contact, waitMillis: CATCH_UP_MILLIS }, (signal) =>
+      storeTime(common, signal),
+    ),
     archive: () => watch.status(),
     erasure: (position) => watch.erasure(position),
     stop: async () => {

@@ -14,6 +14,9 @@ import type { RecordSink } from '../ports/record-source.ts';
 import { encodeGroup } from '../record/group.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 
+/** Leaves 60 million positions to the parent. More would distort which lineage is the newest. */
+const MARGIN_MICROS = 60_000_000;
+
 /** A store that is being written, with its state for reading. */
 export interface OpenStore extends Pick<RecordSink, 'add'> {
   readonly state: EventState;
@@ -47,9 +50,21 @@ export async function appendFork(
   position: number,
   earlier: readonly ForkPoint[] = [],
 ): Promise<void> {
-  const forks = [...earlier, { parent, position, at: systemClock.nowMicros() }];
+  const forks = [...earlier, { parent, position, at: await forkTime(store.state, earlier) }];
   const events = forks.map((fork) => ownEvent(LINEAGE_EVENT_TYPE, encodeFork(fork)));
   if (store.state.appliedEnd > 0) await appendOwn(store, LINEAGE_STREAM, events);
+}
+
+/**
+ * KurrentDB clients see positions that continue at this time, so it must lie beyond the positions
+ * of all ancestors. If this machine's clock is behind the store's, the store's time is taken, with
+ * a margin. The clock's seconds then keep two forks of one store apart.
+ */
+async function forkTime(state: EventState, earlier: readonly ForkPoint[]): Promise<number> {
+  const own = await forksIn(state.reads.readStream(LINEAGE_STREAM, 0, 'forwards'));
+  const known = Math.max(state.tail().lastCreatedAt, ...[...own, ...earlier].map(({ at }) => at));
+  const now = systemClock.nowMicros();
+  return now >= known ? now : known + MARGIN_MICROS + (now % MARGIN_MICROS);
 }
 
 /** The position at which an earlier run has forked the state from `parent`; null: none has. */

@@ -23,7 +23,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   'storage/cql': ['ports', 'storage', 'domain', 'lib', 'telemetry', 'record'],
   cluster: ['ports', 'raft', 'storage', 'domain', 'lib', 'telemetry', 'record'],
   'cluster/peer': ['wire', 'cluster', 'raft', 'domain', 'net', 'lib', 'telemetry', 'ports'],
-  transfer: ['ports', 'cluster', 'storage', 'storage/cql', 'raft', 'domain', 'lib', 'record'],
+  transfer: ['ports', 'net', 'cluster', 'storage', 'storage/cql', 'raft', 'domain', 'lib', 'record'],
   'transfer/restore': ['lib', 'transfer', 'security', 'ports', 'storage', 'domain', 'record'],
   pipeline: ['ports', 'domain', 'lib', 'telemetry', 'record'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],

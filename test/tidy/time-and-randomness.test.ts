@@ -24,7 +24,6 @@ const WALL_CLOCK_READERS = new Set([
   'src/cli/restore/moment-flags.ts',
   'src/lib/clock.ts',
   'src/cli/backup/prune-command.ts',
-  'src/cli/backup/create-command.ts',
   'src/cli/certs/create-certificates.ts',
   'src/cli/certs/show-certificates.ts',
   'src/cli/cluster/cluster-command.ts',

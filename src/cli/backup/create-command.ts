@@ -84,9 +84,8 @@ async function withSource(
   if (flags.from === undefined) {
     const store = new RemoteStore(flags, terminal);
     return work(async () => {
-      const currentAt = clock.nowMicros();
       const live = await store.source();
-      const { identity, end } = live;
+      const { identity, end, currentAt } = live;
       const records: BackupSource['records'] = (from) => live.records(from);
       return { identity, end, records, consistentFrom: () => live.consistentFrom, currentAt, omitsErased: true };
     }).finally(() => {

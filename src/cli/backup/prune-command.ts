@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { defined } from '../../lib/assert.ts';
 import { counted, describeDuration } from '../../lib/text/quantities.ts';
 import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
+import { currentAt } from '../../transfer/backup/moments.ts';
 import { pruneArchive } from '../../transfer/backup/upkeep/prune-archive.ts';
 import type { PruneOptions, PruneReport } from '../../transfer/backup/upkeep/prune-archive.ts';
 import { durationArgument } from '../server-address.ts';
@@ -16,6 +17,9 @@ import type { ArchiveFlags } from './archive-flags.ts';
 const HELP = `
 Events that were deleted, truncated or expired before that time leave the archive. All others stay, however old they are.
 It is safe beside a running archiver. Run the command again after an interruption.`;
+
+/** An archive lasts to the end of its last millisecond, so `--keep 1ms` keeps only its end. */
+const TICK_MICROS = 1000;
 
 interface PruneFlags extends ArchiveFlags {
   readonly keep: number;
@@ -30,8 +34,12 @@ export function addPruneCommand(backup: Command, terminal: Terminal): void {
 }
 
 async function prune(flags: PruneFlags, terminal: Terminal): Promise<void> {
-  const before = terminal.clock.nowMicros() - 1000 * flags.keep;
-  const report = await withLineages(flags, terminal, (found) => pruneAll(found, { before }));
+  const report = await withLineages(flags, terminal, (found) => {
+    const storeTime = Math.max(...found.archives.map(currentAt)) + TICK_MICROS;
+    // Either clock may be ahead, and the earlier one keeps more.
+    const now = Math.min(terminal.clock.nowMicros(), storeTime);
+    return pruneAll(found, { before: now - 1000 * flags.keep });
+  });
   warn(terminal, report.warnings);
   const freed = `freed ${sizeText(report.freedBytes)} in ${counted(report.rewritten, 'file')}`;
   if (flags.json === true) await writeJson(terminal.stdout, report);

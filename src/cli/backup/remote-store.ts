@@ -25,11 +25,15 @@ import type { Terminal } from '../terminal.ts';
 
 /** The default of `--timeout`: how long no member may deliver. */
 const PATIENCE_MILLIS = 30_000;
+/** How long to wait for the leader's time. */
+const TIME_MILLIS = 5_000;
 const BACKOFF = { first: 50, longest: 1_000 };
 
 /** The records of a running store, up to its end when they were asked for. */
 export interface RemoteSource extends LiveRecordSource {
   readonly identity: StoreIdentity & { readonly ancestors: readonly Ancestor[] };
+  /** It has all events up to this time of the leader, in microseconds. 0: unknown. */
+  readonly currentAt: number;
 }
 
 export class RemoteStore {
@@ -40,6 +44,8 @@ export class RemoteStore {
   /** In the order in which they are asked. One that fails moves to the end. */
   #clients: GraveyarClient[];
   #identity: StoreIdentity | undefined;
+  /** The newest time that a leader has reported. */
+  #currentAt = 0;
 
   /** Connects on first use. Call {@link close}. */
   constructor(flags: ServerFlags, terminal: Terminal) {
@@ -54,13 +60,14 @@ export class RemoteStore {
     if (this.#identity === undefined) await this.#discover();
     let head: ReadRecordsResponse | undefined;
     for await (const response of this.#responses(() => ({ store: this.#identity }))) head = response;
-    const { store, ancestors, endPosition: end } = defined(head, 'a first response');
+    const { store, ancestors, endPosition: end, currentAt = 0 } = defined(head, 'a first response');
     const identity = (this.#identity ??= defined(store, 'the identity of the store'));
     let consistentFrom = 0;
     const responses = this.#responses.bind(this);
     return {
       identity: { ...identity, ancestors },
       end,
+      currentAt: Math.max(currentAt, this.#currentAt),
       get consistentFrom() {
         return consistentFrom;
       },
@@ -91,8 +98,9 @@ export class RemoteStore {
     const members = await this.#given.cluster.members(options);
     if (members.length < 2) return;
     try {
-      for await (const { store } of this.#given.cluster[READ_RECORDS]({ store: undefined }, options)) {
+      for await (const { store, currentAt = 0 } of this.#given.cluster[READ_RECORDS]({ store: undefined }, options)) {
         this.#identity = store;
+        this.#currentAt = currentAt;
       }
     } catch (error) {
       // During an upgrade, the given member may be one that has no such method.
@@ -112,6 +120,23 @@ export class RemoteStore {
       openClient({ ...this.#flags, onlyAt }, this.#terminal, { discover: false });
     const others = usable.filter((member) => !isPreferred(member));
     this.#clients = [...usable.filter(isPreferred).map(open), this.#given, ...others.map(open)];
+    const leader = usable.find(({ role }) => role === 'leader');
+    if (this.#currentAt === 0 && leader !== undefined) await this.#askForTime(open(leader));
+  }
+
+  /** Closes the client. Without an answer, the backup is restorable only up to its last event. */
+  async #askForTime(leader: GraveyarClient): Promise<void> {
+    const limits = { signal: this.#terminal.interrupted, silenceMillis: TIME_MILLIS };
+    try {
+      for await (const { currentAt = 0 } of leader.cluster[READ_RECORDS]({ store: this.#identity }, limits)) {
+        this.#currentAt = currentAt;
+      }
+    } catch (error) {
+      // A discovered address may be of no use from here for any reason.
+      if (!(error instanceof GraveyarError)) throw error;
+    } finally {
+      leader.close();
+    }
   }
 
   /** The responses to `request()`, which is asked again after each failure. */

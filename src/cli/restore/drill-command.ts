@@ -63,7 +63,7 @@ export function addDrillCommand(backup: Command, terminal: Terminal): void {
 }
 
 async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
-  const moment = momentOf('--to-time', flags.toTime, flags.toPosition, terminal.clock);
+  momentOf('--to-time', flags.toTime, flags.toPosition, terminal.clock);
   const { RemoteStore } = await import('../backup/remote-store.ts');
   const path = await mkdtemp(join(flags.scratch ?? tmpdir(), 'graveyar-drill-')).catch((cause: unknown) => {
     throw new CommandFailure(`--scratch: cannot make a directory: ${(cause as Error).message}`, EXIT.disk, { cause });
@@ -82,6 +82,7 @@ async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
         const lineages = `the archive is of lineage ${archive.manifest.lineage}, but the server has ${live.identity.lineage}`;
         throw new CommandFailure(`${lineages}: name its store with --address, or use --offline`, EXIT.conflict);
       }
+      const moment = momentOf('--to-time', flags.toTime, flags.toPosition, terminal.clock, archive);
       return tryRestore(archive, { moment, path, live }, terminal);
     });
     await (flags.json === true ? writeJson(terminal.stdout, report) : write(terminal.stdout, describe(report)));

@@ -52,12 +52,13 @@ export function addExtractCommand(backup: Command, terminal: Terminal): void {
 }
 
 async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal): Promise<void> {
-  const wanted = momentOf('--at', flags.at, flags.atPosition, terminal.clock);
+  momentOf('--at', flags.at, flags.atPosition, terminal.clock);
   const stream = flags.as ?? streamId;
   checkStream('stream', streamId);
   checkStream('--as', stream);
   const { extractStream, retentionOf } = await import('../../transfer/restore/extract-stream.ts');
   await withArchive(flags, terminal, async (archive) => {
+    const wanted = momentOf('--at', flags.at, flags.atPosition, terminal.clock, archive);
     const found = await extractStream(archive, streamId, wanted);
     const [then, now] = [retentionOf(found.metadata.then), retentionOf(found.metadata.now)];
     if (!found.exists) throw notFound(streamId, found, then.state !== 'open');

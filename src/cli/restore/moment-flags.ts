@@ -5,6 +5,8 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { parseDuration } from '../../config/duration.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { Archive } from '../../transfer/backup/archive.ts';
+import { currentAt } from '../../transfer/backup/moments.ts';
 import type { WantedMoment } from '../../transfer/restore/restore-store.ts';
 import { eventTimeOf } from '../events/event-time.ts';
 import { countArgument } from '../server-address.ts';
@@ -22,15 +24,20 @@ export function addMomentFlags(command: Command, time: string, position: string)
   return command.addOption(byTime).addOption(byPosition);
 }
 
-/** Throws a usage error that names `flag`, the one of the time. */
+/**
+ * Throws a usage error that names `flag`, the one of the time. Call it again once the archive is
+ * open: if its store's time is later than the clock, "ago" counts from there.
+ */
 export function momentOf(
   flag: string,
   time: string | undefined,
   position: number | undefined,
   clock: Clock,
+  archive?: Archive,
 ): WantedMoment {
   if (time === undefined) return position === undefined ? null : { position };
   const duration = /^(.+) ago$/i.exec(time.trim())?.[1];
   const ago = duration === undefined ? null : parseDuration(duration);
-  return { time: ago === null ? eventTimeOf(flag, time) : Math.max(0, clock.nowMicros() - ago * 1000) };
+  const now = Math.max(clock.nowMicros(), archive === undefined ? 0 : currentAt(archive));
+  return { time: ago === null ? eventTimeOf(flag, time) : Math.max(0, now - ago * 1000) };
 }

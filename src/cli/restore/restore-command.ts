@@ -69,7 +69,7 @@ export function addRestoreCommand(backup: Command, terminal: Terminal): void {
 async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   const { clock, stdout } = terminal;
   const into = storePlace('--into', flags.into, terminal.environment);
-  const moment = momentOf('--to-time', flags.toTime, flags.toPosition, clock);
+  momentOf('--to-time', flags.toTime, flags.toPosition, clock);
   const { name, owner = null, clusterId } = flags;
   checkName('--name', name);
   checkName('--owner', owner);
@@ -85,14 +85,17 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
       throw new CommandFailure(`${found}: restore into a new directory or keyspace`, EXIT.conflict);
     return unchanged(`${found} and was not changed`);
   }
-  const options = { moment, clusterId, member: { name, owner }, salvage: flags.salvage === true };
+  const options = { clusterId, member: { name, owner }, salvage: flags.salvage === true };
   const report = await fillPlace(into, async () => {
     const lineages =
       flags.ifArchiveExists === true
         ? await withTarget(flags.from, flags, terminal, (target) => listLineages(target))
         : null;
     if (lineages?.length === 0) return null;
-    return withArchive(flags, terminal, (archive) => restoreInto(archive, into, options, terminal));
+    return withArchive(flags, terminal, (archive) => {
+      const moment = momentOf('--to-time', flags.toTime, flags.toPosition, clock, archive);
+      return restoreInto(archive, into, { ...options, moment }, terminal);
+    });
   });
   if (report === null) return unchanged(`${flags.from} has no archive, so nothing was restored`);
   await (flags.json === true ? writeJson(stdout, report) : write(stdout, restoreText(report, into, options.member)));

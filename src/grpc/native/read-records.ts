@@ -24,7 +24,7 @@ export function readRecords(backups: Backups | undefined): StreamingMethod<Recor
       call.target = read.from === null ? 'no records' : `records from position ${read.from}`;
       return backups.records(read, signal);
     },
-    encode: ({ store, ancestors = [], end, items, consistentFrom }) => {
+    encode: ({ store, ancestors = [], end, currentAt, items, consistentFrom }) => {
       const records = items.length === 0 ? NO_RECORDS : groupBytesOf(items);
       const message = {
         store,
@@ -32,6 +32,7 @@ export function readRecords(backups: Backups | undefined): StreamingMethod<Recor
         records: asBuffer(records),
         checksum: checksum(records),
         consistentFrom,
+        currentAt,
       };
       return ReadRecordsResponse.encode({ ...message, ancestors: [...ancestors] }).finish();
     },

@@ -6,23 +6,25 @@
  * history was found to be that of the store.
  */
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
-import type { Clock } from '../../lib/clock.ts';
 import { liveSource } from '../../pipeline/read/read-records.ts';
+import { storeTime } from '../../pipeline/store-time.ts';
+import type { StoreTimeParts } from '../../pipeline/store-time.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
-import type { Store } from '../../ports/store.ts';
 import { appendRecords } from '../../transfer/backup/append-records.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
-import { gapsOf } from '../../transfer/backup/moments.ts';
+import { currentAt, gapsOf } from '../../transfer/backup/moments.ts';
 import { proveSameHistory, rolledBack } from '../../transfer/backup/same-history.ts';
 import { Unarchived } from './unarchived.ts';
 
 /** New events wait this long for company, because each file costs a request. */
 export const APPEND_MILLIS = 3_000;
+/** A quiet store notes this often that its archive is still complete. That costs two requests. */
+export const QUIET_MILLIS = 10_000;
 
-export interface FeedParts {
-  readonly store: Store;
-  readonly clock: Clock;
+export interface FeedParts extends StoreTimeParts {
+  /** Gets a time after the last event, once the archive can restore it. */
+  readonly onCurrent?: (time: number) => void;
   readonly fileBytes: number;
 }
 
@@ -31,6 +33,7 @@ export class ArchiveFeed {
   readonly #parts: FeedParts;
   readonly #unarchived: Unarchived;
   #nextAt = -Infinity;
+  #quietAt = -Infinity;
   /** The end of the archive when it was opened, or after the last file. */
   #end: number;
   #isCompared = false;
@@ -57,15 +60,32 @@ export class ArchiveFeed {
 
   /** Appends if that is due, or `atOnce`. Rejects like `appendRecords`, and like a read. */
   async step(atOnce: boolean): Promise<void> {
-    const { store, clock, fileBytes } = this.#parts;
     const archive = this.#archive;
-    const now = clock.monotonicMillis();
+    const now = this.#parts.clock.monotonicMillis();
     if (now < this.#nextAt && !atOnce) return;
     if (archive.end < this.#end) throw new ArchiveDamage(`${archive.target.url} has lost files`);
     await this.#assertNotAhead();
     if (!this.#isCompared || archive.reach > this.#end) await this.#compare();
-    if (!this.#isCatchingUp && !(await this.#lacksEvents())) return;
+    if (this.#isCatchingUp || (await this.#lacksEvents())) await this.#append(now);
+    if (atOnce || now >= this.#quietAt) await this.#noteQuiet(now);
+  }
+
+  /** Makes the time since the last event restorable. */
+  async #noteQuiet(now: number): Promise<void> {
+    const archive = this.#archive;
+    this.#quietAt = now + QUIET_MILLIS;
+    const time = await storeTime(this.#parts, archive.target.signal);
+    // The check follows the time, so it sees every event up to that time.
+    if (time <= currentAt(archive) || (await this.#lacksEvents()) || archive.end !== this.#end) return;
+    await archive.setMark({ kind: 'end', position: this.#end, time });
+    this.#parts.onCurrent?.(time);
+  }
+
+  async #append(now: number): Promise<void> {
+    const { store, fileBytes } = this.#parts;
+    const archive = this.#archive;
     this.#nextAt = now + APPEND_MILLIS;
+    this.#quietAt = now + QUIET_MILLIS;
     const live = liveSource(store, store.appliedEnd);
     const source = {
       end: live.end,

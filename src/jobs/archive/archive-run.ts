@@ -13,7 +13,6 @@ import { onAbort } from '../../lib/flow/abort.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { randomFraction } from '../../lib/random.ts';
-import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { StoredCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage, isBackupError } from '../../transfer/backup/backup-error.ts';
@@ -29,7 +28,6 @@ import type { UpkeepParts } from './archive-upkeep.ts';
 import { Trouble } from './trouble.ts';
 
 export interface RunParts extends FeedParts, UpkeepParts {
-  readonly pipeline: EventPipeline;
   readonly own: ArchiveSettings;
   /** Opens the store's archive. Its target works until `signal` is aborted, and then closes. */
   readonly open: (mayCreate: boolean, signal: AbortSignal) => Promise<Archive>;

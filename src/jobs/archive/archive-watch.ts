@@ -55,6 +55,7 @@ export class ArchiveWatch {
   #newestSince: number;
   #differsSince: number | null = null;
   #warned: string | null = null;
+  #currentAt = 0;
 
   /** Does nothing until this member has a target, or the store a checkpoint. Call {@link stop}. */
   constructor(parts: WatchParts) {
@@ -67,6 +68,11 @@ export class ArchiveWatch {
     });
     this.#stopFollowing = () => checkpoints.stop();
     if (parts.own !== null) void this.#run();
+  }
+
+  /** Takes a restorable time from this member's archiver. No checkpoint carries a quiet time. */
+  noteCurrent(time: number): void {
+    this.#currentAt = time;
   }
 
   /** See `Backups.archive`. */
@@ -85,11 +91,13 @@ export class ArchiveWatch {
     const overrun = this.#parts.leadership.leader().self ? this.#parts.overrun() : null;
     const doomed =
       overrun !== null && overrun.position >= archivedEvents ? [{ from: overrun.from, to: overrun.to }] : [];
+    const restorable = checkpoint?.restorable ?? null;
+    const currentAt = failure === null ? this.#currentAt : 0;
     return {
       target,
       archivedEvents,
       oldestUnarchivedMillis: age,
-      restorable: checkpoint?.restorable ?? null,
+      restorable: restorable && { ...restorable, to: Math.max(restorable.to, currentAt) },
       lost: [...(checkpoint?.lost ?? []), ...doomed],
       error: failure ?? this.#difference(),
     };

@@ -108,6 +108,16 @@ export class AppendPipeline {
   }
 
   /**
+   * Resolves with the time that new events get now, once no earlier event is in flight. `last` is
+   * the time of the newest applied event.
+   */
+  async settle(last: number): Promise<number> {
+    const now = this.#eventClock.next(last);
+    await this.#groups.settled;
+    return now;
+  }
+
+  /**
    * Rejects new appends (NOT_SERVING) and finishes the admitted ones. Resolves when all are
    * answered.
    */

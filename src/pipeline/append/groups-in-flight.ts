@@ -55,6 +55,11 @@ export class GroupsInFlight {
     return this.#count;
   }
 
+  /** Resolves when the groups that are in flight now have settled. */
+  get settled(): Promise<void> {
+    return this.#newest;
+  }
+
   /** Whether a large append is in flight. Everything behind it waits until it is written. */
   get hasLarge(): boolean {
     return this.#large > 0;

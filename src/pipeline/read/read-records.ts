@@ -36,8 +36,11 @@ export function liveSource(store: Pick<Store, 'records' | 'appliedEnd'>, end: nu
   };
 }
 
-/** Returns `Backups.records` for the store. */
-export function createRecordReads(parts: ConsistencyParts): Backups['records'] {
+/** Returns `Backups.records` for the store. `timeOf`: see `storeTime`. */
+export function createRecordReads(
+  parts: ConsistencyParts,
+  timeOf?: (signal: AbortSignal) => Promise<number>,
+): Backups['records'] {
   const operations = new Operations('backups', RECORD_READS_MAX);
   return async function* ({ from, end: asked, store: expected }, outer) {
     const operation = operations.begin(outer);
@@ -45,6 +48,7 @@ export function createRecordReads(parts: ConsistencyParts): Backups['records'] {
     try {
       // It also learns of erasures, which a member that lags would otherwise hand out.
       await awaitConsistency(parts, { kind: 'linearizable' }, signal);
+      const currentAt = asked === null ? await timeOf?.(signal) : undefined;
       const { identity: store, appliedEnd } = parts.store;
       if (store === null) throw notServing('this member belongs to no cluster yet');
       // Unlike a subscriber, a backup must not continue in a descendant of its store.
@@ -55,7 +59,14 @@ export function createRecordReads(parts: ConsistencyParts): Backups['records'] {
       const end = asked ?? appliedEnd;
       const last = Math.max(end, from ?? 0);
       if (last > appliedEnd) throw beyondEnd(null, last, appliedEnd);
-      yield { store, ancestors: ancestorsOf(await readForks(parts.store)), end, items: [], consistentFrom: 0 };
+      yield {
+        store,
+        ancestors: ancestorsOf(await readForks(parts.store)),
+        end,
+        currentAt,
+        items: [],
+        consistentFrom: 0,
+      };
       const source = liveSource(parts.store, end);
       for await (const items of source.records(from ?? end)) {
         signal.throwIfAborted();

@@ -106,8 +106,8 @@ async function windowOf(archive: Archive, span: Span, read?: ReadItems): Promise
   return { ...span, fromTime, toTime: Math.max(fromTime, span.toTime) };
 }
 
-/** Up to this time, the archive is known to have all events. */
-function currentAt(archive: Archive): number {
+/** Up to this time of the store, in microseconds, the archive is known to have all events. */
+export function currentAt(archive: Archive): number {
   const mark = archive.mark('end');
   return Math.max(archive.lastTime, mark !== undefined && mark.position <= archive.end ? mark.time : 0);
 }

@@ -4,11 +4,12 @@ import { expect, it } from 'vitest';
 import { reclaimableBelow } from '../../../src/domain/removal/archive-checkpoint.ts';
 import { APPEND_MILLIS } from '../../../src/jobs/archive/archive-feed.ts';
 import { ArchiveWatch } from '../../../src/jobs/archive/archive-watch.ts';
-import { delay } from '../../../src/lib/clock.ts';
+import { delay, systemClock } from '../../../src/lib/clock.ts';
+import { storeTime } from '../../../src/pipeline/store-time.ts';
 import { openCqlNode } from '../../../src/storage/cql/node/open-cql-node.ts';
 import { readArchiveCheckpoint } from '../../../src/storage/reclaim/read-archive-checkpoint.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
-import { gapsOf } from '../../../src/transfer/backup/moments.ts';
+import { gapsOf, resolveMoment } from '../../../src/transfer/backup/moments.ts';
 import { verifyArchive } from '../../../src/transfer/backup/upkeep/verify-archive.ts';
 import { ArchivedCluster, fastClock } from '../../support/backup/archived-cluster.ts';
 import { untilNotRefused } from '../../support/cluster/memory-cluster.ts';
@@ -27,15 +28,16 @@ const saying =
 /** Lets the jobs' clock pass several intervals between appends. */
 const severalIntervals = (): Promise<void> => delay(fastClock, 4 * APPEND_MILLIS);
 
-it('writes nothing while the store is idle, also while the target fails', () =>
+it('adds no events or files while the store is idle, also while the target fails', () =>
   ArchivedCluster.run(['a'], async (scene) => {
+    scene.notesQuietTime = true;
     const { store } = scene.cluster.member('a').node;
     const position = await scene.append(1, 's');
     expect(await scene.archived('a', position)).toMatchObject({ oldestUnarchivedMillis: 0, lost: [] });
     await severalIntervals();
-    const idle = [store.appliedEnd, scene.writes];
+    const idle = [store.appliedEnd, (await scene.archive()).files];
     await severalIntervals();
-    expect([store.appliedEnd, scene.writes]).toEqual(idle);
+    expect([store.appliedEnd, (await scene.archive()).files]).toEqual(idle);
 
     scene.fault = 'refuses';
     await scene.append(2, 's');
@@ -43,6 +45,23 @@ it('writes nothing while the store is idle, also while the target fails', () =>
     const [end, attempts] = [store.appliedEnd, scene.writes];
     await eventually('more attempts', () => scene.writes > attempts + 3);
     expect(store.appliedEnd).toBe(end);
+  }));
+
+it('keeps a quiet store restorable up to now, by the time of its leader', () =>
+  ArchivedCluster.run(['a', 'b'], async (scene) => {
+    scene.notesQuietTime = true;
+    const last = await scene.append(1, 's');
+    await scene.archived('a', last);
+    const { name } = await scene.cluster.leader();
+    const time = systemClock.nowMicros();
+    await scene.status(name, 'a window up to now', ({ restorable }) => (restorable?.to ?? 0) >= time);
+    expect((await resolveMoment(await scene.archive(), { time })).position).toBeGreaterThan(last);
+    await expect(resolveMoment(await scene.archive(), { time: time + 3600e6 })).rejects.toThrow('ends before it');
+
+    const follower = name === 'a' ? 'b' : 'a';
+    const { store, admin: leadership } = scene.cluster.member(follower).node;
+    const { pipeline } = scene.member(follower);
+    expect(await storeTime({ store, leadership, pipeline, clock: systemClock }, SIGNAL)).toBe(0);
   }));
 
 it('blames no settings while the archiver of this leader has not reported yet', () =>
@@ -215,6 +234,7 @@ it('merges its files, and prunes what was deleted before the window', () =>
 
 it('archives a store on a CQL database, over a change of the leader', () =>
   ArchivedCluster.run([], async (scene) => {
+    scene.notesQuietTime = true;
     const tables = memoryTables();
     for (const [id, name] of ['a', 'b'].entries()) {
       const node = await openCqlNode(tables, { name, clientAddress: '', leaseMillis: 200_000, followMillis: 10 });
@@ -222,6 +242,8 @@ it('archives a store on a CQL database, over a change of the leader', () =>
       try {
         const [result] = await pipeline.append(append('s', [id]), SIGNAL);
         await scene.archived(name, result?.firstPosition ?? Infinity);
+        const time = systemClock.nowMicros();
+        await scene.status(name, 'a window up to now', ({ restorable }) => (restorable?.to ?? 0) >= time);
       } finally {
         await stop();
         await node.close();

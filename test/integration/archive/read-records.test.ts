@@ -25,8 +25,10 @@ import { MemoryStore } from '../../support/store/memory-store.ts';
 const SIGNAL = new AbortController().signal;
 const EVERYTHING = { from: 0, end: null };
 
-function backupsOf(store: Store): Backups {
-  const records = createRecordReads({ store, clock: systemClock, contact: alwaysInTouch, waitMillis: 60_000 });
+function backupsOf(store: Store, time = 0): Backups {
+  const records = createRecordReads({ store, clock: systemClock, contact: alwaysInTouch, waitMillis: 60_000 }, () =>
+    Promise.resolve(time),
+  );
   return { records, archive: () => null, erasure: () => Promise.resolve(null) };
 }
 
@@ -94,7 +96,7 @@ describe('a remote store', () => {
     const readers: string[] = [];
     for (const [i, name] of names.entries()) {
       const { store, admin } = cluster.member(name).node;
-      const whole = backupsOf(store);
+      const whole = backupsOf(store, name === leader.name ? 7 : 0);
       const records: Backups['records'] = async function* (read, signal) {
         if (read.from !== null) readers.push(name);
         for await (const batch of whole.records(read, signal)) {
@@ -123,10 +125,14 @@ describe('a remote store', () => {
     expect(recordsIn(items).map((record) => record.event(0).data[0])).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
     expect(source).toMatchObject({
       end: 8,
+      currentAt: 7,
       consistentFrom: 0,
       identity: { ...leader.node.store.identity, ancestors: [] },
     });
     expect(readers.toSorted()).toEqual(names.filter((name) => name !== leader.name));
+    const viaFollower = new RemoteStore({ address: cluster.clientAddresses.get(readers[0] ?? '') ?? '' }, terminal);
+    onTestFinished(() => viaFollower.close());
+    expect((await viaFollower.source()).currentAt).toBe(7);
 
     await leader.pipeline.append(appendOfStep({ kind: 'soft', name: 's', expected: 'any' }, [9]), SIGNAL);
     await eventually('reclaiming', async () => recordsIn((await all(source.records(0))).flat()).length === 0);

@@ -73,6 +73,8 @@ export class ArchivedCluster {
   readonly target: string;
   /** `refuses`: every write fails. `hangs`: writes wait until the fault is over. */
   fault: 'refuses' | 'hangs' | 'hangs-on-upkeep' | null = null;
+  /** Whether an idle leader keeps replacing the end mark, as in a server. That disturbs faults. */
+  notesQuietTime = false;
   /** What the target says about old versions. */
   oldVersions: string | null = null;
   /** Attempts to write to the target. */
@@ -112,6 +114,8 @@ export class ArchivedCluster {
     const { target = this.target, keepMillis = null, key = null } = archiving ?? {};
     const own = { target, keepMillis };
     const pipeline = createPipeline(node.store);
+    const settle = pipeline.appends.settle.bind(pipeline.appends);
+    pipeline.appends.settle = (last) => (this.notesQuietTime ? settle(last) : Promise.resolve(0));
     const parts = { store: node.store, pipeline, leadership: node.admin, clock: fastClock, logger: this.logger };
     const watch = new ArchiveWatch({ ...parts, own: archiving && own, overrun: () => node.overrun ?? null });
     const archiver =
@@ -119,6 +123,7 @@ export class ArchivedCluster {
       startArchiver({
         ...{ ...parts, own, memoryBytes: 8 * MiB, readKey: () => Promise.resolve(key) },
         clock: { ...fastClock, monotonicMillis: () => fastClock.monotonicMillis() + this.skippedMillis },
+        onCurrent: (time) => watch.noteCurrent(time),
         openTarget: async (signal) => this.#faulty(await openTarget(target, { ...TARGET_OPTIONS, signal })),
       });
     const stop = async (): Promise<void> => {

@@ -1,5 +1,5 @@
 /**
- * A directory as a target. Only a child process touches it, so a mount that hangs stops nothing else.
+ * A directory as a target. Only a child process touches it, so a hung mount stops nothing else.
  *
  * Invariant: only `prepare` creates the target. If a volume is unmounted, writes fail rather than
  * fill its mount point.

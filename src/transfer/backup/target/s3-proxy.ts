@@ -1,5 +1,5 @@
 /**
- * Leads requests to S3 through the proxy that the environment names. The SDK's own agents ignore it.
+ * Sends requests to S3 through the proxy that the environment names. The SDK's agents ignore it.
  */
 import http from 'node:http';
 import https from 'node:https';

@@ -272,6 +272,12 @@ export interface ReadRecordsResponse {
   consistentFrom: number;
   /** The lineages that the store descends from, its parent first. Only in the first response. */
   ancestors: Ancestor[];
+  /**
+   * All events up to this time are below end_position. In microseconds since the epoch, by the
+   * clock that gives events their times. Only in the leader's first response to a request without
+   * end_position. 0 or not set: unknown.
+   */
+  currentAt?: number | undefined;
 }
 
 /** A lineage that a store descends from, by a restore, a copy or a fork. */
@@ -1252,7 +1258,15 @@ export const ReadRecordsRequest: MessageFns<ReadRecordsRequest> = {
 };
 
 function createBaseReadRecordsResponse(): ReadRecordsResponse {
-  return { store: undefined, endPosition: 0, records: Buffer.alloc(0), checksum: 0, consistentFrom: 0, ancestors: [] };
+  return {
+    store: undefined,
+    endPosition: 0,
+    records: Buffer.alloc(0),
+    checksum: 0,
+    consistentFrom: 0,
+    ancestors: [],
+    currentAt: undefined,
+  };
 }
 
 export const ReadRecordsResponse: MessageFns<ReadRecordsResponse> = {
@@ -1274,6 +1288,9 @@ export const ReadRecordsResponse: MessageFns<ReadRecordsResponse> = {
     }
     for (const v of message.ancestors) {
       Ancestor.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.currentAt !== undefined) {
+      writer.uint32(56).uint64(message.currentAt);
     }
     return writer;
   },
@@ -1337,6 +1354,14 @@ export const ReadRecordsResponse: MessageFns<ReadRecordsResponse> = {
             }
 
             message.ancestors.push(Ancestor.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.currentAt = longToNumber(reader.uint64());
             continue;
           }
         }

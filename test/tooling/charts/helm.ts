@@ -30,7 +30,7 @@ export class Helm {
   readonly #directory = mkdtempSync(join(tmpdir(), 'graveyar-helm-'));
   readonly #kubeconfig: string;
 
-  /** Finds Helm, or downloads it. Without `kubeconfig`, only commands that need no API server work. */
+  /** Finds or fetches Helm. Without `kubeconfig`, only commands that need no API server work. */
   static async find(kubeconfig = '/nonexistent'): Promise<Helm> {
     return new Helm(await helmProgram(), kubeconfig);
   }

@@ -16,9 +16,9 @@ export class HistoryWatch {
   readonly #lost = new AbortController();
   readonly #replaced = new AbortController();
   /** Aborted with NOT_SERVING when the node must stop serving. */
-  readonly lost = this.#lost.signal;
+  readonly lost: AbortSignal = this.#lost.signal;
   /** Aborted with IDENTITY_CONFLICT when the node should end. */
-  readonly replaced = this.#replaced.signal;
+  readonly replaced: AbortSignal = this.#replaced.signal;
 
   /** Throws the reason of {@link lost} unless `found` continues what was known before its read. */
   checkRecord(known: StoreRecord, found: StoreRecord | null): StoreRecord {

@@ -278,7 +278,8 @@ function grpcServer(
 /** Plans the memory. Throws when it is too small for the workers. */
 function shareMemory({ memoryLimit, workers, archiveTo }: Settings): MemoryPlan {
   const total = memoryLimit ?? availableMemory();
-  return planMemory(total, countWorkers(workers, total), archiveTo !== null);
+  const target = archiveTo?.toLowerCase().startsWith('s3:') === true ? 's3' : 'directory';
+  return planMemory(total, countWorkers(workers, total), archiveTo === null ? null : target);
 }
 
 /** Plans the file descriptors. Throws when the limit on open files is too low to serve. */

@@ -82,8 +82,8 @@ export interface MemoryPlan {
 const AT_REST = 160 * MiB;
 /** Beyond this much, parts with a quarter of the shares have reached their maximum. */
 const SPARE_FROM = 1_600 * MiB;
-/** An archiver loads the AWS SDK, or starts a process for the files of a directory. */
-const ARCHIVER_AT_REST = 32 * MiB;
+/** What an archiver needs for its target: the AWS SDK, or a child process with its garbage. */
+const TARGET_BYTES = { s3: 32 * MiB, directory: 96 * MiB };
 const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */
 const YOUNG_PART = 1 / 32;
@@ -105,8 +105,9 @@ export function isMemoryLimited(setting: number | null): boolean {
 }
 
 /** Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. */
-export function planMemory(total: number, workers = 0, archives = false): MemoryPlan {
-  const fixed = AT_REST + workers * WORKER_BYTES + (archives ? ARCHIVER_AT_REST : 0);
+export function planMemory(total: number, workers = 0, target: keyof typeof TARGET_BYTES | null = null): MemoryPlan {
+  const archives = target !== null;
+  const fixed = AT_REST + workers * WORKER_BYTES + (archives ? TARGET_BYTES[target] : 0);
   const spare = Math.max(total - fixed, MEMORY_LIMIT_MIN - AT_REST);
   const archive = archives ? Math.floor(Math.min(64 * MiB, spare / 10)) : 0;
   const free = spare - archive;

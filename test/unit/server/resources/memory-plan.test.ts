@@ -27,7 +27,8 @@ describe('the memory plan', () => {
   });
 
   it('takes the memory of an archiver from the other parts', () => {
-    const plan = planMemory(1_024 * MiB, 0, true);
+    const plan = planMemory(1_024 * MiB, 0, 's3');
+    expect(planMemory(1_088 * MiB, 0, 'directory').requests).toBe(plan.requests);
     expect([plan.archive, planMemory(1_024 * MiB).archive]).toEqual([64 * MiB, 0]);
     expect(plan.requests).toBe(planMemory((1_024 - 64 - 32) * MiB).requests);
   });

@@ -120,7 +120,8 @@ export function rollbackIsNoticed(): Promise<void> {
     const { writes } = scene;
     await scene.open('a');
     const position = await scene.append(21, 'other');
-    const hasError = ({ error }: { error: string | null }): boolean => error?.includes('rolled back') === true;
+    const hasError = ({ error }: { error: string | null }): boolean =>
+      error?.includes('more events than the store: the store was rolled back') === true;
     await scene.status('a', 'the rollback is reported', hasError, 10_000);
     assert.ok((scene.member('a').watch.status()?.archivedEvents ?? Infinity) <= position);
     assert.equal(scene.writes, writes, 'the archive stays as it is');

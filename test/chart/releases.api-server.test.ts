@@ -250,7 +250,8 @@ describe('the operator', () => {
       ['create', 'pods/exec'],
       ['delete', 'graveyarclusters.graveyar.dev'],
       ['escalate', 'roles'],
-      ['delete', 'services'],
+      ['deletecollection', 'services'],
+      ['delete', 'persistentvolumes'],
     ]) {
       await expect(plane.kubectl(['auth', 'can-i', ...what, '--namespace', 'shop', ...as])).rejects.toThrow();
     }

@@ -83,6 +83,13 @@ it('fills a slow page among few deleted streams, and on CQL reads no head that i
   expect(get.mock.calls.flat(2).filter(({ part }) => part[0] === keyKinds.streamHead)).toEqual([]);
 });
 
+it('deletes streams without metadata with fewer reads than streams', async () => {
+  const tables = memoryTables();
+  const get = vi.spyOn(tables.state, 'get');
+  await afterDeletions(await cqlStore(tables), JOBS.slice(0, 200));
+  expect(get.mock.calls.filter(([[first]]) => first?.part[0] === keyKinds.streamHead).length).toBeLessThan(50);
+});
+
 it('gives users progress, but never the name of a deleted stream that they may not read', async () => {
   const pipeline = await afterDeletions(await MemoryStore.open());
   const hasher = new PasswordHasher([16, 1, 1]);

@@ -64,7 +64,7 @@ export async function loadDecisionFacts(
   return {
     heads,
     retentions: await loadRetentions(retentions, need),
-    documents: await loadDocuments(view, need.documents ?? []),
+    documents: await loadDocuments(view, need, heads),
     revisions: await loadRevisions(view, need, heads, eventIds),
   };
 }
@@ -80,11 +80,18 @@ async function loadRetentions(retentions: Retentions, need: DecisionNeed): Promi
   return new Map(streamIds.map((streamId, i) => [streamId, found[i] ?? KEEP_ALL]));
 }
 
-async function loadDocuments(view: StateView, streamIds: readonly string[]): Promise<ReadonlyMap<string, Uint8Array>> {
+async function loadDocuments(
+  view: StateView,
+  { documents: streamIds = [], streams }: DecisionNeed,
+  heads: ReadonlyMap<string, StreamHead>,
+): Promise<ReadonlyMap<string, Uint8Array>> {
   if (streamIds.length === 0) return NO_DOCUMENTS;
   const documents = new Map<string, Uint8Array>();
   for (const streamId of streamIds) {
-    const newest = await newestMetadata(view, metadataStreamOf(streamId));
+    const metadataStream = metadataStreamOf(streamId);
+    // Most deleted streams have no metadata, and all appends would wait for a read for each.
+    if (streams.has(metadataStream) && !heads.has(metadataStream)) continue;
+    const newest = await newestMetadata(view, metadataStream);
     if (newest !== null) documents.set(streamId, newest.event(newest.count - 1).data);
   }
   return documents;

@@ -90,6 +90,12 @@ it('serves every route on a follower, and live events go on at another member wh
   await eventually('parked events', async () => (await api.send('GET /groups/g')).text.includes('"parked":2'));
   stopping.abort();
   await worker.finished;
+  for (const action of ['replay', 'discard']) {
+    for (const selection of [{ ids: [] }, { ids: [], before: '2200-01-01T00:00:00Z' }]) {
+      expect(await api.ok(`POST /groups/g/parked/${action}`, { selection })).toEqual({ count: 0 });
+      expect(await api.failure(`POST /groups/none/parked/${action}`, { selection })).toMatch(/^404/);
+    }
+  }
   const parked = await api.ok<{ events: { id: number }[] }>('GET /groups/g/parked?pageSize=1');
   expect(parked).toMatchObject({ events: [{ reason: 'no stock', event: ORDER.events[0] }], more: true });
   expect(await api.ok('POST /groups/g/parked/replay', { selection: { ids: [parked.events[0]?.id] } })).toEqual({

@@ -3,6 +3,7 @@
  * types only: the method validates the message, as it does for gRPC.
  */
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { DescField, DescMessage } from '@bufbuild/protobuf';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -25,6 +26,11 @@ interface Named {
 }
 
 const SUFFIXES = Object.keys(PAYLOAD_FORMS) as readonly Named['suffix'][];
+/**
+ * Protobuf cannot tell an empty list of ids from none, which selects all events. This selects those
+ * that were parked before 1970, so a leader of any release still checks the group and the rights.
+ */
+const NO_PARKED_EVENTS = { before: { seconds: 0n } };
 const known = new WeakMap<DescMessage, ReadonlyMap<string, Named>>();
 
 /** Throws INVALID_ARGUMENT. */
@@ -65,6 +71,7 @@ function readObject(type: DescMessage, input: Input, path: string, notes: { made
     givenAs.set(key, name);
     values[key] = field.oneof === undefined ? value : { case: field.localName, value };
   }
+  if (type.typeName === 'graveyar.v1.ParkedSelection' && isDeepStrictEqual(values['ids'], [])) return NO_PARKED_EVENTS;
   if (type.typeName !== 'graveyar.v1.Event') return values;
   const form = names.get(givenAs.get('data') ?? '')?.suffix;
   notes.madeIds ||= values['id'] === undefined;

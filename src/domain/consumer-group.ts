@@ -139,11 +139,11 @@ export const DEFAULT_GROUP_SETTINGS: GroupSettings = {
 export const GROUP_STREAMS = '$group-';
 /** Ends the name of the stream with parked events. No consumer group's name may end with it. */
 const PARKED_SUFFIX = '-parked';
-const NAME_BYTES_MAX = 256;
+export const GROUP_NAME_BYTES_MAX = 256;
 
 /** Throws INVALID_ARGUMENT for an invalid name of a consumer group. */
 export function validateGroupName(name: string, field: string): void {
-  validateText(name, 1, NAME_BYTES_MAX, () => field);
+  validateText(name, 1, GROUP_NAME_BYTES_MAX, () => field);
   validateStreamId(name, () => field);
   if (name.endsWith(PARKED_SUFFIX)) throw invalidArgument(field, `ends with "${PARKED_SUFFIX}"`, 'another ending');
 }

@@ -33,7 +33,7 @@ import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
 const DAY_MILLIS = 24 * 3600 * 1000;
 /** How long a token is valid: the default and the maximum. */
 const TOKEN_MILLIS = 90 * DAY_MILLIS;
-const TOKEN_MAX_MILLIS = 3650 * DAY_MILLIS;
+export const TOKEN_MAX_MILLIS = 3650 * DAY_MILLIS;
 
 const nothing = (): Uint8Array => new Uint8Array(0);
 

@@ -54,10 +54,10 @@ export interface NewToken {
   readonly token: Token;
 }
 
-const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
+export const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
 const NAME_RULE = '1 to 128 letters, digits and . _ @ -, the first a letter or digit';
 const ROLES_LISTED_MAX = 10;
-const TOKEN_ID = /^[0-9a-f]{16}$/;
+export const TOKEN_ID = /^[0-9a-f]{16}$/;
 /** Lets people and secret scanners recognise a token. */
 export const TOKEN_PREFIX = 'graveyar-token-';
 

@@ -42,26 +42,43 @@ const shape = (name: string): MethodShape => ({ path: `/web/${name}`, requestStr
 export const MEMBER_SERVICE = { me: shape('Me'), server: shape('Server'), history: shape('History') };
 
 const [text, time] = [z.string(), z.string().meta({ format: 'date-time' })];
+const engine = text.describe('The storage engine.');
+const grant = z.object({
+  actions: z.array(text).readonly().describe('What the caller may do.'),
+  streams: text.describe('A stream id, or the beginning of ids followed by "*".'),
+});
 const me = z.object({
-  authentication: z.boolean(),
-  user: text.optional(),
-  by: text.optional(),
-  administrator: z.boolean(),
-  roles: z.array(text),
-  grants: z.array(z.object({ actions: z.array(text).readonly(), streams: text })).readonly(),
-  endpoint: text,
-  tls: z.boolean(),
-  storage: text,
+  authentication: z.boolean().describe('Whether callers must authenticate.'),
+  user: text.optional().describe('The name of the caller.'),
+  by: text.optional().describe('The kind of credentials that the caller has sent.'),
+  administrator: z.boolean().describe('Whether the caller is an administrator.'),
+  roles: z.array(text).describe('The roles of the caller.'),
+  grants: z.array(grant).readonly().describe('What these roles allow.'),
+  endpoint: text.describe('The host:port at which this member serves gRPC.'),
+  tls: z.boolean().describe('Whether gRPC has TLS.'),
+  storage: engine,
+});
+const certificate = z.object({
+  for: text.describe('Who gets the certificate: clients or members.'),
+  expiresAt: time.describe('When the certificate expires.'),
+  usable: z.boolean().describe('Whether its files could be used when they were last read.'),
 });
 const server = z.object({
-  ...{ name: text, version: text, commit: text, storage: text, startedAt: time, now: time },
-  notReady: text.nullable(),
-  auditRetentionMillis: z.number(),
-  certificates: z.array(z.object({ for: text, expiresAt: time, usable: z.boolean() })),
+  name: text.describe('The name of this member.'),
+  version: text.describe('Its release.'),
+  commit: text.describe('The commit that it was built from.'),
+  storage: engine,
+  startedAt: time.describe('When its process started.'),
+  now: time.describe('The time of its clock.'),
+  notReady: text.nullable().describe('Why it does not serve. Null: it serves.'),
+  auditRetentionMillis: z.number().describe('How long the audit trail is kept. 0: there is none.'),
+  certificates: z.array(certificate).describe('Its TLS certificates.'),
 });
+const samples = z.array(z.number().nullable());
 const history = z.object({
-  stepSeconds: z.number(),
-  ...Object.fromEntries(['time', ...SERIES].map((name) => [name, z.array(z.number().nullable())])),
+  stepSeconds: z.number().describe('The time between two samples.'),
+  time: samples.describe('When each sample was taken, in seconds since the epoch.'),
+  ...Object.fromEntries(SERIES.map((name) => [name, samples.describe('The value at each time, or null.')])),
 });
 
 /** The responses, by the path of the method. */

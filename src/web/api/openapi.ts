@@ -9,6 +9,7 @@ import { messageType, methodAt } from '../json/descriptors.ts';
 import { formOf, isPayload } from '../json/field-forms.ts';
 import type { Schema } from '../json/field-forms.ts';
 import { isAlwaysWritten } from '../json/write-message.ts';
+import { boundsOf, descriptionOf, isRequired } from './field-descriptions.ts';
 import { MEMBER_RESPONSES } from './member-methods.ts';
 import { parametersOf } from './parameters.ts';
 import { API_PREFIX, hasBody, pathNames, ROUTES } from './routes.ts';
@@ -17,11 +18,19 @@ import type { Route } from './routes.ts';
 export const OPENAPI_PATH = `${API_PREFIX}/openapi.json`;
 
 const [TEXT, COUNT] = [{ type: 'string' }, { type: 'integer', minimum: 0 }];
+const LAST_EVENT_ID = {
+  name: 'Last-Event-ID',
+  in: 'header',
+  required: false,
+  description: 'Resumes after the message with this id.',
+  schema: TEXT,
+};
 const LIVE =
   'One unnamed message for each RecordedEvent; named ones are confirmed, caughtUp, fellBehind, checkpoint and failure.';
 
 /** The schemas of messages by name, collected as they are referred to. */
 type Components = Map<string, Schema>;
+type ObjectSchema = Schema & { readonly required: readonly string[] };
 
 /** A path on the same host, without its last slash. */
 const SUB_PATH = /^(?:\/[\w.~%-]+)*/;
@@ -40,16 +49,23 @@ function describe(): object {
   const paths: Record<string, Record<string, unknown>> = {};
   for (const route of ROUTES) (paths[route.path] ??= {})[route.verb.toLowerCase()] = operation(route, components);
   const kinds = messageType('ErrorInfo').fields.flatMap(({ message }) => message ?? []);
-  const details = { anyOf: kinds.map((kind) => reference(kind, true, components)) };
-  const error = object({ code: TEXT, message: TEXT, retryable: { type: 'boolean' }, details }, [
-    'code',
-    'message',
-    'retryable',
-  ]);
-  components.set('Error', object({ error }, ['error']));
+  const error = object(
+    {
+      code: { ...TEXT, description: 'What has failed, for programs.' },
+      message: { ...TEXT, description: 'What has failed, for people.' },
+      retryable: { type: 'boolean', description: 'Whether the same request may be sent again.' },
+      details: { anyOf: kinds.map((kind) => reference(kind, true, components)), description: 'Depends on the code.' },
+    },
+    ['code', 'message', 'retryable'],
+  );
+  components.set('Error', object({ error: { ...error, description: 'Why the request has failed.' } }, ['error']));
   return {
     openapi: '3.1.0',
-    info: { title: 'graveyar_db', version: BUILD.version, description: 'Fields mean the same as in the gRPC API.' },
+    info: {
+      title: 'graveyar_db',
+      version: BUILD.version,
+      description: 'Lengths of text count bytes of UTF-8. Whole numbers are below 2^53.',
+    },
     security: [{}, { basic: [] }, { bearer: [] }],
     paths,
     components: {
@@ -65,12 +81,22 @@ function operation(route: Route, components: Components): unknown {
   const parameters = [...parametersOf(route)]
     .filter(([name]) => !(name in fixed))
     .map(([name, { schema }]) => {
+      const { description, ...type } = schema;
       const isInPath = inPath.includes(name);
-      return { name, in: isInPath ? 'path' : 'query', required: isInPath || name === 'time', schema };
+      return {
+        name,
+        in: isInPath ? 'path' : 'query',
+        required: isInPath || name === 'time',
+        description,
+        schema: type,
+      };
     });
-  if (answer === 'live') parameters.push({ name: 'Last-Event-ID', in: 'header', required: false, schema: TEXT });
+  if (answer === 'live') parameters.push(LAST_EVENT_ID);
   const content = (schema: Schema): unknown => ({ 'application/json': { schema } });
-  const body = (): Schema => messageSchema(methodAt(route.method).input, false, components, inPath);
+  const requestBody = (): unknown => {
+    const schema = messageSchema(methodAt(route.method).input, false, components, inPath);
+    return { required: schema.required.length > 0, content: content(schema) };
+  };
   const success =
     answer === 'live'
       ? { description: LIVE, content: { 'text/event-stream': { schema: TEXT } } }
@@ -79,7 +105,7 @@ function operation(route: Route, components: Components): unknown {
     operationId: summary.toLowerCase().replace(/ (?:an? |the )?(.)/g, (_, letter: string) => letter.toUpperCase()),
     summary,
     parameters,
-    ...(hasBody(route) && { requestBody: { content: content(body()) } }),
+    ...(hasBody(route) && { requestBody: requestBody() }),
     responses: {
       200: success,
       default: { description: 'Failure', content: content({ $ref: '#/components/schemas/Error' }) },
@@ -90,43 +116,54 @@ function operation(route: Route, components: Components): unknown {
 function responseSchema({ answer, method }: Route, components: Components): Schema {
   if (answer === 'member')
     return { ...z.toJSONSchema(defined(MEMBER_RESPONSES[method], 'a response')), $schema: undefined };
-  if (answer === 'revision') return object({ revision: COUNT }, []);
+  if (answer === 'revision')
+    return object({ revision: { ...COUNT, description: 'The revision. Not set: all events are older.' } }, []);
   if (answer === 'message') return reference(methodAt(method).output, true, components);
   const items = reference(messageType('RecordedEvent'), true, components);
-  return object({ events: { type: 'array', items }, next: COUNT }, ['events']);
+  const next = { ...COUNT, description: 'The fromRevision or fromPosition of the next page. Not set: there is none.' };
+  return object({ events: { type: 'array', items, description: 'The events, in the order of the read.' }, next }, [
+    'events',
+  ]);
 }
 
-/** No field of a request is required, so a message has a schema for each direction. */
+/** Requests and responses require different fields, so a message has a schema for each direction. */
 function reference(type: DescMessage, isResponse: boolean, components: Components): Schema {
   const name = type.typeName.replace('graveyar.v1.', '').replaceAll('.', '') + (isResponse ? '' : 'Input');
   if (!components.has(name)) components.set(name, messageSchema(type, isResponse, components, []));
   return { $ref: `#/components/schemas/${name}` };
 }
 
-function messageSchema(type: DescMessage, isResponse: boolean, components: Components, without: string[]): Schema {
+function messageSchema(
+  type: DescMessage,
+  isResponse: boolean,
+  components: Components,
+  without: string[],
+): ObjectSchema {
   const fields = type.fields.filter(({ jsonName }) => !without.includes(jsonName));
   const properties = (field: DescField): [string, Schema][] => {
-    if (isPayload(field)) return payloadProperties(field.jsonName, isResponse);
+    const description = descriptionOf(field);
+    if (isPayload(field)) return payloadProperties(field.jsonName, description, isResponse);
     const form = formOf(field);
     const items = 'schema' in form ? form.schema : reference(form, isResponse, components);
-    return [[field.jsonName, field.fieldKind === 'list' ? { type: 'array', items } : items]];
+    const value = field.fieldKind === 'list' ? { type: 'array', items } : items;
+    return [[field.jsonName, { ...value, ...(!isResponse && boundsOf(field)), description }]];
   };
-  const required = isResponse ? fields.filter(isAlwaysWritten).map(({ jsonName }) => jsonName) : [];
+  const required = fields.filter(isResponse ? isAlwaysWritten : isRequired).map(({ jsonName }) => jsonName);
   const schema = object(Object.fromEntries(fields.flatMap(properties)), required);
   // Later versions add fields to responses.
   return isResponse ? schema : { ...schema, additionalProperties: false };
 }
 
-function payloadProperties(name: string, isResponse: boolean): [string, Schema][] {
+function payloadProperties(name: string, description: string, isResponse: boolean): [string, Schema][] {
   const whole: [string, Schema] = [`${name}Bytes`, { ...COUNT, description: 'The whole length, if it was cut.' }];
   return [
-    [name, { description: 'Any JSON value, exactly as it was written.' }],
-    [`${name}Text`, TEXT],
-    [`${name}Base64`, { ...TEXT, contentEncoding: 'base64' }],
+    [name, { description: `${description} Any JSON value, exactly as it was written.` }],
+    [`${name}Text`, { ...TEXT, description: `Text, instead of ${name}.` }],
+    [`${name}Base64`, { ...TEXT, contentEncoding: 'base64', description: `Any bytes, instead of ${name}.` }],
     ...(isResponse ? [whole] : []),
   ];
 }
 
-function object(properties: Readonly<Record<string, Schema>>, required: readonly string[]): Schema {
+function object(properties: Readonly<Record<string, Schema>>, required: readonly string[]): ObjectSchema {
   return { type: 'object', properties, required };
 }

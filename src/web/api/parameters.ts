@@ -10,6 +10,7 @@ import type { Schema } from '../json/field-forms.ts';
 import { Parameter } from '../json/parse-body.ts';
 import type { InputObject } from '../json/parse-body.ts';
 import { PAYLOAD_STYLES } from '../json/payload.ts';
+import { boundsOf, descriptionOf } from './field-descriptions.ts';
 import { MEMBER_SERVICE } from './member-methods.ts';
 import { hasBody, pathNames } from './routes.ts';
 import type { Route } from './routes.ts';
@@ -107,7 +108,8 @@ function leaves(type: DescMessage, above: readonly DescField[] = []): Accepted[]
     const form = formOf(field);
     const fields = [...above, field];
     if (!('schema' in form)) return leaves(form, fields);
-    return [{ fields, schema: field.fieldKind === 'list' ? { type: 'array', items: form.schema } : form.schema }];
+    const schema = field.fieldKind === 'list' ? { type: 'array', items: form.schema } : form.schema;
+    return [{ fields, schema: { ...schema, ...boundsOf(field), description: descriptionOf(field) } }];
   });
 }
 
@@ -115,11 +117,27 @@ function ownParameters({ answer, method }: Route): [string, Accepted][] {
   const count = { type: 'integer', minimum: 0 };
   const hasEvents = answer === 'page' || answer === 'live' || method.endsWith('/ListParked');
   const schemas: Record<string, Schema> = {
-    ...(answer === 'page' && { limit: { ...count, ...PAGE_EVENTS } }),
-    ...(answer === 'revision' && { time: { type: 'string', format: 'date-time' } }),
-    ...(method === MEMBER_SERVICE.history.path && { after: count }),
-    ...(hasEvents && { payloads: { type: 'string', enum: PAYLOAD_STYLES, default: 'json' }, payloadBytesMax: count }),
-    timeoutMillis: { ...count, ...TIMEOUT },
+    ...(answer === 'page' && { limit: { ...count, ...PAGE_EVENTS, description: 'Maximum number of events.' } }),
+    ...(answer === 'revision' && {
+      time: { type: 'string', format: 'date-time', description: 'Finds the first event at or after this time.' },
+    }),
+    ...(method === MEMBER_SERVICE.history.path && {
+      after: { ...count, description: 'Only later samples, in seconds since the epoch.' },
+    }),
+    ...(hasEvents && {
+      payloads: {
+        type: 'string',
+        enum: PAYLOAD_STYLES,
+        default: 'json',
+        description: 'The most readable form of data and metadata to use.',
+      },
+      payloadBytesMax: { ...count, description: 'Longer data and metadata are cut to this many bytes.' },
+    }),
+    timeoutMillis: {
+      ...count,
+      ...TIMEOUT,
+      description: 'The deadline of the request, or for live events of their start.',
+    },
   };
   return Object.entries(schemas).map(([name, schema]) => [name, { schema, fields: [] }]);
 }

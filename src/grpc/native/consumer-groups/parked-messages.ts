@@ -17,6 +17,9 @@ import { decodeRequest } from '../../../wire/request-reader.ts';
 import { toPageSize } from '../list-streams-request.ts';
 import { toMicros } from '../read-request.ts';
 
+/** One request can name all parked events. */
+export const SELECTED_IDS_MAX = PARKED_MAX;
+
 /** The parked events of one consumer group that a request is about. */
 export interface SelectedEvents {
   readonly group: string;
@@ -38,7 +41,7 @@ export function readSelection(message: Uint8Array): SelectedEvents {
   const { group, selection } = decodeRequest(ReplayParkedRequest, message);
   validateGroupName(group, 'group');
   const { ids = [], before } = selection ?? {};
-  validateCount(ids.length, 0, PARKED_MAX, 'ids', () => 'selection.ids');
+  validateCount(ids.length, 0, SELECTED_IDS_MAX, 'ids', () => 'selection.ids');
   const wanted = new Set(ids);
   const until = before === undefined ? Infinity : toMicros(before.seconds, before.nanos);
   return { group, isSelected: ({ id, parkedAt }) => parkedAt < until && (wanted.size === 0 || wanted.has(id)) };

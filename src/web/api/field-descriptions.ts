@@ -1,0 +1,141 @@
+/**
+ * What the OpenAPI description says about a field besides its type: its text, its bounds, and
+ * whether a request needs it. Fields are named `Message.jsonName`.
+ *
+ * Invariant: this file only describes. The methods validate, and a test compares both.
+ */
+import type { DescField } from '@bufbuild/protobuf';
+import { GROUP_NAME_BYTES_MAX, GROUP_RANGES } from '../../domain/consumer-group.ts';
+import { limits } from '../../domain/limits.ts';
+import { TOKEN_MAX_MILLIS } from '../../grpc/native/access-methods.ts';
+import { SELECTED_IDS_MAX } from '../../grpc/native/consumer-groups/parked-messages.ts';
+import { STORE_ID_BYTES_MAX } from '../../grpc/native/store-identity.ts';
+import { NAME, TOKEN_ID } from '../../security/accounts/accounts.ts';
+import { ACTIONS } from '../../security/role.ts';
+import { fieldComments } from '../../wire/gen/field-comments.ts';
+import type { Schema } from '../json/field-forms.ts';
+
+const REQUIRED = new Set([
+  'AppendCondition.query',
+  'AppendEventRequest.events',
+  'AppendEventRequest.streamId',
+  'ChangePasswordRequest.currentPassword',
+  'ChangePasswordRequest.newPassword',
+  'CreateGroupRequest.name',
+  'CreateGroupRequest.source',
+  'CreateTokenRequest.user',
+  'DeleteStreamRequest.streamId',
+  'EraseEventsRequest.reason',
+  'EraseStreamRequest.reason',
+  'Event.type',
+  'Grant.streams',
+  'Query.items',
+  'SetStreamMetadataRequest.metadata',
+  'StoreIdentity.clusterId',
+  'StoreIdentity.lineage',
+]);
+
+const text = (minLength: number, maxLength: number): Schema => ({ type: 'string', minLength, maxLength });
+const groupName = text(1, GROUP_NAME_BYTES_MAX);
+const accountName = { type: 'string', pattern: NAME.source };
+const password = text(limits.passwordBytesMin, limits.passwordBytes);
+const aclNames = { maxItems: limits.aclNames, items: text(1, limits.aclNameBytes) };
+const UUID = '[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}';
+
+/** The bounds in requests. A name without a message stands for that field in all others. */
+const BOUNDS: Readonly<Record<string, Schema>> = {
+  streamId: text(1, limits.streamIdBytes),
+  group: groupName,
+  id: { pattern: `^(${UUID})?$` },
+  pageSize: { maximum: limits.pageSize },
+  reason: text(1, limits.erasureReasonBytes),
+  requestedBy: text(0, limits.erasureRequesterBytes),
+  'AppendEventRequest.events': { minItems: 1, maxItems: limits.eventsPerAppend },
+  'AppendTransactionRequest.appends': { maxItems: limits.streamsPerTransaction },
+  'AppendTransactionRequest.deletions': { maxItems: limits.streamsPerTransaction },
+  'ChangePasswordRequest.newPassword': password,
+  'CreateGroupRequest.name': groupName,
+  'CreateTokenRequest.description': text(0, limits.tokenDescriptionBytes),
+  'CreateTokenRequest.user': accountName,
+  'CreateTokenRequest.validMillis': { maximum: TOKEN_MAX_MILLIS },
+  'DeleteGroupRequest.name': groupName,
+  'EraseEventsRequest.ranges': { maxItems: limits.erasureRanges },
+  'Event.contentType': text(0, limits.contentTypeBytes),
+  'Event.id': { pattern: `^${UUID}$` },
+  'Event.tags': { maxItems: limits.tagsPerEvent, items: text(1, limits.tagBytes) },
+  'Event.type': text(1, limits.eventTypeBytes),
+  'Filter.streamPrefix': text(1, limits.streamIdBytes),
+  'Filter.streamRegex': text(1, limits.regexBytes),
+  'Filter.typePrefix': text(1, limits.eventTypeBytes),
+  'Filter.typeRegex': text(1, limits.regexBytes),
+  'GetGroupRequest.name': groupName,
+  'Grant.actions': { items: { type: 'string', enum: ACTIONS } },
+  'Grant.streams': text(1, limits.streamIdBytes),
+  'GroupSettings.tagPrefix': text(0, limits.tagBytes),
+  'ListGroupsRequest.after': text(0, limits.streamIdBytes),
+  'ListStreamsRequest.prefix': text(0, limits.streamIdBytes),
+  'ParkedSelection.ids': { maxItems: SELECTED_IDS_MAX },
+  'Query.items': { minItems: 1, maxItems: limits.queryItems },
+  'QueryItem.tags': { maxItems: limits.queryItemTags, items: text(1, limits.tagBytes) },
+  'QueryItem.types': { maxItems: limits.queryItemTypes, items: text(1, limits.eventTypeBytes) },
+  'RevokeTokenRequest.id': { pattern: TOKEN_ID.source },
+  'SetRoleRequest.grants': { maxItems: limits.grantsPerRole },
+  'SetRoleRequest.name': accountName,
+  'SetUserRequest.name': accountName,
+  'SetUserRequest.password': password,
+  'SetUserRequest.roles': { maxItems: limits.rolesPerUser },
+  'StoreIdentity.clusterId': text(1, STORE_ID_BYTES_MAX),
+  'StoreIdentity.lineage': text(1, STORE_ID_BYTES_MAX),
+  'StreamAcl.delete': aclNames,
+  'StreamAcl.metadataRead': aclNames,
+  'StreamAcl.metadataWrite': aclNames,
+  'StreamAcl.read': aclNames,
+  'StreamAcl.write': aclNames,
+  'StreamMetadata.maxAgeSeconds': { minimum: 1 },
+  'StreamMetadata.maxCount': { minimum: 1 },
+  'UpdateGroupRequest.name': groupName,
+  ...Object.fromEntries(
+    Object.entries(GROUP_RANGES).map(([name, { min, max }]) => [
+      `GroupSettings.${name}`,
+      { minimum: min, maximum: max },
+    ]),
+  ),
+};
+
+/** Replaces comments of the protos that do not hold for JSON, or that need their surroundings. */
+const TEXTS: Readonly<Record<string, string>> = {
+  'EraseEventsRequest.all': 'Erases all events that the stream has now. A request needs either this or ranges.',
+  'CreateGroupRequest.source': 'What it delivers: either streamId or all. Cannot be changed later.',
+  'Event.id': 'UUID by which the server recognises a retry; unique within the stream. Not set: a random one.',
+  'GroupSettings.parkedPolicy':
+    'For ordered and by-tag: whether later events are delivered or held after a parked one.',
+  'GroupSettings.strategy': 'How events are shared among the consumers. Default: ordered.',
+  'ParkedSelection.ids': 'Only these parked events. An empty list selects none. Not set: any. Unknown ids are ignored.',
+  'RevisionRange.from': 'The first revision. Not set: 0.',
+  'RevisionRange.to': 'The last revision, not below from. Not set: 0.',
+};
+
+/** Whether a request is refused if it has the field's message, but not the field. */
+export function isRequired(field: DescField): boolean {
+  return REQUIRED.has(nameOf(field));
+}
+
+/** The keywords that narrow the schema of the field in a request. */
+export function boundsOf(field: DescField): Schema {
+  return BOUNDS[nameOf(field)] ?? BOUNDS[field.jsonName] ?? {};
+}
+
+/** The field's comment in the protos, with names and times as JSON has them. */
+export function descriptionOf(field: DescField): string {
+  const own = TEXTS[nameOf(field)] ?? fieldComments[nameOf(field)] ?? '';
+  const [, other = ''] = /^(?:See|As in) (\w+)\.$/.exec(own) ?? [];
+  const comment = fieldComments[`${other}.${field.jsonName}`] ?? own;
+  return comment
+    .replace(/,? in microseconds since (the epoch|1970\S+Z)/, '')
+    .replaceAll('no_stream', 'no-stream')
+    .replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}
+
+function nameOf({ parent, jsonName }: DescField): string {
+  return `${parent.typeName.replace('graveyar.v1.', '')}.${jsonName}`;
+}

@@ -1,0 +1,104 @@
+// The OpenAPI description says what the server does: it is compared with changed valid requests.
+import { expect, it } from 'vitest';
+import { defined } from '../../../src/lib/assert.ts';
+import { openApiJson } from '../../../src/web/api/openapi.ts';
+import { hasBody, ROUTES } from '../../../src/web/api/routes.ts';
+import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
+import { basic } from '../../support/web/api-client.ts';
+import { webOfTest } from '../../support/web/web-of-test.ts';
+
+type Bound = 'minimum' | 'maximum' | 'minLength' | 'maxLength' | 'minItems' | 'maxItems';
+interface Schema extends Partial<Record<Bound, number>> {
+  readonly $ref?: string;
+  readonly description?: string;
+  readonly items?: Schema;
+  readonly properties?: Record<string, Schema>;
+  readonly required?: string[];
+}
+interface Description {
+  readonly paths: Record<
+    string,
+    Record<string, { requestBody: { content: { 'application/json': { schema: Schema } } } }>
+  >;
+  readonly components: { readonly schemas: Record<string, Schema> };
+}
+/** A changed value, and whether the description allows it. */
+type Variant = readonly [change: string, value: unknown, isAllowed: boolean];
+
+const { paths, components } = JSON.parse(openApiJson()) as Description;
+const events = [{ type: 't', contentType: 'c', tags: ['a'] }];
+const erasure = { reason: 'r', requestedBy: 'ann' };
+const BODIES: Readonly<Record<string, object>> = {
+  '/streams/{streamId}/events': { events, store: { clusterId: 'c', lineage: 'l' } },
+  '/streams/{streamId}/metadata': { metadata: { maxCount: 1, maxAgeSeconds: 1, acl: { read: ['a'] } } },
+  '/streams/{streamId}/erase-events': { ...erasure, ranges: [{ from: 0, to: 0 }] },
+  '/streams/{streamId}/erase': erasure,
+  '/transactions': {
+    appends: [{ streamId: 'a', events }],
+    deletions: [{ streamId: 'b' }],
+    condition: { query: { items: [{ types: ['t'], tags: ['a'] }] } },
+  },
+  '/groups': { name: 'n', source: { all: { filter: { typePrefix: 't' } } } },
+  '/groups/{name}': { settings: { retriesMax: 1, acknowledgeMillis: 100, tagPrefix: 'a' } },
+  '/groups/{group}/parked/replay': { selection: { ids: [1] } },
+  '/groups/{group}/parked/discard': { selection: { ids: [1] } },
+  '/password': { currentPassword: ADMIN.password, newPassword: ADMIN.password },
+  '/users/{name}': { password: 'long enough' },
+  '/roles/{name}': { grants: [{ actions: ['read'], streams: 's' }] },
+  '/tokens': { user: 'admin', description: 'd', validMillis: 1 },
+};
+/** Each is one of several fields of which a request needs one. Only the text says that. */
+const ALTERNATIVES = ['ranges missing', 'source all missing', 'source all filter typePrefix missing'];
+
+function* variants(value: unknown, outer: Schema): Generator<Variant> {
+  const schema = components.schemas[outer.$ref?.split('/').at(-1) ?? ''] ?? outer;
+  const item: unknown = Array.isArray(value) ? value[0] : undefined;
+  const sized = (size: number): unknown => {
+    if (item !== undefined)
+      return Array.from({ length: size }, (_, at) => (typeof item === 'string' ? `${item}${at}` : item));
+    return typeof value === 'string' ? 'x'.repeat(size) : size;
+  };
+  const min = schema.minimum ?? schema.minLength ?? schema.minItems ?? 0;
+  const max = schema.maximum ?? schema.maxLength ?? schema.maxItems;
+  if (min > 0) yield ['too small', sized(min - 1), false];
+  if (max !== undefined) yield ['too large', sized(max + 1), false];
+  // A transaction names no stream twice, and the caller's password must stay.
+  if (max !== undefined && typeof item !== 'object' && value !== ADMIN.password) yield ['largest', sized(max), true];
+  for (const [change, inner, isAllowed] of schema.items === undefined ? [] : variants(item, schema.items)) {
+    yield [change, [inner], isAllowed];
+  }
+  if (schema.properties === undefined) return;
+  for (const [name, member] of Object.entries(value as object)) {
+    const missing: Variant = ['missing', undefined, schema.required?.includes(name) !== true];
+    for (const [change, inner, isAllowed] of [missing, ...variants(member, defined(schema.properties[name], name))]) {
+      yield [`${name} ${change}`, { ...(value as object), [name]: inner }, isAllowed];
+    }
+  }
+}
+
+it('requires and bounds the fields of each body as the server does', async () => {
+  const api = (await webOfTest(await startSecured())).api.with(basic(ADMIN));
+  const disagreements: string[] = [];
+  for (const { verb, path } of ROUTES.filter(hasBody)) {
+    const { schema } = defined(paths[path]?.[verb.toLowerCase()], path).requestBody.content['application/json'];
+    for (const [change, body, isAllowed] of variants(defined(BODIES[path], `a body for ${path}`), schema)) {
+      const answer = await api.failure(`${verb} ${path.replace(/\{\w+\}/, 'n')}`, body as object);
+      const isValid = isAllowed && !ALTERNATIVES.includes(change);
+      if (!(isValid ? /^(200|404 STREAM|409)/ : /^40[01]/).test(answer))
+        disagreements.push(`${path}, ${change}: ${answer}`);
+    }
+  }
+  expect(disagreements).toEqual([]);
+});
+
+it('has a text for each field and parameter', () => {
+  const lacking: string[] = [];
+  JSON.parse(openApiJson(), (key, value: Record<string, Schema>) => {
+    if (key !== 'properties' && key !== 'parameters') return value;
+    for (const [name, { description = '' }] of Object.entries(value)) {
+      if (/^$|^See \w+\.$|microseconds since/i.test(description)) lacking.push(`${name}: ${description}`);
+    }
+    return value;
+  });
+  expect(lacking).toEqual([]);
+});

@@ -1,10 +1,9 @@
 /**
  * Extracts the members of a JSON object as raw text, so they can be stored unchanged. The text must
- * be valid JSON; this file only finds where values begin and end.
+ * be valid JSON.
  */
-
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
+import { assert } from '../assert.ts';
+import { nameEnd, skipSpace, valueEnd } from './json-scanner.ts';
 
 /**
  * The raw text of each value of the object in `text`, by name. If a name occurs twice, the last one
@@ -21,50 +20,17 @@ export function rawMembers(text: string): ReadonlyMap<string, string> {
 export function rawChildren(text: string, limit: number): (readonly [string | null, string])[] {
   const children: (readonly [string | null, string])[] = [];
   const opening = text.search(/[{[]/);
-  let at = skip(text, opening + 1);
+  let at = skipSpace(text, opening + 1);
   while (children.length < limit && at < text.length && text[at] !== '}' && text[at] !== ']') {
-    const name = text[opening] === '{' ? text.slice(at, stringEnd(text, at)) : null;
-    const start = name === null ? at : skip(text, skip(text, at + name.length) + 1);
+    const name = text[opening] === '{' ? text.slice(at, valueEnd(text, at)) : null;
+    const start = name === null ? at : nameEnd(text, at);
     const end = valueEnd(text, start);
-    children.push([name, text.slice(start, end).trimEnd()]);
-    at = text[end] === ',' ? skip(text, end + 1) : end;
+    assert(end > start && start >= 0, 'the text is valid JSON');
+    children.push([name, text.slice(start, end)]);
+    at = skipSpace(text, end);
+    if (text[at] === ',') at = skipSpace(text, at + 1);
   }
   return children;
-}
-
-function skip(text: string, at: number): number {
-  let next = at;
-  while (next < text.length && text.charCodeAt(next) <= 0x20) next++;
-  return next;
-}
-
-/** The index after the string that begins at `at`. */
-function stringEnd(text: string, at: number): number {
-  let next = at + 1;
-  for (let code = text.charCodeAt(next); code !== QUOTE && next < text.length; code = text.charCodeAt(next)) {
-    next += code === BACKSLASH ? 2 : 1;
-  }
-  return next + 1;
-}
-
-/** The index of the comma or bracket that ends the value at `at`. */
-function valueEnd(text: string, at: number): number {
-  let depth = 0;
-  let next = at;
-  while (next < text.length) {
-    const character = text[next];
-    if (character === '"') {
-      next = stringEnd(text, next);
-      continue;
-    }
-    if (character === '{' || character === '[') depth++;
-    else if (character === '}' || character === ']') {
-      if (depth === 0) return next;
-      depth--;
-    } else if (character === ',' && depth === 0) return next;
-    next++;
-  }
-  return next;
 }
 
 /** Parses `text` as a JSON object; null for anything else. */

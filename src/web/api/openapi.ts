@@ -126,7 +126,7 @@ function responseSchema({ answer, method }: Route, components: Components): Sche
   ]);
 }
 
-/** Requests and responses require different fields, so a message has a schema for each direction. */
+/** Requests and responses require different fields, so a message has a schema for each. */
 function reference(type: DescMessage, isResponse: boolean, components: Components): Schema {
   const name = type.typeName.replace('graveyar.v1.', '').replaceAll('.', '') + (isResponse ? '' : 'Input');
   if (!components.has(name)) components.set(name, messageSchema(type, isResponse, components, []));

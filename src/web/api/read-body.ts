@@ -12,7 +12,7 @@ import type { Exchange } from './http-call.ts';
 export const BODY_BYTES_MAX = 24 * MiB;
 /** The problem of a body that is too long, by which `failures.ts` knows it. */
 export const TOO_LARGE = 'body: is too large';
-/** As chunks, joined, and encoded for the method. */
+/** As bytes, as text for the scanner, and encoded for the method. */
 const COPIES = 3;
 /** The objects around a chunk, however small it is. */
 const CHUNK_BYTES = 256;
@@ -55,7 +55,7 @@ export async function withBody<T>(
       signal.addEventListener('abort', abort);
       request.on('data', add).once('end', resolve);
     });
-    return use(Buffer.concat(chunks));
+    return use(Buffer.concat(chunks.splice(0)));
   } finally {
     stop();
     chunks.length = 0;

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
-import { skipSpace, valueEnd } from './json-scanner.ts';
+import { skipSpace, valueEnd } from '../../lib/text/json-scanner.ts';
 
 /** A parameter of the URL. Its field says whether it is text, a number or a list. */
 export class Parameter {
@@ -35,12 +35,15 @@ export function parseBody(bytes: Buffer): InputObject {
 
 class BodyParser {
   readonly #bytes: Buffer;
+  /** One character for each byte. */
+  readonly #text: string;
   #at: number;
   #values = 0;
   #objects = 0;
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
+    this.#text = bytes.toString('latin1');
     this.#at = BYTE_ORDER_MARK.equals(bytes.subarray(0, BYTE_ORDER_MARK.length)) ? BYTE_ORDER_MARK.length : 0;
   }
 
@@ -56,7 +59,7 @@ class BodyParser {
   }
 
   end(): void {
-    this.#at = skipSpace(this.#bytes, this.#at);
+    this.#at = skipSpace(this.#text, this.#at);
     if (this.#at < this.#bytes.length) throw this.#invalid(this.#at);
   }
 
@@ -83,15 +86,15 @@ class BodyParser {
   }
 
   #takes(character: string): boolean {
-    this.#at = skipSpace(this.#bytes, this.#at);
+    this.#at = skipSpace(this.#text, this.#at);
     if (this.#bytes[this.#at] !== character.charCodeAt(0)) return false;
     this.#at++;
     return true;
   }
 
   #raw(): Buffer {
-    const start = skipSpace(this.#bytes, this.#at);
-    this.#at = valueEnd(this.#bytes, start);
+    const start = skipSpace(this.#text, this.#at);
+    this.#at = valueEnd(this.#text, start);
     if (this.#at < 0) throw this.#invalid(-1 - this.#at);
     return this.#bytes.subarray(start, this.#at);
   }

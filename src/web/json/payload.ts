@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
-import { valueEnd } from './json-scanner.ts';
+import { valueEnd } from '../../lib/text/json-scanner.ts';
 import type { Input } from './parse-body.ts';
 import { readText } from './scalars.ts';
 
@@ -47,7 +47,7 @@ export function writePayload(name: string, whole: Uint8Array, contentType: strin
   if (text === null) return [`"${name}Base64":"${bytes.toString('base64')}"`, ...length];
   // Server-Sent Events cannot carry a carriage return.
   const mayBeJson = payloads === 'json' && !isCut && JSON_TYPE.test(contentType) && !text.includes('\r');
-  if (mayBeJson && valueEnd(bytes, 0) === bytes.length) return [`"${name}":${text}`];
+  if (mayBeJson && valueEnd(text, 0) === text.length) return [`"${name}":${text}`];
   return [`"${name}Text":${JSON.stringify(text)}`, ...length];
 }
 

@@ -1,13 +1,12 @@
 // The scanner accepts exactly what JSON.parse accepts.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { skipSpace, valueEnd } from '../../../src/web/json/json-scanner.ts';
-import { runs } from '../../support/runs.ts';
+import { skipSpace, valueEnd } from '../../../../src/lib/text/json-scanner.ts';
+import { runs } from '../../../support/runs.ts';
 
 function scans(text: string): boolean {
-  const bytes = Buffer.from(text);
-  const end = valueEnd(bytes, skipSpace(bytes, 0));
-  return end >= 0 && skipSpace(bytes, end) === bytes.length;
+  const end = valueEnd(text, skipSpace(text, 0));
+  return end >= 0 && skipSpace(text, end) === text.length;
 }
 
 function parses(text: string): boolean {

@@ -1,0 +1,84 @@
+/**
+ * Finds the end of a JSON value (RFC 8259) without building the value: event data stays as it is,
+ * and `JSON.parse` could take twenty times its size. To get indexes of bytes, scan them as Latin-1.
+ */
+
+const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
+const [OPEN_LIST, OPEN_OBJECT] = [0x5b, 0x7b];
+/** The distance from an opening bracket to its closing one. */
+const TO_CLOSING = 2;
+const ESCAPE = /["\\/bfnrt]|u[\da-fA-F]{4}/y;
+const WORD = /(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)(?![\w.+-])/y;
+
+/** The index of the first character from `at` on that is not white space. */
+export function skipSpace(text: string, at: number): number {
+  let next = at;
+  while (isSpace(text.charCodeAt(next))) next++;
+  return next;
+}
+
+/** The index after the value that begins at `start`. If it is invalid: -1 minus where it is. */
+export function valueEnd(text: string, start: number): number {
+  let open = new Uint8Array(32);
+  let depth = 0;
+  for (let at = start; ;) {
+    const first = text.charCodeAt(at);
+    if (first === OPEN_LIST || first === OPEN_OBJECT) {
+      if (depth === open.length) {
+        const larger = new Uint8Array(2 * depth);
+        larger.set(open);
+        open = larger;
+      }
+      open[depth++] = first;
+      at = skipSpace(text, at + 1);
+      if (text.charCodeAt(at) !== first + TO_CLOSING) {
+        if (first === OPEN_OBJECT) at = nameEnd(text, at);
+        if (at < 0) return at;
+        continue;
+      }
+    } else {
+      at = first === QUOTE ? stringEnd(text, at) : matchEnd(WORD, text, at);
+      if (at < 0) return at;
+    }
+    while (depth > 0) {
+      at = skipSpace(text, at);
+      if (text.charCodeAt(at) !== (open[depth - 1] ?? 0) + TO_CLOSING) break;
+      depth--;
+      at++;
+    }
+    if (depth === 0) return at;
+    if (text.charCodeAt(at) !== COMMA) return -1 - at;
+    at = skipSpace(text, at + 1);
+    if (open[depth - 1] === OPEN_OBJECT) at = nameEnd(text, at);
+    if (at < 0) return at;
+  }
+}
+
+/** The index of the value of the member whose name begins at `at`. Negative as for a value. */
+export function nameEnd(text: string, at: number): number {
+  const end = text.charCodeAt(at) === QUOTE ? stringEnd(text, at) : -1 - at;
+  if (end < 0) return end;
+  const colon = skipSpace(text, end);
+  return text.charCodeAt(colon) === COLON ? skipSpace(text, colon + 1) : -1 - colon;
+}
+
+function stringEnd(text: string, start: number): number {
+  for (let at = start + 1; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) return at + 1;
+    if (code < 0x20) return -1 - at;
+    if (code !== BACKSLASH) continue;
+    at++;
+    if (matchEnd(ESCAPE, text, at) < 0) return -1 - at;
+  }
+  return -1 - text.length;
+}
+
+function matchEnd(sticky: RegExp, text: string, start: number): number {
+  sticky.lastIndex = start;
+  return sticky.test(text) ? sticky.lastIndex : -1 - start;
+}
+
+function isSpace(code: number): boolean {
+  return code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09;
+}

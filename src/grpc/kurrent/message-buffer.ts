@@ -4,8 +4,8 @@
  * protobuf encoding.
  */
 import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
 
-const PREFIX_BYTES = 5;
 /** Up to this length, a loop copies faster than a call into the runtime. */
 const SHORT_BYTES = 48;
 const EMPTY: Buffer = Buffer.alloc(0);

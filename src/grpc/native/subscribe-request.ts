@@ -12,6 +12,7 @@ import { toFilter } from './filter-request.ts';
 import { toStoreIdentity } from './store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
+import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
 
 const beginning: SubscriptionStart = { kind: 'beginning' };
 const end: SubscriptionStart = { kind: 'end' };
@@ -90,7 +91,6 @@ function encode(kind: SubscribeResponse['kind']): Uint8Array {
 
 /** Field 2, length-delimited. */
 const EVENTS_TAG = 18;
-const PREFIX_BYTES = 5;
 
 /** For a ReadResponse message, the SubscribeResponse that has it as its field `events`. */
 const eventsResponses = new TurnMemo((wire: Uint8Array) => {

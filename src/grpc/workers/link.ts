@@ -9,6 +9,7 @@
 import { Socket } from 'node:net';
 import type { Transferable } from 'node:worker_threads';
 import { KiB } from '../../lib/sizes.ts';
+import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
 
 /** The methods of the other side. Their arguments must be cloneable, bytes, or a new socket. */
 export type Methods<T> = { readonly [Name in keyof T]: (...values: never[]) => void };
@@ -118,14 +119,12 @@ export class Link<Remote extends Methods<Remote>> {
 
 const surrendered = new WeakSet<Uint8Array>();
 
-/** The prefix of a gRPC message, which may precede the bytes in their buffer. */
-const PREFIX_BYTES = 5;
-
 /**
  * Says that the caller will not use the bytes after it has passed them to a link. If they are large
  * and alone in their buffer, they then move without a copy.
  */
 export function surrender(bytes: Uint8Array): Uint8Array {
+  // The prefix of a gRPC message may precede the bytes in their buffer.
   if (bytes.length >= MOVED_BYTES && bytes.buffer.byteLength - bytes.length <= PREFIX_BYTES) surrendered.add(bytes);
   return bytes;
 }

@@ -22,6 +22,7 @@ import { withResolvers } from '../../lib/with-resolvers.ts';
 import { AUTHORIZATION, REQUIRE_LEADER } from '../../wire/headers.ts';
 import { PassedOnFailure, statusOf } from '../../wire/status.ts';
 import type { CallStatus } from '../../wire/status.ts';
+import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
 
 /** One HTTP request. */
 export interface Exchange {
@@ -41,7 +42,6 @@ export interface CallParts {
   readonly receive: (message: Uint8Array, flushed: () => void) => void;
 }
 
-const PREFIX_BYTES = 5;
 const connections = new WeakMap<Socket, CallConnection>();
 
 export class HttpCall implements Call, CallStream {

@@ -4,9 +4,8 @@
  * megabytes, and fills the memory when the chunks are tiny. This one copies each chunk when it
  * arrives. Source: gRPC over HTTP/2, "Length-Prefixed-Message".
  */
+import { PREFIX_BYTES } from '../../../wire/message-prefix.ts';
 
-/** Compression flag and length. */
-const HEADER_BYTES = 5;
 /**
  * A message gets a buffer for all of it once this much has arrived. Before that, its announced
  * length is only a claim.
@@ -62,11 +61,11 @@ export class MessageAssembler {
   }
 
   #readLength(next: Buffer): number | null {
-    if (this.#arrived + next.length < HEADER_BYTES) return null;
+    if (this.#arrived + next.length < PREFIX_BYTES) return null;
     const header =
-      this.#arrived === 0 ? next : Buffer.concat([this.#bytes.subarray(0, this.#arrived), next], HEADER_BYTES);
+      this.#arrived === 0 ? next : Buffer.concat([this.#bytes.subarray(0, this.#arrived), next], PREFIX_BYTES);
     const length = header.readUInt32BE(1);
-    if (length <= this.#bytesMax) return HEADER_BYTES + length;
+    if (length <= this.#bytesMax) return PREFIX_BYTES + length;
     throw new Error(`the message has ${length} bytes, but at most ${this.#bytesMax} are allowed`);
   }
 
@@ -74,7 +73,7 @@ export class MessageAssembler {
     const needed = this.#arrived + part.length;
     if (needed > this.#bytes.length) {
       const trusted = [FIRST_BYTES, TRUSTED_BYTES].find((bytes) => needed <= bytes) ?? Infinity;
-      const larger = Buffer.allocUnsafe(Math.min(this.#length ?? HEADER_BYTES, trusted));
+      const larger = Buffer.allocUnsafe(Math.min(this.#length ?? PREFIX_BYTES, trusted));
       this.#bytes.copy(larger, 0, 0, this.#arrived);
       this.#bytes = larger;
     }

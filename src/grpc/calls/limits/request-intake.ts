@@ -19,6 +19,7 @@ import { StoreError } from '../../../domain/errors.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
+import { PREFIX_BYTES } from '../../../wire/message-prefix.ts';
 import type { MessageDecoder } from '../call.ts';
 import { CHUNK_MESSAGES_MAX, MessageAssembler } from './message-assembler.ts';
 
@@ -42,8 +43,6 @@ export interface RequestIntakeOptions {
   readonly messageBytesMax: number;
 }
 
-/** Compression flag and length. */
-const HEADER_BYTES = 5;
 /** The maximum expansion of DEFLATE is 1,032 to 1. */
 const EXPANSION_MAX = 1_032;
 /**
@@ -151,7 +150,7 @@ export class RequestIntake {
 
   #begin(stream: FollowedStream, call: IntakeCall): Arrival {
     const arrival: Arrival = {
-      header: Buffer.alloc(HEADER_BYTES),
+      header: Buffer.alloc(PREFIX_BYTES),
       headerBytes: 0,
       missing: 0,
       reserved: 0,
@@ -182,11 +181,11 @@ export class RequestIntake {
         stream.pause().unshift(chunk.subarray(at));
         break;
       }
-      if (arrival.headerBytes < HEADER_BYTES) {
+      if (arrival.headerBytes < PREFIX_BYTES) {
         const copied = chunk.copy(arrival.header, arrival.headerBytes, at);
         arrival.headerBytes += copied;
         at += copied;
-        if (arrival.headerBytes < HEADER_BYTES) return;
+        if (arrival.headerBytes < PREFIX_BYTES) return;
         arrival.missing = arrival.header.readUInt32BE(1);
         // The library rejects the message when it sees this chunk.
         if (arrival.missing > this.#messageBytesMax) return;
@@ -306,5 +305,5 @@ export class RequestIntake {
 
 /** Whether the chunk is exactly one uncompressed message, which is the common case. */
 function isOneMessage(chunk: Buffer): boolean {
-  return chunk.length >= HEADER_BYTES && chunk[0] === 0 && chunk.readUInt32BE(1) === chunk.length - HEADER_BYTES;
+  return chunk.length >= PREFIX_BYTES && chunk[0] === 0 && chunk.readUInt32BE(1) === chunk.length - PREFIX_BYTES;
 }

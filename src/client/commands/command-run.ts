@@ -22,7 +22,10 @@ export interface Loaded<State> {
 }
 
 /** The outcome of a command, with the state after it; for a duplicate, the current state. */
-export interface CommandResult<State, E extends DomainEvent> extends Loaded<State> {
+export interface CommandResult<State, E extends DomainEvent> {
+  readonly state: State;
+  /** As in {@link Loaded}. A handler always sets it; mocks written for release 0.2.0 do not. */
+  readonly revision?: number | null;
   /** Its events. For a duplicate: those of the first time that can still be read. */
   readonly events: readonly E[];
   /** A read model that has reached this position shows the outcome. Null: there are no events. */

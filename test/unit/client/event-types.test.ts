@@ -1,7 +1,7 @@
-// Which data an event accepts. The compiler checks most of this file.
+// Which data an event and a mock accept. The compiler checks most of this file.
 import { expect, expectTypeOf, it } from 'vitest';
 import { appendMessage } from '../../../src/client/new-event.ts';
-import type { NewEvent } from '../../../src/client/index.ts';
+import type { CommandHandler, CommandResult, NewEvent } from '../../../src/client/index.ts';
 
 interface Money {
   readonly cents: number;
@@ -15,6 +15,12 @@ it('accepts data and metadata that are declared with interface, at any depth', (
   ];
   const sent = appendMessage('account', events).events.flatMap(({ data, metadata }) => [data, metadata]);
   expect(sent.map(String)).toEqual(['{"cents":5}', '{"cents":5}', '{"money":{"cents":5}}', '[{"cents":5}]']);
+});
+
+it('accepts a mocked result of a command that has only the members of release 0.2.0', () => {
+  const mocked = { state: 1, events: [], position: null, duplicate: false };
+  expectTypeOf(mocked).toExtend<CommandResult<number, { type: 'paid' }>>();
+  expectTypeOf(mocked).toExtend<Awaited<ReturnType<CommandHandler<number, Money, { type: 'paid' }>['handle']>>>();
 });
 
 it('does not accept objects that JSON would change', () => {

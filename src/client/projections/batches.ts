@@ -58,7 +58,7 @@ export class Batches {
 
   /** Rejects with PROJECTION_FAILED, and as `Claim.commit` does. `store` is for the checkpoint. */
   async apply(events: readonly RecordedEvent[], store: string | null, signal: AbortSignal): Promise<void> {
-    const { batchSize, skip } = this.#definition;
+    const { batchSize, skip, database } = this.#definition;
     let size = batchSize;
     for (let first = 0; first < events.length;) {
       const batch = events.slice(first, first + size);
@@ -72,7 +72,8 @@ export class Batches {
         const event = batch[attempt.count - 1];
         if (event === undefined || error instanceof Outage) throw error;
         const hasFailedBefore = this.#suspects.has(keyOf(event));
-        const maySkip = !isNotice(event) && attempt.skipped.at(-1)?.event !== event;
+        const maySkip =
+          !isNotice(event) && attempt.skipped.at(-1)?.event !== event && database.isSetupError?.(error) !== true;
         if (attempt.isCommitting && attempt.count > 1) {
           size = Math.ceil(attempt.count / 2);
         } else if (skip !== undefined && (maySkip || !hasFailedBefore)) {

@@ -40,6 +40,11 @@ export interface ReadModelDatabase<Tx> {
    * Default: every error of the two methods above is transient, unless a handler has thrown it.
    */
   isTransientError?(error: unknown): boolean;
+  /**
+   * Whether a handler's error means that the database lacks a right, a table or a column. Good
+   * events fail then too, so the projection stops instead of skipping them. Default: false.
+   */
+  isSetupError?(error: unknown): boolean;
   /** Throws if the transaction has ended by itself. Called after each event. */
   checkTransaction?(tx: Tx): void;
 }

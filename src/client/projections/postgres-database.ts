@@ -50,6 +50,8 @@ const END_FROZEN = `select pg_terminate_backend(pid) from pg_locks join pg_stat_
     and state like 'idle in transaction%' and extract(epoch from clock_timestamp() - state_change) * 1000 > $2`;
 
 const UNDEFINED_TABLE = '42P01';
+/** A missing right, table, column and schema. */
+const SETUP_ERRORS = ['42501', UNDEFINED_TABLE, '42703', '3F000'];
 /** A lock timeout and a statement timeout. */
 const TIMEOUTS = /^(?:55P03|57014)$/u;
 /**
@@ -87,6 +89,7 @@ export function postgresDatabase<Client extends PostgresClient>(pool: PostgresPo
         if (next !== null) await query(SQL.save, [name, next.position, next.store, next.claim]);
         await query('commit', [], LOCK_MILLIS_MAX);
       }),
+    isSetupError: (error) => causesOf(error).some((cause) => SETUP_ERRORS.includes(stateOf(cause))),
     isTransientError: (error) =>
       Reflect.get(pool, 'ending') !== true &&
       causesOf(error).some(

@@ -17,6 +17,8 @@ export interface SqliteConnection {
 const SQLITE_BUSY = 5;
 /** SQLITE_BUSY, SQLITE_NOMEM, SQLITE_IOERR, SQLITE_FULL and SQLITE_CANTOPEN. */
 const TRANSIENT_CODES = [SQLITE_BUSY, 7, 10, 13, 14];
+/** These errors have no codes of their own. */
+const SETUP_ERRORS = /^(?:no such (?:table|column):|table .* has no column named) /u;
 const BUSY_MILLIS_MAX = 60_000;
 /** The lock covers the whole file, so a standby must outwait the batches of other projections. */
 const TAKE_OVER_MILLIS_MAX = 1_000;
@@ -40,6 +42,7 @@ export function sqliteDatabase<Connection extends SqliteConnection>(
   return {
     checkpoint: (name) => inTurn(() => whenFree(() => read(name))),
     isTransientError: (error) => causesOf(error).some((cause) => TRANSIENT_CODES.includes(codeOf(cause))),
+    isSetupError: (error) => causesOf(error).some((cause) => SETUP_ERRORS.test(String(cause['message']))),
     checkTransaction: () => checkTransaction(connection),
     transaction: (name, work, takeOver) =>
       inTurn(async () => {

@@ -112,6 +112,20 @@ describe('a projection in PostgreSQL', () => {
     expect(await list()).toEqual([0, 1, 3, 4]);
   });
 
+  it.each([
+    ['right', 'set local role pg_monitor; select from graveyar_checkpoints', 'permission denied'],
+    ['table', 'select from gone', 'does not exist'],
+    ['column', 'select gone from graveyar_checkpoints', 'does not exist'],
+  ])('skips no event for a missing %s', async (_, sql, message) => {
+    const { client, options, list } = await scene();
+    const handle: typeof options.handle = (event, tx) =>
+      event.position < 2 ? options.handle(event, tx) : tx.query(sql);
+    const events = client.typed();
+    await expect(events.projection({ ...options, handle, skip: () => 0 }).run(ONCE)).rejects.toThrow(message);
+    await events.projection(options).run(ONCE);
+    expect(await list()).toEqual([0, 1, 2, 3, 4]);
+  });
+
   it('skips no event whose connection is lost, and gives up on a database that does not exist', async () => {
     const { url, client, options, list } = await scene();
     let losses = 0;

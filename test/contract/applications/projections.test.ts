@@ -76,6 +76,17 @@ describe('four events and a table in SQLite', () => {
     return { events: client.typed(), db, options, list, warnings };
   }
 
+  it.each(['select 1 from gone', 'select gone from list', 'insert into list (gone) values (1)'])(
+    'skips no event for a missing table or column: %s',
+    async (sql) => {
+      const { events, db, options, list } = await scene();
+      const broken = events.projection({ ...options, handle: () => db.exec(sql), skip: () => 0 });
+      await expect(broken.run({ untilCaughtUp: true })).rejects.toThrow(/failed at event 0 .* gone/u);
+      await events.projection(options).run({ untilCaughtUp: true });
+      expect(list()).toEqual([0, 1, 2, 3]);
+    },
+  );
+
   it('saves no checkpoint without its events when a handler hides a rollback', async () => {
     const { events, options, list } = await scene();
     const handle = ({ position }: { position: number }): void => {

@@ -4,11 +4,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../lib/clock.ts';
 import { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
+import type { ChangeOptions } from './append/append-options.ts';
 import { checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterClient, ErasureProgress } from './cluster-client.ts';
 import { expectedMessage } from './new-event.ts';
-import type { Expected } from './new-event.ts';
+import { checkStore } from './read/read-requests.ts';
 import { pause } from './connection/pause.ts';
 import { timeLeft } from './connection/time-left.ts';
 
@@ -16,13 +17,11 @@ import { timeLeft } from './connection/time-left.ts';
 export type Revisions = number | readonly [from: number, to: number];
 
 /** Options of {@link GraveyarClient.eraseEvents}. */
-export interface EraseOptions extends CallOptions {
+export interface EraseOptions extends ChangeOptions {
   /** Why, for the audit. Kept forever, so it must not contain what is erased. */
   readonly reason: string;
   /** Who asks, for the audit. Default: unknown. */
   readonly requestedBy?: string;
-  /** The state that the stream must be in. Default: any. */
-  readonly expectedVersion?: Expected;
 }
 
 /** Options of {@link GraveyarClient.eraseStream}. */
@@ -85,14 +84,15 @@ export async function untilErased(
 
 function commonFields(
   streamId: string,
-  { reason, requestedBy = '', expectedVersion = 'any' }: EraseOptions,
-): Pick<EraseEventsRequest, 'streamId' | 'reason' | 'requestedBy' | 'expectedVersion' | 'id'> {
+  { reason, requestedBy = '', expectedVersion = 'any', store }: EraseOptions,
+): Pick<EraseEventsRequest, 'streamId' | 'reason' | 'requestedBy' | 'expectedVersion' | 'id' | 'store'> {
   return {
     streamId: checkText(streamId, 'streamId'),
     reason: checkText(reason, 'reason'),
     requestedBy: checkText(requestedBy, 'requestedBy'),
     expectedVersion: expectedMessage(expectedVersion),
     id: randomUUID(),
+    store: checkStore(store),
   };
 }
 

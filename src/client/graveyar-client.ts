@@ -290,10 +290,7 @@ export class GraveyarClient {
    * {@link streamMetadata}. Resolves with the new revision.
    */
   setStreamMetadata(streamId: string, metadata: StreamMetadata, options: SetMetadataOptions = {}): Promise<number> {
-    const request = (): Uint8Array => {
-      const { expectedVersion = 'any', id } = options;
-      return encodeSetMetadata(streamId, metadata, expectedVersion, id);
-    };
+    const request = (): Uint8Array => encodeSetMetadata(streamId, metadata, options);
     const { path } = EventStoreService.setStreamMetadata;
     const read = (answer: Uint8Array): number => SetStreamMetadataResponse.decode(answer).revision;
     return this.#caller.unary(path, request, read, options, 'append');
@@ -304,10 +301,7 @@ export class GraveyarClient {
    * Idempotent. Resolves with the position from which reads no longer see the stream.
    */
   deleteStream(streamId: string, options: DeleteOptions = {}): Promise<number> {
-    const request = (): Uint8Array => {
-      const { expectedVersion = 'any', tombstone = false } = options;
-      return encodeDeleteStream(streamId, expectedVersion, tombstone);
-    };
+    const request = (): Uint8Array => encodeDeleteStream(streamId, options);
     const { path } = EventStoreService.deleteStream;
     const read = (answer: Uint8Array): number => DeleteStreamResponse.decode(answer).position;
     return this.#caller.unary(path, request, read, options, 'append');

@@ -11,10 +11,12 @@ import {
   SetStreamMetadataRequest,
 } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { Roles, StreamMetadata as MetadataMessage } from '../wire/gen/graveyar/v1/event_store.ts';
+import type { ChangeOptions } from './append/append-options.ts';
 import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText } from './arguments.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { expectedMessage } from './new-event.ts';
 import type { Expected } from './new-event.ts';
+import { checkStore } from './read/read-requests.ts';
 
 /**
  * Users and roles that may access a stream. A missing list leaves the decision to the users' roles.
@@ -74,20 +76,24 @@ export function decodeMetadataState(answer: Uint8Array): StreamMetadataState {
 export function encodeSetMetadata(
   streamId: string,
   metadata: StreamMetadata,
-  expectedVersion: Expected,
-  id: string = randomUUID(),
+  { expectedVersion = 'any', id = randomUUID(), store }: ChangeOptions & { readonly id?: string },
 ): Uint8Array {
   return SetStreamMetadataRequest.encode({
     streamId: checkText(streamId, 'streamId'),
     metadata: metadataMessage(metadata),
     expectedVersion: expectedMessage(expectedVersion),
     id: checkText(id, 'id'),
+    store: checkStore(store),
   }).finish();
 }
 
 /** Encodes a DeleteStreamRequest likewise. */
-export function encodeDeleteStream(streamId: string, expectedVersion: Expected, tombstone: boolean): Uint8Array {
-  return DeleteStreamRequest.encode(deletionMessage({ streamId, expectedVersion, tombstone })).finish();
+export function encodeDeleteStream(
+  streamId: string,
+  { expectedVersion = 'any', tombstone = false, store }: ChangeOptions & Pick<StreamDeletion, 'tombstone'>,
+): Uint8Array {
+  const deletion = deletionMessage({ streamId, expectedVersion, tombstone });
+  return DeleteStreamRequest.encode({ ...deletion, store: checkStore(store) }).finish();
 }
 
 /** A stream to delete. */

@@ -5,6 +5,7 @@
 import type { Append, StreamAppend } from '../domain/append.ts';
 import { StoreError } from '../domain/errors.ts';
 import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
+import { readDocument } from '../domain/removal/metadata-document.ts';
 import { forksIn, isSameStore, LINEAGE_STREAM, sharedWith } from '../domain/store-identity.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import type { Store } from '../ports/store.ts';
@@ -45,19 +46,23 @@ export function foreignOrigins({ streams, condition, store }: Append, actual: St
   const origins: Origin[] = [];
   for (const part of streams) {
     if (part.store !== undefined && !isSameStore(part.store, actual)) {
-      origins.push({ expected: part.store, seen: seenByPart(part) });
+      for (const seen of seenByPart(part)) origins.push({ expected: part.store, seen });
     }
   }
   if (store === undefined || isSameStore(store, actual)) return origins;
-  const places = [...streams.map(seenByPart), { streamId: null, place: condition?.afterPosition ?? -1 }];
+  const places = [...streams.flatMap(seenByPart), { streamId: null, place: condition?.afterPosition ?? -1 }];
   return [...origins, ...places.map((seen) => ({ expected: store, seen }))];
 }
 
-function seenByPart(part: StreamAppend): SeenPlace | null {
-  const { expectedVersion } = part;
-  return expectedVersion.kind === 'revision'
-    ? { streamId: subjectOfPart(part), place: expectedVersion.revision }
-    : null;
+/** The expected revision, and the last one that the part erases or truncates. -1: none. */
+function seenByPart(part: StreamAppend): SeenPlace[] {
+  const { expectedVersion, erasure, change, events } = part;
+  const streamId = subjectOfPart(part);
+  const expected = expectedVersion.kind === 'revision' ? expectedVersion.revision : -1;
+  if (change !== 'set') return [{ streamId, place: Math.max(expected, erasure?.ranges?.at(-1)?.[1] ?? -1) }];
+  const truncated = events.map(({ data }) => ({ streamId, place: (readDocument(data).truncateBefore ?? 0) - 1 }));
+  // The expected revision is that of the metadata stream.
+  return [{ streamId: part.streamId, place: expected }, ...truncated];
 }
 
 /**

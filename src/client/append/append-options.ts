@@ -9,15 +9,15 @@ import type { Expected } from '../new-event.ts';
 export interface ChangeOptions extends CallOptions {
   /** The state the stream must be in. Default: any. */
   readonly expectedVersion?: Expected;
+  /**
+   * The `store` of the read that gave the call's revisions. The call fails with StoreChangedError
+   * if a restore has lost one, or if the store was replaced. Default, and null: any store.
+   */
+  readonly store?: StoreIdentity | null | undefined;
 }
 
 /** Options of `GraveyarClient.append`. */
 export interface AppendOptions extends ChangeOptions {
   /** Asks that a WrongExpectedVersionError have the `missedEvents`. Default: false. */
   readonly missedEvents?: boolean;
-  /**
-   * The `store` of the read that gave `expectedVersion`. The append fails with StoreChangedError if
-   * a restore has lost that revision, or if the store was replaced. Default, and null: any store.
-   */
-  readonly store?: StoreIdentity | null | undefined;
 }

@@ -3,6 +3,8 @@
  * overlapping queries take turns, because they could only make each other retry.
  */
 import { randomUUID } from 'node:crypto';
+import { isSameStore } from '../../domain/store-identity.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { asNumber, checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { waitFor } from '../connection/pause.ts';
@@ -10,13 +12,14 @@ import { timeLeft } from '../connection/time-left.ts';
 import { DeadlineExceededError } from '../errors.ts';
 import { expectedMessage } from '../new-event.ts';
 import type { Expected } from '../new-event.ts';
+import { checkStore } from '../read/read-requests.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
-import type { Boundary, NextCall } from './boundary.ts';
+import type { Boundary, Folded, NextCall } from './boundary.ts';
 import { metadataOf } from './command-metadata.ts';
 import type { CommandMetadata } from './command-metadata.ts';
 import { loadedOf, runCommand } from './command-run.ts';
-import type { CommandResult, Loaded } from './command-run.ts';
+import type { CommandResult, CommandRun, Loaded } from './command-run.ts';
 import { CommandTrace } from './command-trace.ts';
 import type { Rules } from './decider.ts';
 import { queryBoundary } from './query-boundary.ts';
@@ -27,6 +30,7 @@ import { StateCache } from './state-cache.ts';
 import type { CacheOptions } from './state-cache.ts';
 import { StreamBoundary } from './stream-boundary.ts';
 import type { StreamParts } from './stream-boundary.ts';
+import { firstOf } from './stream-events.ts';
 import { Turns } from './turns.ts';
 
 /** Options of `TypedClient.commandHandler`. Cache and snapshots apply to streams, not queries. */
@@ -51,6 +55,11 @@ export interface CommandOptions extends CallOptions, CommandMetadata {
    * rejected with WrongExpectedVersionError instead of decided. Not for queries. Default: any.
    */
   readonly expectedVersion?: Expected | undefined;
+  /**
+   * The `store` of the load that gave `expectedVersion`. The command is rejected with
+   * StoreChangedError if a restore has lost that revision. Default, and null: any store.
+   */
+  readonly store?: StoreIdentity | null | undefined;
 }
 
 /** Made by `TypedClient.commandHandler`. Keep one for each decider. */
@@ -82,7 +91,13 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     command: Command,
     options: CommandOptions = {},
   ): Promise<CommandResult<State, E>> {
-    const nextCall = this.#begin(options, 'the command', ['commandId', 'expectedVersion', 'metadata', 'causedBy']);
+    const nextCall = this.#begin(options, 'the command', [
+      'commandId',
+      'expectedVersion',
+      'store',
+      'metadata',
+      'causedBy',
+    ]);
     const { commandId = null, expectedVersion = 'any' } = options;
     if (commandId !== null && checkText(commandId, 'commandId') === '') {
       throw invalid('commandId', 'is empty', 'text that identifies the command, or none');
@@ -100,6 +115,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
       trace,
       hasId: commandId !== null,
       expectedVersion: asNumber(expectedVersion),
+      checkOrigin: this.#originCheck(boundary.streamId, options, nextCall),
       metadata: metadataOf(options),
       attemptsMax: this.#attemptsMax,
       clock,
@@ -113,11 +129,15 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     return (await this.loadWithRevision(target, options)).state;
   }
 
-  /** Like {@link load}, with the revision for an ETag and a later `expectedVersion`. */
-  async loadWithRevision(target: string | QueryTarget, options: CallOptions = {}): Promise<Loaded<State>> {
+  /** Like {@link load}, with the revision and its store, for an ETag and a later command. */
+  async loadWithRevision(
+    target: string | QueryTarget,
+    options: CallOptions = {},
+  ): Promise<Loaded<State> & Pick<Folded<State>, 'store'>> {
     const boundary = this.#boundaryOf(target, this.#begin(options, 'the load'));
     boundary.cached();
-    return loadedOf(this.#rules, boundary, await boundary.load());
+    const folded = await boundary.load();
+    return { ...loadedOf(this.#rules, boundary, folded), store: folded.last === null ? null : folded.store };
   }
 
   /**
@@ -147,6 +167,22 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     return typeof target === 'object'
       ? queryBoundary(this.#parts.client, this.#rules, target, nextCall)
       : new StreamBoundary(this.#shared, checkText(target, 'streamId'), nextCall);
+  }
+
+  #originCheck(
+    streamId: string,
+    options: CommandOptions,
+    nextCall: NextCall,
+  ): CommandRun<State, Command, E>['checkOrigin'] {
+    const store = checkStore(options.store);
+    if (store === undefined) return null;
+    const version = asNumber(options.expectedVersion);
+    const from = typeof version === 'number' ? version : undefined;
+    return async (folded) => {
+      // The append names the store of the state, so only another store needs a read.
+      if (folded.last !== null && folded.store !== null && isSameStore(store, folded.store)) return;
+      await firstOf(this.#parts.client, streamId, { ...nextCall(), direction: 'backwards', from, store });
+    };
   }
 
   async #inTurn<T>({ keys, streamId }: Boundary<State>, nextCall: NextCall, work: () => Promise<T>): Promise<T> {

@@ -43,6 +43,8 @@ export interface CommandRun<State, Command, E extends DomainEvent> {
   /** Whether the caller gave the id. Otherwise only this call can have applied the command. */
   readonly hasId: boolean;
   readonly expectedVersion: Expected;
+  /** Rejects if a restore has lost the expected version. Null: the caller names no store. */
+  readonly checkOrigin: ((folded: Folded<State>) => Promise<void>) | null;
   /** For all its events; null: none. */
   readonly metadata: object | null;
   readonly attemptsMax: number;
@@ -97,6 +99,7 @@ async function attempt<State, Command, E extends DomainEvent>(
   const { held, last } = folded;
   let decision;
   try {
+    if (run.checkOrigin !== null) await run.checkOrigin(folded);
     checkVersion(boundary.streamId, run.expectedVersion, last?.revision ?? null);
     const { events, encoded } = rules.decide(run.command, held, run.metadata);
     // Before the append, so that no event is stored that `evolve` refuses.

@@ -20,6 +20,7 @@ import { EraseEventsRequest, EraseEventsResponse, EraseStreamRequest } from '../
 import type { RevisionRange as RangeMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { deletionPart, toVersion } from './metadata-request.ts';
+import { toStoreIdentity } from './store-identity.ts';
 
 /** The append of an EraseEventsRequest message. Throws INVALID_ARGUMENT. */
 export function readEraseEvents(message: Uint8Array): Append {
@@ -30,7 +31,7 @@ export function readEraseEvents(message: Uint8Array): Append {
   }
   const erased = all ? null : toRanges(ranges);
   const part = { ...erasurePart(request, erased), expectedVersion: toVersion(expectedVersion, 'expected_version') };
-  return { streams: [part], condition: null };
+  return { streams: [{ ...part, store: toStoreIdentity(request.store, 'store') }], condition: null };
 }
 
 /**

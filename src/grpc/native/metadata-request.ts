@@ -26,6 +26,7 @@ import type {
 } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { toConsistency } from './filter-request.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
+import { toStoreIdentity } from './store-identity.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -64,7 +65,7 @@ export function readSetMetadata(message: Uint8Array): Append {
     custom: metadata.custom,
   });
   const part = changePart(streamId, id, 'id', toVersion(expectedVersion, 'expected_version'), document);
-  return { streams: [{ ...part, change: 'set' }], condition: null };
+  return { streams: [{ ...part, change: 'set', store: toStoreIdentity(request.store, 'store') }], condition: null };
 }
 
 /** The SetStreamMetadataResponse message. */
@@ -87,7 +88,8 @@ export function encodeDeleteStream(results: readonly AppendResult[]): Uint8Array
 /** A deletion as a part of an append. In errors, field paths begin with `prefix`. */
 export function deletionPart(request: DeleteStreamRequest, prefix: string): StreamAppend {
   const expectedVersion = toVersion(request.expectedVersion, `${prefix}expected_version`);
-  return deletionOf({ ...request, expectedVersion }, prefix);
+  const store = toStoreIdentity(request.store, `${prefix}store`);
+  return { ...deletionOf({ ...request, expectedVersion }, prefix), store };
 }
 
 /** The deletion of a stream. */

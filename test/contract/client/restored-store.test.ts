@@ -133,6 +133,56 @@ it('refuses every kind of append that relies on a lost event, and keeps the orde
   expect(await Promise.all(both)).toMatchObject([{ lastRevision: 1 }, { lastRevision: 2 }]);
 });
 
+it('refuses removals and changes of metadata that rely on a lost revision', async () => {
+  const parent = await forkedService();
+  const before = parent.client();
+  await write(before, 'kept', 'a');
+  await write(before, 's', 'a', 'b');
+  await before.setStreamMetadata('s', {});
+  await write(before, 's', 'lost');
+  await before.setStreamMetadata('s', {});
+  const client = (await forkedService(parent, 4)).client();
+  await write(client, 's', 'new');
+  const store = parent.store.identity;
+  const reason = 'asked';
+  await client.setStreamMetadata('s', {}, { expectedVersion: 0, store });
+  for (const change of [
+    () => client.eraseEvents('s', [2, 0], { reason, store }),
+    () => client.eraseEvents('s', [[1, 2]], { reason, store }),
+    () => client.eraseEvents('s', [0], { reason, expectedVersion: 2, store }),
+    () => client.eraseStream('s', { reason, expectedVersion: 2, store }),
+    () => client.eraseEvents('s', 'all', { reason, store: { ...store, lineage: 'unrelated' } }),
+    () => client.deleteStream('s', { expectedVersion: 2, store }),
+    () => client.setStreamMetadata('s', {}, { expectedVersion: 1, store }),
+    () => client.setStreamMetadata('s', { truncateBefore: 3 }, { store }),
+  ]) {
+    await expect(change()).rejects.toThrow(StoreChangedError);
+  }
+  await client.eraseEvents('s', [[0, 1]], { reason, store });
+  await client.setStreamMetadata('s', { truncateBefore: 2 }, { store });
+  await client.deleteStream('kept', { expectedVersion: 0, store });
+  expect(await client.readAll().toArray()).toMatchObject([{ type: 'new', erased: false }]);
+});
+
+it.each([{}, { cache: { streamsMax: 9 } }])('refuses a command with a lost ETag, with %j', async (options) => {
+  const parent = await forkedService();
+  const client = parent.client({ discover: false });
+  await write(client, 'kept', 'a');
+  await write(client, 's', 'a', 'lost');
+  const decide = (types: string[]) => types.map((type) => ({ type }));
+  const handler = client.typed().commandHandler({ initialState: () => 0, evolve: (n) => n + 1, decide }, options);
+  const { store } = await handler.loadWithRevision('s');
+  expect(store).toEqual(parent.store.identity);
+  await parent.server.stop(0);
+  await write((await forkedService(parent, 2, parent.port)).client(), 's', 'new');
+  for (const types of [['x'], ['x'], []]) {
+    await expect(handler.handle('s', types, { expectedVersion: 1, store })).rejects.toThrow(StoreChangedError);
+  }
+  expect(await handler.handle('kept', ['x'], { expectedVersion: 0, store })).toMatchObject({ revision: 1 });
+  const current = await handler.loadWithRevision('s');
+  expect(await handler.handle('s', ['x'], { expectedVersion: 1, store: current.store })).toMatchObject({ state: 3 });
+});
+
 it('does not resume a read in a store that has lost its first events', async () => {
   const parent = await forkedService();
   // More than the transport buffers, so that the read is still open when its server stops.

@@ -155,7 +155,7 @@ describe.each<[string, CommandHandlerOptions]>([
       const late = accounts.handle('a', amounts, { expectedVersion: 3 });
       await expect(late).rejects.toMatchObject({ name: 'WrongExpectedVersionError', actualRevision: 4 });
     }
-    expect(await accounts.loadWithRevision('a')).toEqual({ state: [1, 1, 1, 1, 1], revision: 4 });
+    expect(await accounts.loadWithRevision('a')).toMatchObject({ state: [1, 1, 1, 1, 1], revision: 4 });
   });
 
   it('gives its metadata and its cause to all its events, and to evolve', async () => {

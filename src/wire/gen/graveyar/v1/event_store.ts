@@ -799,6 +799,8 @@ export interface SetStreamMetadataRequest {
     | undefined;
   /** UUID that makes the call safe to repeat. Empty: the server generates one. */
   id: string;
+  /** See AppendEventRequest. It also covers the revisions below truncate_before. */
+  store?: StoreIdentity | undefined;
 }
 
 /** The new metadata is durable and in effect. */
@@ -824,6 +826,8 @@ export interface DeleteStreamRequest {
   tombstone: boolean;
   /** UUID that makes the call safe to repeat. Empty: the server generates one. */
   id: string;
+  /** See AppendEventRequest. */
+  store?: StoreIdentity | undefined;
 }
 
 /** The stream is deleted. */
@@ -861,6 +865,8 @@ export interface EraseEventsRequest {
     | undefined;
   /** UUID that makes the call safe to repeat. Empty: the server generates one. */
   id: string;
+  /** See AppendEventRequest. It also covers the ranges. */
+  store?: StoreIdentity | undefined;
 }
 
 /** The events are erased for every reader. */
@@ -888,6 +894,8 @@ export interface EraseStreamRequest {
     | undefined;
   /** UUID that makes the call safe to repeat. Empty: the server generates one. */
   id: string;
+  /** See AppendEventRequest. */
+  store?: StoreIdentity | undefined;
 }
 
 /** The stream is deleted, and its events are erased for every reader. */
@@ -4286,7 +4294,7 @@ export const GetStreamMetadataResponse: MessageFns<GetStreamMetadataResponse> = 
 };
 
 function createBaseSetStreamMetadataRequest(): SetStreamMetadataRequest {
-  return { streamId: "", metadata: undefined, expectedVersion: undefined, id: "" };
+  return { streamId: "", metadata: undefined, expectedVersion: undefined, id: "", store: undefined };
 }
 
 export const SetStreamMetadataRequest: MessageFns<SetStreamMetadataRequest> = {
@@ -4302,6 +4310,9 @@ export const SetStreamMetadataRequest: MessageFns<SetStreamMetadataRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(34).string(message.id);
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -4349,6 +4360,14 @@ export const SetStreamMetadataRequest: MessageFns<SetStreamMetadataRequest> = {
             }
 
             message.id = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -4422,7 +4441,7 @@ export const SetStreamMetadataResponse: MessageFns<SetStreamMetadataResponse> = 
 };
 
 function createBaseDeleteStreamRequest(): DeleteStreamRequest {
-  return { streamId: "", expectedVersion: undefined, tombstone: false, id: "" };
+  return { streamId: "", expectedVersion: undefined, tombstone: false, id: "", store: undefined };
 }
 
 export const DeleteStreamRequest: MessageFns<DeleteStreamRequest> = {
@@ -4438,6 +4457,9 @@ export const DeleteStreamRequest: MessageFns<DeleteStreamRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(34).string(message.id);
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -4485,6 +4507,14 @@ export const DeleteStreamRequest: MessageFns<DeleteStreamRequest> = {
             }
 
             message.id = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -4604,7 +4634,16 @@ export const RevisionRange: MessageFns<RevisionRange> = {
 };
 
 function createBaseEraseEventsRequest(): EraseEventsRequest {
-  return { streamId: "", ranges: [], all: false, reason: "", requestedBy: "", expectedVersion: undefined, id: "" };
+  return {
+    streamId: "",
+    ranges: [],
+    all: false,
+    reason: "",
+    requestedBy: "",
+    expectedVersion: undefined,
+    id: "",
+    store: undefined,
+  };
 }
 
 export const EraseEventsRequest: MessageFns<EraseEventsRequest> = {
@@ -4629,6 +4668,9 @@ export const EraseEventsRequest: MessageFns<EraseEventsRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(58).string(message.id);
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -4702,6 +4744,14 @@ export const EraseEventsRequest: MessageFns<EraseEventsRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4762,7 +4812,15 @@ export const EraseEventsResponse: MessageFns<EraseEventsResponse> = {
 };
 
 function createBaseEraseStreamRequest(): EraseStreamRequest {
-  return { streamId: "", tombstone: false, reason: "", requestedBy: "", expectedVersion: undefined, id: "" };
+  return {
+    streamId: "",
+    tombstone: false,
+    reason: "",
+    requestedBy: "",
+    expectedVersion: undefined,
+    id: "",
+    store: undefined,
+  };
 }
 
 export const EraseStreamRequest: MessageFns<EraseStreamRequest> = {
@@ -4784,6 +4842,9 @@ export const EraseStreamRequest: MessageFns<EraseStreamRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(50).string(message.id);
+    }
+    if (message.store !== undefined) {
+      StoreIdentity.encode(message.store, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -4847,6 +4908,14 @@ export const EraseStreamRequest: MessageFns<EraseStreamRequest> = {
             }
 
             message.id = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.store = StoreIdentity.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -8,7 +8,7 @@ import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { readDocument } from '../domain/removal/metadata-document.ts';
 import { forksIn, isSameStore, LINEAGE_STREAM, sharedWith } from '../domain/store-identity.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
-import type { Store } from '../ports/store.ts';
+import type { StoreReads } from '../ports/store-reads.ts';
 import type { AllRead, StreamRead, SubscriptionTarget } from './event-pipeline.ts';
 import { awaitCatchUp } from './read/consistency.ts';
 import type { ConsistencyParts } from './read/consistency.ts';
@@ -92,7 +92,7 @@ export async function checkOrigin(
  * caught up; `actual` and `forks` are its own.
  */
 export async function refusalOfOrigin(
-  store: Store,
+  store: StoreReads,
   actual: StoreIdentity,
   forks: readonly ForkPoint[],
   { expected, seen }: Origin,
@@ -111,12 +111,12 @@ export async function refusalOfOrigin(
 }
 
 /** The forks in the applied state, oldest first. */
-export function readForks(store: Pick<Store, 'readStream'>): Promise<readonly ForkPoint[]> {
+export function readForks(store: Pick<StoreReads, 'readStream'>): Promise<readonly ForkPoint[]> {
   return forksIn(store.readStream(LINEAGE_STREAM, 0, 'forwards'));
 }
 
 /** The position of the seen event, or a later one if it is forgotten. */
-async function positionOf(store: Store, seen: SeenPlace | null): Promise<number> {
+async function positionOf(store: StoreReads, seen: SeenPlace | null): Promise<number> {
   if (seen === null || seen.place < 0) return -1;
   const { streamId, place } = seen;
   if (streamId === null) return place;

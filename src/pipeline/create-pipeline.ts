@@ -7,6 +7,7 @@ import { WorkSlices } from '../lib/flow/work-slices.ts';
 import type { AppendResult } from '../domain/append.ts';
 import type { RecordedEvent } from '../domain/event.ts';
 import type { ForkPoint } from '../domain/store-identity.ts';
+import type { StoreReads } from '../ports/store-reads.ts';
 import type { Store } from '../ports/store.ts';
 import type { AppendOptions } from './append/append-options.ts';
 import { AppendPipeline } from './append/append-pipeline.ts';
@@ -27,6 +28,8 @@ export interface PipelineOptions extends Pick<FoldReports, 'logger' | 'onFatal'>
   readonly clock?: Clock;
   /** Whether this member is in contact with its cluster. Default: always. */
   readonly contact?: Contact;
+  /** The store's reads within a memory budget. Default: the store's own, without one. */
+  readonly storeReads?: StoreReads;
   readonly append?: Partial<AppendOptions>;
   readonly read?: Partial<ReadSettings>;
   readonly subscribe?: Omit<SubscriptionOptions, 'clock' | 'contact' | 'slices'>;
@@ -48,25 +51,25 @@ export interface ComposedPipeline extends EventPipeline {
  * store.
  */
 export function createPipeline(store: Store, options: PipelineOptions = {}): ComposedPipeline {
-  const { clock = systemClock, contact = alwaysInTouch, logger, onFatal } = options;
+  const { clock = systemClock, contact = alwaysInTouch, storeReads = store, logger, onFatal } = options;
   const slices = new WorkSlices(clock);
-  const appends = new AppendPipeline(store, { clock, slices, ...options.append });
-  const reads = createReads(store, options.read, clock, contact, slices, appends.gaps);
-  const subscriptions = createSubscriptions(store, { ...options.subscribe, clock, contact, slices });
+  const appends = new AppendPipeline(store, { clock, slices, ...options.append }, storeReads);
+  const reads = createReads(storeReads, options.read, clock, contact, slices, appends.gaps);
+  const subscriptions = createSubscriptions(storeReads, { ...options.subscribe, clock, contact, slices });
   let acls: StreamAcls | null = null;
   let forks: readonly ForkPoint[] | null = null;
   return {
     get acls() {
-      return (acls ??= new StreamAcls(store));
+      return (acls ??= new StreamAcls(storeReads));
     },
     follow: (streamId, fold, onProblem) =>
-      new SystemStream(store, streamId, fold, clock, { logger, onFatal, onProblem }),
+      new SystemStream(storeReads, streamId, fold, clock, { logger, onFatal, onProblem }),
     get identity() {
       return store.identity;
     },
     async forks(signal) {
       if (forks === null && signal !== null) await reads.catchUp(signal);
-      return (forks ??= await readForks(store));
+      return (forks ??= await readForks(storeReads));
     },
     appends,
     reads,

@@ -5,9 +5,9 @@
 import type { Append, AppendResult } from '../domain/append.ts';
 import type { Filter } from '../domain/query/filter.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
-import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store.ts';
+import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store-reads.ts';
 
-export { LOAD_BYTES_MAX } from '../ports/store.ts';
+export { LOAD_BYTES_MAX } from '../ports/store-reads.ts';
 export type { StreamDocument };
 
 /** How fresh a read must be. */

@@ -7,76 +7,16 @@
  * function) and commits the decided group. After a commit that ends with `lost-race`, it loads and
  * decides again.
  */
-import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import type { StoreError } from '../domain/errors.ts';
-import type { Query } from '../domain/query/query.ts';
-import type { VisibleFrom } from '../domain/removal/retention.ts';
-import type { StoreIdentity } from '../domain/store-identity.ts';
 import type { ByteBudget } from '../lib/flow/byte-budget.ts';
 import type { EncodedGroup } from '../record/group.ts';
-import type { PageItem } from '../record/removed-records.ts';
-import type { StoredAppend } from '../record/stored-append.ts';
+import type { StoreReads } from './store-reads.ts';
 
 /**
  * `lost-race`: nothing of the group became durable, because this leader was deposed or another
  * writer was faster. The decision must be repeated.
  */
 export type CommitOutcome = 'committed' | 'lost-race';
-
-export type ReadDirection = 'forwards' | 'backwards';
-
-/** A stream in a listing. */
-export interface StreamSummary {
-  readonly streamId: string;
-  readonly lastRevision: number;
-  readonly firstPosition: number;
-  readonly lastPosition: number;
-}
-
-/** The metadata of a stream. */
-export interface StreamDocument {
-  /** JSON. */
-  readonly data: Uint8Array;
-  /** The expected revision for the next change. */
-  readonly revision: number;
-  /** Whether the stream is deleted. */
-  readonly deleted: boolean;
-  /** The events below this revision were removed when the document was set. */
-  readonly removedBelow: number;
-}
-
-/** The most that one load returns: events of a stream, or appends of a query, and their bytes. */
-export const LOAD_EVENTS_MAX = 128;
-export const LOAD_BYTES_MAX = 128 * 1024;
-
-/** Whether a load may return these appends. */
-export function fitsIntoLoad(appends: readonly StoredAppend[]): boolean {
-  return (
-    appends.length <= LOAD_EVENTS_MAX && appends.reduce((sum, { bytes }) => sum + bytes.length, 0) <= LOAD_BYTES_MAX
-  );
-}
-
-/** Whether a load may have this query. It does not pause between its types and tags. */
-export function isShortQuery({ items }: Query): boolean {
-  return items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0) <= 16;
-}
-
-/** The events that a load asks for. See `StreamRead`. */
-export interface StreamLoad {
-  readonly streamId: string;
-  readonly direction: ReadDirection;
-  readonly fromRevision: number | null;
-  readonly limit: number | null;
-}
-
-export interface StreamPart {
-  /** -1: the stream does not exist. */
-  readonly lastRevision: number;
-  /**
-   * In the direction of the load. The first and the last may have more events than it asked for.
-   */
-  readonly appends: readonly StoredAppend[];
-}
 
 /** Where decisions continue: the values for the first append of the next group. */
 export interface StoreTail {
@@ -98,19 +38,7 @@ export interface DecisionGrant extends StoreTail {
   readonly epoch: number;
 }
 
-/**
- * Receives every append as soon as it is visible to reads, in the order of positions. Leaves out
- * only events that were removed before this member received them. Must not throw.
- */
-export type AppliedListener = (appends: readonly StoredAppend[]) => void;
-
-export interface Store {
-  /** Null until this process belongs to a cluster. Constant after that, until the process ends. */
-  readonly identity: StoreIdentity | null;
-
-  /** Number of events visible to reads: exactly the positions below it exist. Never decreases. */
-  readonly appliedEnd: number;
-
+export interface Store extends StoreReads {
   /**
    * Requests the right to decide. Nothing may be in flight. Resolves once the grant's tail includes
    * everything that any member ever acknowledged. Rejects with NOT_LEADER if another member
@@ -131,9 +59,6 @@ export interface Store {
    * member cannot apply them. Null: all members can.
    */
   refusalAtLevel(level: number): StoreError | null;
-
-  /** Loads facts from the applied state. Sees at least everything applied before the call. */
-  loadForDecision(need: DecisionNeed): Promise<DecisionFacts>;
 
   /**
    * Why an append of `bytes` must not be committed now, because disks are full. Null: it may be.
@@ -165,139 +90,8 @@ export interface Store {
    */
   commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome>;
 
-  /**
-   * Resolves when everything that any member acknowledged before the call is visible here. A
-   * linearizable read may then begin.
-   */
-  awaitLinearizable(signal: AbortSignal): Promise<void>;
-
-  /**
-   * Whether {@link awaitLinearizable} has resolved since the store was opened, and the state is
-   * consistent. Until it has resolved, reads may show what was removed or erased while this member
-   * was away. While the state is inconsistent, because a snapshot is arriving, reads reject with
-   * NOT_SERVING, including those in progress.
-   */
-  readonly caughtUp: boolean;
-
-  /** Resolves when `appliedEnd >= end`. Rejects with the signal's reason if it is aborted. */
-  waitForApplied(end: number, signal: AbortSignal): Promise<void>;
-
-  /** Calls `listener` for everything applied from now on. Returns a function that stops this. */
-  onApplied(listener: AppliedListener): () => void;
-
-  /**
-   * Makes committed appends visible without delay, until the returned function is called. Call that
-   * only once. Otherwise a member may gather appends for a few milliseconds. Absent if the store
-   * never does.
-   */
-  keepCurrent?(): () => void;
-
-  /**
-   * Resolves when the appends that this member has gathered as the leader are visible. Returns null
-   * if they already are. Rejects with the signal's reason. Absent if the store never gathers.
-   */
-  applyGathered?(signal: AbortSignal): Promise<void> | null;
-
-  /**
-   * The stream. Null if it does not exist: it has no events or is deleted. Rejects with
-   * STREAM_TOMBSTONED.
-   */
-  stream(streamId: string): Promise<StreamSummary | null>;
-
-  /**
-   * The position of an event of the stream, removed or not. Null if the stream has no such
-   * revision, or if it was deleted since it had one.
-   */
-  positionOf(streamId: string, revision: number): Promise<number | null>;
-
-  /**
-   * Appends in the order of the store, in bounded chunks. Forwards: starts at the append that
-   * contains `from`, or the first after it. Backwards: starts at the append that contains `from`,
-   * or the last before it. Reads a consistent snapshot of what is applied when the iteration
-   * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
-   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it. If
-   * `needsSystem` is false, it may leave out system events, and is faster after many deletions.
-   */
-  readAll(
-    from: number,
-    direction: ReadDirection,
-    streamPrefix?: string,
-    needsSystem?: boolean,
-  ): AsyncIterable<readonly StoredAppend[]>;
-
-  /**
-   * Like {@link readAll} for the appends of one stream, by revision. Empty if the stream does not
-   * exist.
-   */
-  readStream(streamId: string, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
-
-  /**
-   * Like {@link readAll}, but with at least all appends that contain an event matching the query,
-   * found through the indexes. The caller tests the events. Chunks may be empty.
-   */
-  readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
-
-  /**
-   * What the store has for each position, from the item that contains `from` on, without gaps, in
-   * bounded chunks: also removed events, and what is left of reclaimed ones. Only erased content is
-   * left out. A removed range may begin before `from`, and end beyond `appliedEnd`.
-   */
-  records(from: number): AsyncIterable<readonly PageItem[]>;
-
-  /**
-   * {@link stream} and {@link readStream} in one piece. Concurrent loads share their reads of the
-   * engine. Null: the events do not fit into a load, or only {@link readStream} can find them.
-   */
-  loadStream(load: StreamLoad): Promise<StreamPart | null>;
-
-  /** {@link readQuery} in one piece, like {@link loadStream}. */
-  loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null>;
-
   /** Keeps streams that are loaded often in memory from now on, within a budget of their own. */
   cacheStreams(budget: ByteBudget): void;
-
-  /**
-   * Whether the next chunk of an iteration would have to wait for memory. The iteration would hold
-   * its last chunk meanwhile, outside the budget, so end it and begin another. Absent without a
-   * budget.
-   */
-  isShortOfMemory?(): boolean;
-
-  /**
-   * Increases whenever an applied change of metadata may have removed events that were read before.
-   * 0 if no stream ever had metadata, so that nothing was ever removed.
-   */
-  readonly removals: number;
-
-  /**
-   * The currently visible part of each given stream that has a maximum age or count. Such events
-   * expire without a change of {@link removals}.
-   */
-  expiries(streamIds: readonly string[]): Promise<ReadonlyMap<string, VisibleFrom>>;
-
-  /**
-   * The stream's metadata document and the revision of its event. Null if the stream never had
-   * metadata. Rejects with STREAM_TOMBSTONED.
-   */
-  metadata(streamId: string): Promise<StreamDocument | null>;
-
-  /**
-   * The first position whose event was created at or after `micros`, or `appliedEnd` if there is
-   * none.
-   */
-  positionAtTime(micros: number): Promise<number>;
-
-  /**
-   * Existing streams, in the byte order of their ids: up to `limit` streams whose ids begin with
-   * `prefix`, starting after the id `after`, or from the first if it is null. System streams are
-   * included only if `prefix` begins with `$`, or if they have inherited events.
-   */
-  listStreams(
-    prefix: string,
-    after: string | null,
-    limit: number,
-    ends?: EndsListing,
-  ): Promise<readonly StreamSummary[]>;
 
   /** Values for metrics, by name, for example RocksDB sizes in bytes. */
   gauges(): Promise<ReadonlyMap<string, number>>;
@@ -313,9 +107,3 @@ export interface Store {
    */
   close(): Promise<void>;
 }
-
-/**
- * Whether a listing ends although it has fewer streams than its limit. The store asks between two
- * bounded steps, with the last id that it has examined, and the number of streams that it left out.
- */
-export type EndsListing = (lastId: string, skipped: number) => boolean;

@@ -191,7 +191,8 @@ function openPipeline(
   const { node, contact, registry, memory, accounts } = parts;
   const { group } = DEFAULT_APPEND_OPTIONS;
   node.store.cacheStreams(accounts.hotStreams);
-  return createPipeline(meterReads(node.store, accounts.responses, clock), {
+  return createPipeline(node.store, {
+    storeReads: meterReads(node.store, accounts.responses, clock),
     clock,
     contact,
     logger,

@@ -7,13 +7,12 @@
  * in progress.
  */
 import { StoreError } from '../domain/errors.ts';
-import type { Query } from '../domain/query/query.ts';
 import { ByteBudget } from '../lib/flow/byte-budget.ts';
 import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
 import { describeDuration } from '../lib/text/quantities.ts';
-import { LOAD_BYTES_MAX } from '../ports/store.ts';
-import type { ReadDirection, Store } from '../ports/store.ts';
+import { LOAD_BYTES_MAX } from '../ports/store-reads.ts';
+import type { StoreReads } from '../ports/store-reads.ts';
 
 type Chunk = readonly { readonly bytes: Uint8Array }[];
 
@@ -39,45 +38,48 @@ const FETCHES_MAX = 4;
 /** A search may find nothing for a long time. After this time it no longer blocks others. */
 const SEARCH_MILLIS = 500;
 
-/** Returns `store` with metered reads. Other memory may be charged to the same budget. */
-export function meterReads(store: Store, budget: ByteBudget, clock: Clock): Store {
+/** Returns the reads of `store`, metered. Other memory may be charged to the same budget. */
+export function meterReads(store: StoreReads, budget: ByteBudget, clock: Clock): Required<StoreReads> {
   const reads = new ReadMeter(budget, clock, null);
   const searches = new ReadMeter(budget, clock, SEARCH_MILLIS);
   const metered = <C extends Chunk>(chunks: AsyncIterable<C>, meter = reads): AsyncIterable<C> => ({
     [Symbol.asyncIterator]: () => new MeteredChunks(chunks[Symbol.asyncIterator](), meter),
   });
-  const methods: Pick<
-    Store,
-    'readAll' | 'readStream' | 'readQuery' | 'records' | 'loadStream' | 'loadQuery' | 'isShortOfMemory'
-  > = {
+  return {
     loadStream: (load) => reads.load(() => store.loadStream(load)),
-    loadQuery: (query, from, direction) => reads.load(() => store.loadQuery(query, from, direction)),
-    isShortOfMemory: () => budget.waiting > 0,
+    loadQuery: (...load) => reads.load(() => store.loadQuery(...load)),
     readAll: (...read) => metered(store.readAll(...read)),
-    readStream: (streamId: string, from: number, direction: ReadDirection) =>
-      metered(store.readStream(streamId, from, direction)),
-    readQuery: (query: Query, from: number, direction: ReadDirection) =>
-      metered(store.readQuery(query, from, direction), searches),
+    readStream: (...read) => metered(store.readStream(...read)),
+    readQuery: (...read) => metered(store.readQuery(...read), searches),
     records: (from) => metered(store.records(from)),
-  };
-  return Object.assign(forwardingTo(store), methods);
-}
+    isShortOfMemory: () => budget.waiting > 0,
 
-/**
- * An object with the members of `store`. Not a proxy, whose traps would run several times for each
- * append.
- */
-function forwardingTo(store: Store): Store {
-  const copy = {};
-  for (let owner: unknown = store; owner !== Object.prototype; owner = Object.getPrototypeOf(owner)) {
-    for (const name of Object.getOwnPropertyNames(owner).filter((one) => !Object.hasOwn(copy, one))) {
-      const { value } = Object.getOwnPropertyDescriptor(owner, name) as { readonly value?: unknown };
-      const get = (): unknown => Reflect.get(store, name);
-      const member = typeof value === 'function' ? { value: value.bind(store) as unknown, writable: true } : { get };
-      Object.defineProperty(copy, name, member);
-    }
-  }
-  return copy as Store;
+    // The other members return no chunks.
+    get identity() {
+      return store.identity;
+    },
+    get appliedEnd() {
+      return store.appliedEnd;
+    },
+    get caughtUp() {
+      return store.caughtUp;
+    },
+    get removals() {
+      return store.removals;
+    },
+    loadForDecision: store.loadForDecision.bind(store),
+    awaitLinearizable: store.awaitLinearizable.bind(store),
+    waitForApplied: store.waitForApplied.bind(store),
+    onApplied: store.onApplied.bind(store),
+    stream: store.stream.bind(store),
+    positionOf: store.positionOf.bind(store),
+    expiries: store.expiries.bind(store),
+    metadata: store.metadata.bind(store),
+    positionAtTime: store.positionAtTime.bind(store),
+    listStreams: store.listStreams.bind(store),
+    keepCurrent: () => store.keepCurrent?.() ?? (() => undefined),
+    applyGathered: (signal) => store.applyGathered?.(signal) ?? null,
+  };
 }
 
 /** State shared by all iterations of one kind: the budget and the expected size of chunks. */

@@ -113,7 +113,9 @@ async function measure(path: string, streams: number): Promise<Costs> {
   await untilCompacted(state);
   const store = MemoryStore.over(state);
   store.cacheStreams(new ByteBudget('hot-streams', memory.hotStreams));
-  const pipeline = createPipeline(meterReads(store, new ByteBudget('responses', memory.responses), systemClock));
+  const pipeline = createPipeline(store, {
+    storeReads: meterReads(store, new ByteBudget('responses', memory.responses), systemClock),
+  });
   const anyOf = (count: number): string => streamIdOf(Math.floor(Math.random() * count));
   const read = {
     direction: 'forwards',

@@ -14,12 +14,12 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
+import type { AppliedListener } from '../../ports/store-reads.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { EntryType } from '../../raft/messages.ts';
 import type { EventState, InstalledSnapshot, StateEntry } from '../../storage/state/event-state.ts';
 import { decodeGroup } from '../../record/group.ts';
 import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
-import type { AppliedListener } from '../../ports/store.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { Failure } from './failure.ts';
 import type { ApplyBatching } from './pacing/apply-batching.ts';

@@ -9,6 +9,7 @@
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Store } from '../../ports/store.ts';
 import { QueryGaps } from '../query-gaps.ts';
 import { AbortWatch } from './abort-watch.ts';
@@ -61,7 +62,8 @@ export class AppendPipeline {
   #isResting = false;
   #wake: (() => void) | null = null;
 
-  constructor(store: Store, options: Partial<AppendOptions> = {}) {
+  /** Conditions search through `reads`. */
+  constructor(store: Store, options: Partial<AppendOptions> = {}, reads: StoreReads = store) {
     this.#store = store;
     this.#options = { ...DEFAULT_APPEND_OPTIONS, ...options };
     this.#admission = new Admission(this.#options.admission, this.#options.clock);
@@ -82,7 +84,7 @@ export class AppendPipeline {
     });
     this.#room = new RoomForRemovals(store, this.#options.clock);
     this.gaps = new QueryGaps(store);
-    this.#conditions = new ConditionChecks(store, this.#options.conditions, this.#options, (pending) => {
+    this.#conditions = new ConditionChecks(reads, this.#options.conditions, this.#options, (pending) => {
       this.#decideAgain(pending);
     });
     store.failed.catch((error: unknown) => {

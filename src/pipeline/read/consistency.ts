@@ -13,14 +13,14 @@ import { unreachable } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Contact } from '../contact.ts';
 import { outOfTouch } from '../contact.ts';
 import type { ReadConsistency } from '../event-pipeline.ts';
 
 /** What a wait needs. */
 export interface ConsistencyParts {
-  readonly store: Store;
+  readonly store: StoreReads;
   readonly clock: Clock;
   readonly contact: Contact;
   /** Longest wait, in milliseconds. */

@@ -9,7 +9,7 @@ import { limits } from '../../domain/limits.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';
@@ -56,7 +56,7 @@ export interface Reads extends Pick<
  * {@link defaultReadSettings}.
  */
 export function createReads(
-  store: Store,
+  store: StoreReads,
   settings: Partial<ReadSettings> = {},
   clock: Clock = systemClock,
   contact: Contact = alwaysInTouch,
@@ -203,7 +203,7 @@ export const SHORT_PAGE = { millis: 250, skipped: 1000 };
 
 /** Reads one stream more than the page has, to know whether another page follows. */
 async function streamPage(
-  store: Store,
+  store: StoreReads,
   { prefix, after, limit }: Parameters<Reads['listStreams']>[0],
   clock: Clock,
   signal: AbortSignal,

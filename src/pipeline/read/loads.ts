@@ -9,7 +9,7 @@ import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Query } from '../../domain/query/query.ts';
 import { isSameStore } from '../../domain/store-identity.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
-import type { ReadDirection } from '../../ports/store.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { AllRead, Loaded, LoadedStream, StreamRead } from '../event-pipeline.ts';

@@ -9,7 +9,7 @@ import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { AllRead, StreamRead } from '../event-pipeline.ts';
 import { awaitPositions, awaitRevisions } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
@@ -64,7 +64,7 @@ export function streamNotFound(streamId: string): StoreError {
   return new StoreError('STREAM_NOT_FOUND', `stream ${JSON.stringify(streamId)} does not exist`, { streamId });
 }
 
-async function lastRevisionOf(store: Store, streamId: string): Promise<number> {
+async function lastRevisionOf(store: StoreReads, streamId: string): Promise<number> {
   const summary = await store.stream(streamId);
   if (summary !== null) return summary.lastRevision;
   throw streamNotFound(streamId);
@@ -101,7 +101,7 @@ export async function planAllRead(
 
 /** Opens passes over the whole store. Queries and stream prefixes use the store's indexes. */
 export function openAll(
-  store: Store,
+  store: StoreReads,
   filter: CompiledFilter | null,
   direction: ScanPlan['direction'],
   includeRemovals = false,
@@ -131,7 +131,7 @@ export function openAll(
 }
 
 /** The first position to read. Below 0, or at least `end`, when there is none. */
-async function startPosition(store: Store, read: AllRead, end: number): Promise<number> {
+async function startPosition(store: StoreReads, read: AllRead, end: number): Promise<number> {
   const backwards = read.direction === 'backwards';
   if (read.from === null) return backwards ? end - 1 : 0;
   if (read.from.kind === 'position') return backwards ? Math.min(read.from.position, end - 1) : read.from.position;

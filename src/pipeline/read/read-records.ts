@@ -7,7 +7,7 @@ import { ancestorsOf } from '../../domain/store-identity.ts';
 import type { Backups } from '../../ports/backups.ts';
 import { recordSource } from '../../ports/record-source.ts';
 import type { LiveRecordSource } from '../../ports/record-source.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import { StoredRecord } from '../../record/record.ts';
 import { readForks } from '../check-store-identity.ts';
 import { awaitConsistency } from './consistency.ts';
@@ -18,7 +18,7 @@ import { Operations } from './operation.ts';
 export const RECORD_READS_MAX = 4;
 
 /** The records of `store` below `end`, which must be applied. */
-export function liveSource(store: Pick<Store, 'records' | 'appliedEnd'>, end: number): LiveRecordSource {
+export function liveSource(store: Pick<StoreReads, 'records' | 'appliedEnd'>, end: number): LiveRecordSource {
   let consistentFrom = 0;
   const source = recordSource((from) => store.records(from), end);
   return {

@@ -9,8 +9,7 @@ import { limits } from '../../domain/limits.ts';
 import { defined } from '../../lib/assert.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { ReadDirection } from '../../ports/store.ts';
-import type { Store } from '../../ports/store.ts';
+import type { ReadDirection, StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventBatch, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from './batch-builder.ts';
@@ -25,7 +24,7 @@ export interface ScanPlan {
   readonly isIndexed: boolean;
   /** The last `ScanStep.looked` of an earlier pass. Default: the place before `from`. */
   readonly looked?: number;
-  readonly store: Pick<Store, 'removals' | 'appliedEnd' | 'isShortOfMemory'>;
+  readonly store: Pick<StoreReads, 'removals' | 'appliedEnd' | 'isShortOfMemory'>;
   /** Whether to include events of system streams. */
   readonly includeSystem: boolean;
   /** Null: all streams are visible. */

@@ -5,7 +5,7 @@
  *
  * Invariant: the non-empty chunks depend only on the visible appends.
  */
-import type { ReadDirection, Store } from '../../ports/store.ts';
+import type { ReadDirection, StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
@@ -14,7 +14,7 @@ type Chunk = readonly StoredAppend[];
 /** A pass over an index, starting at a position. */
 interface IndexPass {
   readonly open: (from: number) => AsyncIterable<Chunk>;
-  readonly store: Pick<Store, 'isShortOfMemory'>;
+  readonly store: Pick<StoreReads, 'isShortOfMemory'>;
   readonly from: number;
   readonly direction: ReadDirection;
 }

@@ -5,7 +5,7 @@
  */
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { SubscriptionTarget } from '../event-pipeline.ts';
 import { openAll } from '../read/read-plan.ts';
 import { scan, wholeScan } from '../read/scan.ts';
@@ -18,7 +18,7 @@ export class CatchUpPass {
   readonly #steps: AsyncGenerator<ScanStep, void, undefined>;
 
   constructor(
-    store: Store,
+    store: StoreReads,
     target: SubscriptionTarget,
     filter: CompiledFilter | null,
     progress: Progress,
@@ -44,7 +44,7 @@ export class CatchUpPass {
 }
 
 async function* passSteps(
-  store: Store,
+  store: StoreReads,
   target: SubscriptionTarget,
   filter: CompiledFilter | null,
   progress: Progress,
@@ -85,7 +85,7 @@ async function* passSteps(
  * The revision of the stream's first event at or after `position`, even if that event does not
  * exist yet.
  */
-async function firstRevisionFrom(store: Store, streamId: string, position: number): Promise<number> {
+async function firstRevisionFrom(store: StoreReads, streamId: string, position: number): Promise<number> {
   const summary = await store.stream(streamId);
   if (summary === null) return 0;
   const { lastPosition, lastRevision } = summary;

@@ -9,7 +9,7 @@ import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import { noSubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import { checkOrigin, seenBySubscriber } from '../check-store-identity.ts';
@@ -79,7 +79,7 @@ interface Begun {
  * Makes subscriptions over `store`, which the caller owns. Listens to the store until `stop`.
  * Missing settings get the defaults of `subscription-settings.ts`; each must be at least 1.
  */
-export function createSubscriptions(store: Store, options: SubscriptionOptions = {}): Subscriptions {
+export function createSubscriptions(store: StoreReads, options: SubscriptionOptions = {}): Subscriptions {
   const { clock = systemClock, contact = alwaysInTouch, observer = noSubscriptionObserver } = options;
   const settings = subscriptionSettings(options.settings ?? {});
   const slices = options.slices ?? new WorkSlices(clock);

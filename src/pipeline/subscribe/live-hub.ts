@@ -9,7 +9,7 @@
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { defined } from '../../lib/assert.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import { affectedBy } from '../../record/stored-append.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
@@ -23,7 +23,7 @@ import type { SubscriptionSettings } from './subscription-settings.ts';
 const ROUND_PARTS = 16;
 
 export class LiveHub {
-  readonly #store: Store;
+  readonly #store: StoreReads;
   readonly #settings: SubscriptionSettings;
   readonly #clock: Clock;
   readonly #observer: SubscriptionObserver;
@@ -44,7 +44,7 @@ export class LiveHub {
   #partDueAtPosition: number;
   #cancelTimer: CancelTimer | null = null;
 
-  constructor(store: Store, settings: SubscriptionSettings, clock: Clock, observer: SubscriptionObserver) {
+  constructor(store: StoreReads, settings: SubscriptionSettings, clock: Clock, observer: SubscriptionObserver) {
     this.#store = store;
     this.#settings = settings;
     this.#clock = clock;

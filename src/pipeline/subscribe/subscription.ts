@@ -11,7 +11,7 @@
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { assert, unreachable } from '../../lib/assert.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { EventBatch, SubscriptionMessage, SubscriptionTarget, Visibility } from '../event-pipeline.ts';
@@ -31,7 +31,7 @@ import type { SubscriptionSettings } from './subscription-settings.ts';
 
 /** What a subscription works with. */
 export interface SubscriptionContext {
-  readonly store: Store;
+  readonly store: StoreReads;
   readonly hub: LiveHub;
   readonly settings: SubscriptionSettings;
   readonly observer: SubscriptionObserver;

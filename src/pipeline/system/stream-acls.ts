@@ -8,7 +8,7 @@ import { isStoreError } from '../../domain/errors.ts';
 import { readDocument } from '../../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
 /** Memory for the cache, in bytes, roughly. */
@@ -17,7 +17,7 @@ const BYTES_MAX = 8 * 1024 * 1024;
 const ENTRY_BYTES = 100;
 
 export class StreamAcls {
-  readonly #store: Store;
+  readonly #store: StoreReads;
   readonly #held = new Map<string, StreamAcl | null>();
   readonly #stopListening: () => void;
   #version = 0;
@@ -25,7 +25,7 @@ export class StreamAcls {
   #bytes = 0;
 
   /** Listens to the store until {@link stop}. */
-  constructor(store: Store) {
+  constructor(store: StoreReads) {
     this.#store = store;
     this.#stopListening = store.onApplied((appends) => {
       for (const append of appends) {

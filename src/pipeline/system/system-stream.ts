@@ -11,7 +11,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { keepTrying } from '../../telemetry/keep-trying.ts';
 import type { BackgroundTask } from '../../telemetry/keep-trying.ts';
@@ -31,7 +31,7 @@ export interface FoldReports {
 }
 
 export class SystemStream {
-  readonly #store: Store;
+  readonly #store: StoreReads;
   readonly #streamId: string;
   readonly #fold: (event: RecordedEvent) => void;
   readonly #reports: FoldReports;
@@ -48,7 +48,7 @@ export class SystemStream {
 
   /** Begins to fold. The caller owns the store, and calls {@link stop} before it closes it. */
   constructor(
-    store: Store,
+    store: StoreReads,
     streamId: string,
     fold: (event: RecordedEvent) => void,
     clock: Clock,

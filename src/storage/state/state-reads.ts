@@ -10,8 +10,6 @@ import { notServing } from '../../domain/errors.ts';
 import type { Query } from '../../domain/query/query.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
-import type { EventReads } from './read/event-reads.ts';
-import type { EventState } from './event-state.ts';
 import type {
   EndsListing,
   ReadDirection,
@@ -19,7 +17,9 @@ import type {
   StreamLoad,
   StreamPart,
   StreamSummary,
-} from '../../ports/store.ts';
+} from '../../ports/store-reads.ts';
+import type { EventReads } from './read/event-reads.ts';
+import type { EventState } from './event-state.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 
@@ -30,7 +30,7 @@ export interface ReadableState {
   readonly consistentFrom: number;
 }
 
-/** The common part of all stores with an event state. Contracts: `Store` (`store.ts`). */
+/** The common part of all stores with an event state. Contracts: `StoreReads`. */
 export abstract class StateReads<S extends ReadableState = EventState> {
   protected readonly state: S;
 

@@ -4,8 +4,9 @@
  */
 import { expect } from 'vitest';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
+import type { ReadDirection } from '../../../src/ports/store-reads.ts';
 import { encodeGroup } from '../../../src/record/group.ts';
-import type { CommitOutcome, ReadDirection, Store } from '../../../src/ports/store.ts';
+import type { CommitOutcome, Store } from '../../../src/ports/store.ts';
 import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { Decider } from './decided.ts';
 

@@ -3,9 +3,9 @@ import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
+import type { StoreReads } from '../../../src/ports/store-reads.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { meterReads } from '../../../src/storage/metered-store.ts';
-import type { Store } from '../../../src/ports/store.ts';
 import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { eventId } from '../../support/events.ts';
@@ -18,7 +18,7 @@ const KiB = 1024;
  */
 const FIRST = 3 * 64 * KiB;
 
-let plain: Store;
+let plain: MemoryStore;
 beforeEach(async () => {
   plain = await MemoryStore.open();
   const pipeline = createPipeline(plain);
@@ -28,7 +28,7 @@ beforeEach(async () => {
   await pipeline.stop();
 });
 
-function read(store: Store): AsyncIterator<readonly StoredAppend[]> {
+function read(store: StoreReads): AsyncIterator<readonly StoredAppend[]> {
   return store.readAll(0, 'forwards')[Symbol.asyncIterator]();
 }
 
@@ -74,7 +74,7 @@ describe('a metered store', () => {
       return Promise.resolve({ done: false, value: [] });
     };
     const readAll = (): unknown => ({ [Symbol.asyncIterator]: () => ({ next }) });
-    const store = meterReads(Object.assign(Object.create(plain) as Store, { readAll }), budget, clock);
+    const store = meterReads(Object.assign(Object.create(plain) as StoreReads, { readAll }), budget, clock);
     budget.charge(budget.limit);
     const readers = Array.from({ length: 100 }, () => read(store).next());
     budget.release(budget.limit);
@@ -90,7 +90,7 @@ describe('a metered store', () => {
       { bytes: Buffer.alloc(length) } as Partial<StoredAppend> as StoredAppend,
     ];
     const chunks = [chunk(200_001), chunk(1), chunk(1)];
-    const source = Object.assign(Object.create(plain) as Store, { readAll: () => Readable.from(chunks) });
+    const source = Object.assign(Object.create(plain) as StoreReads, { readAll: () => Readable.from(chunks) });
     const reader = read(meterReads(source, budget, new ManualClock()));
     for (let at = 0; at < chunks.length; at += 1) await reader.next();
     const last = reader.next();

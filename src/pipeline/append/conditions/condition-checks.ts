@@ -16,7 +16,7 @@ import type { Clock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { WorkSlices } from '../../../lib/flow/work-slices.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
-import type { Store } from '../../../ports/store.ts';
+import type { StoreReads } from '../../../ports/store-reads.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { ConditionProgress } from './condition-progress.ts';
 import type { PendingAppend } from '../pending-append.ts';
@@ -39,7 +39,7 @@ const CLOSE = 1024;
 const TESTS_AT_ONCE = 64;
 
 export class ConditionChecks {
-  readonly #store: Store;
+  readonly #store: StoreReads;
   readonly #limits: ConditionLimits;
   readonly #clock: Clock;
   readonly #slices: WorkSlices;
@@ -50,7 +50,7 @@ export class ConditionChecks {
 
   /** `searched` gets each append after its search, answered or not. */
   constructor(
-    store: Store,
+    store: StoreReads,
     limits: ConditionLimits,
     context: { readonly clock: Clock; readonly slices: WorkSlices },
     searched: (pending: PendingAppend) => void,

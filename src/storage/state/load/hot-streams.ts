@@ -7,7 +7,7 @@
  * Two generations share the budget. When the younger one is full, the older one is dropped.
  */
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
-import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store.ts';
+import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
 import { StoredRecord } from '../../../record/record.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { Revisions } from './load-records.ts';

@@ -4,8 +4,8 @@
  */
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import type { Query } from '../../../domain/query/query.ts';
-import { fitsIntoLoad, isShortQuery } from '../../../ports/store.ts';
-import type { ReadDirection } from '../../../ports/store.ts';
+import { fitsIntoLoad, isShortQuery } from '../../../ports/store-reads.ts';
+import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { rankOf } from '../read/page-source.ts';

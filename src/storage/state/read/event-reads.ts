@@ -1,6 +1,6 @@
 /**
  * The reads that the event state offers to its users. They leave out removed events. Contracts:
- * `Store` (`store.ts`).
+ * `StoreReads`.
  *
  * Invariant: a read sees the events below the count at its beginning. Events removed since then may
  * already be missing.
@@ -19,10 +19,10 @@ import {
 } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
+import type { EndsListing, ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store-reads.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
-import type { EndsListing, ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
 import { inheritedBackwards, InheritedStreams, isInheritedAt } from '../inherited.ts';

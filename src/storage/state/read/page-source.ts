@@ -6,8 +6,8 @@
  * reading forwards, its negative when reading backwards. Memory is bounded: a source holds one
  * batch.
  */
+import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { keyAfter, positionOfKey } from '../keys.ts';
-import type { ReadDirection } from '../../../ports/store.ts';
 import type { StateView } from '../state-view.ts';
 
 export interface PageBatch {

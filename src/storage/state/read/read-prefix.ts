@@ -5,9 +5,9 @@
  * have a small one. The share is not known in advance. So the read scans, and collects pages from
  * the index between two chunks. Once it has all pages, it reads only those.
  */
+import type { ReadDirection, StreamSummary } from '../../../ports/store-reads.ts';
 import { keyAfter, streamIndexKey } from '../keys.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
-import type { ReadDirection, StreamSummary } from '../../../ports/store.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { decodePlace } from '../values.ts';
 import { listStreams } from './list-streams.ts';

@@ -4,9 +4,9 @@
  * a match; `graveyar check` verifies that.
  */
 import type { Query } from '../../../domain/query/query.ts';
+import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { pageKey } from '../keys.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
-import type { ReadDirection } from '../../../ports/store.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { itemSource } from './item-source.ts';

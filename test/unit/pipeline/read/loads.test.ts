@@ -5,7 +5,7 @@ import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import type { AllRead, StreamRead } from '../../../../src/pipeline/event-pipeline.ts';
 import { createReads } from '../../../../src/pipeline/read/create-reads.ts';
-import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../../src/ports/store.ts';
+import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../../src/ports/store-reads.ts';
 import { corruption } from '../../../../src/record/corruption.ts';
 import { BatchingReader } from '../../../../src/storage/key-value/batching-reader.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';

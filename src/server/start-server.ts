@@ -13,14 +13,12 @@ import { createGrpcServer } from '../grpc/grpc-server.ts';
 import type { GrpcServer } from '../grpc/grpc-server.ts';
 import { kurrentMethods } from '../grpc/kurrent/methods.ts';
 import { BUILD } from '../lib/build-info.ts';
-import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../pipeline/append/append-options.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
 import { markTime } from '../pipeline/system/time-marks.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
-import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import { meterReads } from '../storage/metered-store.ts';
 import { createCallMetrics } from '../telemetry/metrics/call-metrics.ts';
@@ -45,7 +43,6 @@ import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import { availableMemory, planMemory } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 import { startMonitoring } from './monitoring-server.ts';
-import type { MonitoringServer } from './monitoring-server.ts';
 import { readAdminPassword } from './access/admin-password.ts';
 import { openOperatorToken } from './access/operator-token-file.ts';
 import { untilCompacted } from './resources/compaction-wait.ts';
@@ -59,6 +56,8 @@ import type { ServerTls } from './access/open-tls.ts';
 import { Readiness } from './readiness.ts';
 import { reportInherited } from './report-inherited.ts';
 import { reportRisks } from './access/report-risks.ts';
+import { stopParts } from './stop-parts.ts';
+import type { StartedParts } from './stop-parts.ts';
 import { countWorkers, planWorkers } from './worker-plan.ts';
 
 /** The process-wide parts that a server uses. */
@@ -101,40 +100,47 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const risks = reportRisks(settings, registry, logger);
   const operatorToken = openOperatorToken(settings, context);
   const tls = openServerTls(settings, peerHostIn(settings), registry, context);
-  const stopCollecting = collectBuffers(memory.garbage, clock);
-  const started: (() => Promise<void> | void)[] = [stopCollecting];
+  const started: StartedParts = { tls, stopCollecting: collectBuffers(memory.garbage, clock) };
   try {
     const http = await startMonitoring(settings, { logger, clock, registry, readiness, descriptors, tls });
-    started.push(() => http.stop());
+    started.http = http;
 
     const audit = new MemberAudit();
     const member = { audit, tls: tls.members?.forMembers ?? null, observer: createClusterMetrics(registry) };
     const node = await openMember(settings, { ...context, ...member, descriptors, memory, accounts, readiness });
-    started.push(() => node.close());
+    started.node = node;
     registry.addSource('store_', () => node.store.gauges());
 
     const pipeline = openPipeline(settings, context, { node, contact, registry, memory, accounts });
-    started.push(() => pipeline.stop());
+    started.pipeline = pipeline;
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     const groups = openGroups(context, { pipeline, node, registry, accounts });
-    const stopMarking = markTime({ pipeline, store: node.store, clock, logger, leads: () => node.admin.leader().self });
-    started.push(() => groups.stop(), stopMarking);
+    started.groups = groups;
+    started.stopMarking = markTime({
+      pipeline,
+      store: node.store,
+      clock,
+      logger,
+      leads: () => node.admin.leader().self,
+    });
 
     const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
+    started.access = access;
     const backups = openBackups(settings, { ...context, node, pipeline, contact, memory, accounts, registry });
-    started.push(access.stop, backups.stop);
+    started.backups = backups;
 
     const served = { pipeline, groups, node, tls, access, risks, backups };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
+    started.grpc = grpc;
     const web = http.serveApi({ bound, memory, handlers: grpc.handlers, admin: node.admin, access });
     void readiness.follow(node, access);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     void reportInherited(node.store, logger);
     label?.follow(node.admin);
-    const parts = { ...served, grpc, http, label, clock };
+    started.label = label;
     return {
       failed: node.store.failed,
       removed: node.removed,
@@ -144,14 +150,12 @@ export async function startServer(settings: Settings, context: ServerContext): P
       reload: () => tls.reload(),
       stop: () => {
         readiness.stop('stopping');
-        for (const stopTimer of [stopCollecting, stopMarking]) stopTimer();
-        return stopServer(parts, settings.gracePeriod);
+        return stopParts(started, clock, settings.gracePeriod);
       },
     };
   } catch (error) {
     readiness.stop('not started');
-    for (const stop of started.reverse()) await Promise.resolve(stop()).catch(() => undefined);
-    tls.close();
+    await stopParts(started, clock, 0, (failure) => logger.warn('a part did not stop cleanly', { error: failure }));
     throw error;
   }
 }
@@ -304,52 +308,6 @@ function leaderLabel(settings: Settings, { clock, logger, environment }: ServerC
     throw new CommandFailure('--kubernetes-pod: not running in a pod: KUBERNETES_SERVICE_HOST is not set', EXIT.usage);
   }
   return new LeaderLabel({ pods: new PodApi({ server, credentialsDirectory, clock }), podName, clock, logger });
-}
-
-interface Parts {
-  readonly grpc: GrpcServer;
-  readonly access: AccessControl;
-  readonly pipeline: EventPipeline;
-  readonly groups: ConsumerGroups;
-  readonly backups: ServedBackups;
-  readonly node: ReplicatedNode;
-  readonly http: MonitoringServer;
-  readonly label: LeaderLabel | null;
-  readonly clock: Clock;
-  readonly tls: ServerTls;
-}
-
-/** The longest that a leadership transfer may delay the stop. */
-const TRANSFER_MILLIS = 3_000;
-/** How long Kubernetes nodes may still send new connections to a pod that is terminating. */
-const ENDPOINT_LAG_MILLIS = 2_000;
-
-/**
- * Stops the server. First it ends its jobs, then it transfers leadership, so that new calls
- * go to the next leader. Then it ends the calls, the work they started, and the store. Metrics stay
- * available until the end. In a pod, the server keeps accepting and forwarding calls until
- * Kubernetes has stopped sending new connections.
- */
-async function stopServer(
-  { grpc, access, pipeline, groups, backups, node, http, label, clock, tls }: Parts,
-  graceMillis: number,
-): Promise<void> {
-  const end = clock.monotonicMillis() + graceMillis;
-  await Promise.all([groups.stop(), backups.stop()]);
-  if (node.admin.status().members.length > 1) {
-    await node.transferLeadership(Math.min(TRANSFER_MILLIS, graceMillis / 2));
-    if (label !== null) await Promise.all([label.stop(), delay(clock, Math.min(ENDPOINT_LAG_MILLIS, graceMillis / 4))]);
-  }
-  await label?.stop();
-  const left = Math.max(0, end - clock.monotonicMillis());
-  await grpc.stop(left, http.stopApi(left));
-  access.audit.stop();
-  await access.trail.flush();
-  access.stop();
-  await pipeline.stop();
-  await node.close();
-  await http.stop();
-  tls.close();
 }
 
 /** Opens all ports for clients, or none. Resolves to the address of the first. */

@@ -14,6 +14,7 @@ import { KiB, MiB } from '../lib/sizes.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { AccessControl } from '../security/access-control.ts';
+import { stopParts } from '../server/stop-parts.ts';
 import { MemoryFileSystem } from '../storage/files/memory-file-system.ts';
 import { MemoryKeyValue } from '../storage/key-value/memory-key-value.ts';
 import { silentLogger } from '../telemetry/logger.ts';
@@ -40,14 +41,7 @@ export async function startMemoryServer(): Promise<{ readonly address: string; r
     ...{ pipeline, groups, access, logger, clock, onFatal },
     ...{ host: HOST, port: 0, cluster: { admin, forwardTls: null }, more: kurrentMethods },
   });
-  const stop = async (): Promise<void> => {
-    await groups.stop();
-    await grpc.stop(0);
-    access.audit.stop();
-    access.stop();
-    await pipeline.stop();
-    await node.close();
-  };
+  const stop = (): Promise<void> => stopParts({ node, pipeline, groups, access, grpc }, clock, 0);
   try {
     return { address: `${HOST}:${(await grpc.start()).port}`, stop };
   } catch (error) {

@@ -81,6 +81,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'telemetry',
   ],
   testing: [
+    'server',
     'client',
     'grpc',
     'grpc/kurrent',

@@ -26,13 +26,15 @@ const FILTERS: readonly Filter[] = [
 const ANN = { username: 'ann', password: 'correct horse' };
 
 async function writeEvents(client: GraveyarClient): Promise<void> {
-  await client.append('order-1', [FIRST, { type: 'paid', data: 'text' }], { expectedVersion: 'no-stream' });
+  const { firstPosition } = await client.append('order-1', [FIRST, { type: 'paid', data: 'text' }], {
+    expectedVersion: 'no-stream',
+  });
   await client.append('über/😀', [{ type: 'scanned', data: Buffer.alloc(100_000, 7), contentType: 'image/png' }]);
   const parts = ['order-2', 'order-3'].map((streamId) => ({
     streamId,
     events: [{ type: 'placed', tags: ['seat:8'] }],
   }));
-  await client.transaction(parts, { condition: { query: QUERY, afterPosition: 0 } });
+  await client.transaction(parts, { condition: { query: QUERY, afterPosition: firstPosition } });
   const session = client.session();
   const ticks = Array.from({ length: 20 }, (_, n) => ({ type: 'tick', data: n }));
   await Promise.all(Array.from({ length: 50 }, (_, n) => session.append(`clock-${n % 7}`, ticks)));

@@ -12,7 +12,7 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
     mistake: 'a member ignores what others remember about it',
     find: 'if (record === null) return null;',
     replace: 'if (record === null || own.generation > 0) return null;',
-    caughtBy: whole(100),
+    caughtBy: { scenario: 'a member that was set back elects nobody' },
   },
   {
     name: 'acknowledged-before-commit',

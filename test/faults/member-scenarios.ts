@@ -1,0 +1,37 @@
+/**
+ * Scenarios of whole members, for orders of events that simulated seeds rarely or never reach. Each
+ * throws if its promise is broken.
+ */
+import { ensure } from '../simulation/virtual/violation.ts';
+import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
+import { eventually } from '../support/eventually.ts';
+
+/**
+ * A member whose disk was set back must not help to elect a leader while the only member with the
+ * newest events is down. Simulated members wait for that member, which hides the danger.
+ */
+export async function setBackMemberElectsNobody(): Promise<void> {
+  const cluster = await MemoryCluster.start(['a', 'b', 'c']);
+  try {
+    await cluster.append(1, 's');
+    await cluster.level(1);
+    await cluster.crash('b');
+    const setBack = cluster.disk('b').image();
+    const { memberId, generation } = (await cluster.open('b')).disk;
+    await eventually('c remembers the new start of b', () => {
+      const peers = new TextDecoder().decode(cluster.disk('c').fileSystem.bytes('/data/peers.json'));
+      return peers.includes(`{"id":${memberId},"generation":${generation},`);
+    });
+    await cluster.crash('c');
+    await cluster.append(2, 's');
+    for (const name of ['a', 'b']) await cluster.crash(name);
+    setBack(cluster.disk('b'));
+    const { admin } = (await cluster.open('b')).node;
+    await cluster.open('c');
+    const hasLeader = (): boolean => admin.leader().leaderId !== null;
+    await eventually('a quarantine or a leader', () => admin.status().quarantine !== null || hasLeader());
+    ensure(!hasLeader(), 'a leader has every acknowledged event', () => 'one was elected without the second event');
+  } finally {
+    await cluster.stop();
+  }
+}

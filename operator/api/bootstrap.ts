@@ -53,7 +53,8 @@ export const bootstrapSource = z.object({
 export type BootstrapSource = z.output<typeof bootstrapSource>;
 
 function same(field: string): string {
-  const [wanted, done] = [`self.spec.bootstrap.${field}`, `self.status.bootstrap.${field}`];
+  const wanted = `self.spec.bootstrap.${field}`;
+  const done = `self.status.bootstrap.${field}`;
   return `has(${wanted}) == has(${done}) && (!has(${wanted}) || ${wanted} == ${done})`;
 }
 

@@ -128,7 +128,8 @@ export class ObjectCache<T extends KubernetesObject> {
 
 /** Whether `a` is newer than `b`. Versions that are not numbers count as newer. */
 function isNewer(a: KubernetesObject, b: KubernetesObject): boolean {
-  const [left, right] = [a.metadata?.resourceVersion ?? '', b.metadata?.resourceVersion ?? ''];
+  const left = a.metadata?.resourceVersion ?? '';
+  const right = b.metadata?.resourceVersion ?? '';
   if (!/^\d{1,20}$/.test(left) || !/^\d{1,20}$/.test(right)) return left !== right;
   // A 64-bit number may not be a safe integer.
   return left.length === right.length ? left > right : left.length > right.length;

@@ -88,7 +88,8 @@ export class UserReconciler {
       signal.throwIfAborted();
       return { signal };
     };
-    const [objects, own] = [caches.objectsOf(ref), this.#users.usersOf(key)];
+    const objects = caches.objectsOf(ref);
+    const own = this.#users.usersOf(key);
     const results = new Map<UserObject, UserResult>();
     if (objects === null) {
       this.#synced.delete(key);

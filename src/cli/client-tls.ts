@@ -78,7 +78,9 @@ export function readClientTls(
     return path === '' ? null : { where: VARIABLES[key], path };
   };
   const file = (key: keyof typeof FILES): Named | null => fileIn(flagged, key) ?? fileIn(variable, key);
-  const [ca, cert, key] = [file('tlsCa'), file('tlsCert'), file('tlsKey')];
+  const ca = file('tlsCa');
+  const cert = file('tlsCert');
+  const key = file('tlsKey');
   if (ca === null && cert === null && key === null) return null;
   const contents = { ...(ca === null ? {} : { ca: read(ca, certificatesOf).bytes }), ...identity(cert, key) };
   // A pipe, such as `<(command)` in a shell, can be read only once.

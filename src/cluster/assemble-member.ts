@@ -120,12 +120,35 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   };
   const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });
   const attester = new Attester({
-    ...{ start, log, state, driver, transport, records, reports, votes, told, absentVoterTimeouts },
-    ...{ failure, quarantine, selfRepair, clock, logger, signal },
+    start,
+    log,
+    state,
+    driver,
+    transport,
+    records,
+    reports,
+    votes,
+    told,
+    absentVoterTimeouts,
+    failure,
+    quarantine,
+    selfRepair,
+    clock,
+    logger,
+    signal,
   });
   const admin = new RaftAdmin({
-    ...{ driver, records, featureLevel, clock, reports, quarantine },
-    ...{ attester, leadership, discovery, bootstrap, removal },
+    driver,
+    records,
+    featureLevel,
+    clock,
+    reports,
+    quarantine,
+    attester,
+    leadership,
+    discovery,
+    bootstrap,
+    removal,
     discard: () => {
       discard(null);
     },
@@ -137,8 +160,21 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const selfDescription = new SelfDescription({ self, driver, clock, logger, joins, signal });
   return {
     ...parts,
-    ...{ adoption, snapshots, leadership, room, fastElection, discovery, removal, bootstrap, admin, joins },
-    ...{ selfDescription, healing, keyRotation, attester, discarded },
+    adoption,
+    snapshots,
+    leadership,
+    room,
+    fastElection,
+    discovery,
+    removal,
+    bootstrap,
+    admin,
+    joins,
+    selfDescription,
+    healing,
+    keyRotation,
+    attester,
+    discarded,
   };
 }
 

@@ -56,8 +56,12 @@ export async function openMemberAt(
     const data = await openMemberData(
       { ...places, segmentBytes: options.segmentBytes },
       {
-        ...{ self, clock, logger, idFilterBytes: options.idFilterBytes },
-        ...{ hasTransport: transport !== null, fatalDamage: options.fatalDamage ?? null },
+        self,
+        clock,
+        logger,
+        idFilterBytes: options.idFilterBytes,
+        hasTransport: transport !== null,
+        fatalDamage: options.fatalDamage ?? null,
       },
     );
     const { state, log, quarantine, ...files } = data;

@@ -83,7 +83,8 @@ function distance(a: string, b: string): number {
       const swap = a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1] ? (earlier[j - 2] ?? Infinity) + 1 : Infinity;
       next.push(Math.min(substitution, swap, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
     }
-    [earlier, row] = [row, next];
+    earlier = row;
+    row = next;
   }
   return row[b.length] ?? 0;
 }

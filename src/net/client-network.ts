@@ -12,7 +12,8 @@ export function networkOf(address: string): string {
   if (mapped !== undefined) return mapped;
   if (!isIPv6(address) || /^fe80:/i.test(address)) return address;
   const [head = '', tail = null] = address.split('::');
-  const [first, last] = [groupsOf(head), groupsOf(tail ?? '')];
+  const first = groupsOf(head);
+  const last = groupsOf(tail ?? '');
   const zeros = Array.from({ length: 8 - first.length - last.length }, () => '0');
   const groups = [...first, ...zeros, ...last].slice(0, 4).map((group) => Number.parseInt(group, 16).toString(16));
   return `${groups.join(':')}::/64`;

@@ -34,7 +34,10 @@ export class QueryGaps {
   add(query: Query, gap: Gap): void {
     const key = canonicalQuery(query);
     if (key.length > KEY_CHARACTERS_MAX) return;
-    if (this.#young.size >= GAPS_MAX) [this.#old, this.#young] = [this.#young, new Map<string, Gap>()];
+    if (this.#young.size >= GAPS_MAX) {
+      this.#old = this.#young;
+      this.#young = new Map<string, Gap>();
+    }
     this.#young.set(key, gap);
   }
 

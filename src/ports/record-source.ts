@@ -84,7 +84,8 @@ export async function* batchesOf(
       bytes += item.bytes.length;
       if (!isFull(item, bytes)) continue;
       yield collected;
-      [collected, bytes] = [[], 0];
+      collected = [];
+      bytes = 0;
     }
   }
   if (collected.length > 0) yield collected;

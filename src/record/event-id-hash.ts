@@ -64,7 +64,8 @@ export function hashIdOf(streamNumber: number, event: Pick<ProposedEvent, 'id'>,
 
 /** Writes the hash of a text into `hash`. The words are pairs of its UTF-16 units. */
 export function hashText(value: string, hash: EventIdHash): void {
-  let [high, low] = [HIGH_SEED, LOW_SEED];
+  let high = HIGH_SEED;
+  let low = LOW_SEED;
   for (let i = 0; i < value.length; i += 2) {
     const word = (value.charCodeAt(i) << 16) | (i + 1 < value.length ? value.charCodeAt(i + 1) : 0);
     high = mix(high, word);

@@ -42,7 +42,8 @@ class RepeatedText {
 /** The events of a serialized ReadResponse, in order. Throws a RangeError if it is damaged. */
 export function readSummaries(response: Uint8Array): EventSummary[] {
   const bytes = asBuffer(response);
-  const [streamId, type] = [new RepeatedText(), new RepeatedText()];
+  const streamId = new RepeatedText();
+  const type = new RepeatedText();
   const summaries: EventSummary[] = [];
   const events = new FieldCursor(bytes, 0, bytes.length);
   while (events.step()) {

@@ -90,9 +90,15 @@ const NO_TAGS: readonly string[] = [];
 export function readEvent(bytes: Uint8Array, start: number, end: number): RecordedEvent {
   const reader = new FieldCursor(bytes, start, end);
   const text = (): string => readUtf8(bytes, reader.start, reader.end);
-  let [id, type, contentType, streamId] = ['', '', '', ''];
-  let [data, metadata] = [NO_BYTES, NO_BYTES];
-  let [revision, position, createdAt] = [0, 0, 0];
+  let id = '';
+  let type = '';
+  let contentType = '';
+  let streamId = '';
+  let data = NO_BYTES;
+  let metadata = NO_BYTES;
+  let revision = 0;
+  let position = 0;
+  let createdAt = 0;
   let erased = false;
   const tags: string[] = [];
   while (reader.step()) {
@@ -127,7 +133,9 @@ export function isEventOf(
 ): boolean {
   eventIdStart(bytes, start, end);
   const reader = new FieldCursor(bytes, start, end);
-  let [revision, position, createdAt] = [0, 0, 0];
+  let revision = 0;
+  let position = 0;
+  let createdAt = 0;
   let isOfStream = false;
   while (reader.step()) {
     const { tag } = reader;

@@ -321,7 +321,9 @@ export class AccessControl {
   }
 
   #guardedFor(caller: Caller, call: CallInfo): GuardedPipeline {
-    const [pipeline, operations, caughtUp] = [this.#pipeline, this.#operations, this.#catchUp];
+    const pipeline = this.#pipeline;
+    const operations = this.#operations;
+    const caughtUp = this.#catchUp;
     const parts = { pipeline, acls: pipeline.acls, operations, caughtUp };
     return new GuardedPipeline(parts, this.#identify(caller, call));
   }

@@ -84,7 +84,8 @@ export class OpenOperations {
     let seen = this.#version();
     while (this.#open.size > 0) {
       await delay(this.#clock, CHECK_MILLIS);
-      const [version, now] = [this.#version(), this.#clock.nowMicros()];
+      const version = this.#version();
+      const now = this.#clock.nowMicros();
       if (version === seen && now < this.#firstExpiry) continue;
       const open = [...this.#open];
       const due = open.filter(({ expiresAt }) => version !== seen || expiresAt <= now);

@@ -64,7 +64,9 @@ export function openBackups(settings: Settings, parts: BackupParts): ServedBacku
     own === null || url === null
       ? null
       : startArchiver({
-          ...{ ...common, own, memoryBytes: memory.archive },
+          ...common,
+          own,
+          memoryBytes: memory.archive,
           onCurrent: (time) => watch.noteCurrent(time),
           openTarget: (signal) => openTarget(url, { clock, signal, environment }),
           readKey: async () => (keyFile === null ? null : readKey(keyFile)),

@@ -38,8 +38,16 @@ export async function startMemoryServer(): Promise<{ readonly address: string; r
   const groups = new ConsumerGroups({ pipeline, store, leadership: admin, clock, logger });
   const access = new AccessControl({ pipeline, clock, logger, required: false });
   const grpc = createGrpcServer({
-    ...{ pipeline, groups, access, logger, clock, onFatal },
-    ...{ host: HOST, port: 0, cluster: { admin, forwardTls: null }, more: kurrentMethods },
+    pipeline,
+    groups,
+    access,
+    logger,
+    clock,
+    onFatal,
+    host: HOST,
+    port: 0,
+    cluster: { admin, forwardTls: null },
+    more: kurrentMethods,
   });
   const stop = (): Promise<void> => stopParts({ node, pipeline, groups, access, grpc }, clock, 0);
   try {
@@ -54,11 +62,23 @@ function openMemoryMember(): Promise<ReplicatedNode> {
   const nothing = (): Promise<void> => Promise.resolve();
   return openMemberAt(
     {
-      ...{ fileSystem: new MemoryFileSystem(), openState: () => Promise.resolve(new MemoryKeyValue()) },
-      ...{ path: '/memory', logPath: '/memory/log', statePath: '/memory/state', logId: 1, createLog: true },
-      ...{ memberId: 1, clusterId: randomUUID(), start: { generation: 1, startId: randomUUID() } },
-      ...{ damage: null, noteDamage: nothing, joinCluster: nothing, release: nothing, discard: () => undefined },
-      ...{ newClusterId: randomUUID, newClusterKey },
+      fileSystem: new MemoryFileSystem(),
+      openState: () => Promise.resolve(new MemoryKeyValue()),
+      path: '/memory',
+      logPath: '/memory/log',
+      statePath: '/memory/state',
+      logId: 1,
+      createLog: true,
+      memberId: 1,
+      clusterId: randomUUID(),
+      start: { generation: 1, startId: randomUUID() },
+      damage: null,
+      noteDamage: nothing,
+      joinCluster: nothing,
+      release: nothing,
+      discard: () => undefined,
+      newClusterId: randomUUID,
+      newClusterKey,
     },
     // Segments are allocated whole, and the state has every event already.
     { logger, segmentBytes: 256 * KiB, settings: { trimBytes: MiB } },

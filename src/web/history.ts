@@ -71,7 +71,8 @@ export class History {
   readonly #sample = (): void => {
     this.#cancel = this.#clock.setTimer(STEP_SECONDS * 1000, this.#sample);
     const status = this.#status();
-    const [before, now] = [this.#before, this.#totals(status)];
+    const before = this.#before;
+    const now = this.#totals(status);
     this.#before = now;
     const rate = (at: number): number =>
       round((1000 * Math.max(0, (now.counts[at] ?? 0) - (before.counts[at] ?? 0))) / (now.millis - before.millis));

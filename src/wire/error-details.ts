@@ -167,7 +167,8 @@ const TABLE: { readonly [C in ErrorCode]: Mapping<C> } = {
       overloaded: { queue: clip(queue), limit, retryAfterMillis },
     }),
     ({ overloaded: { queue, limit, retryAfterMillis } }) => ({
-      ...{ queue, limit },
+      queue,
+      limit,
       ...(retryAfterMillis === 0 ? {} : { retryAfterMillis }),
     }),
   ),

@@ -80,7 +80,11 @@ export function dashboard(): object {
     { name: 'job', ...variable, query: 'label_values(graveyar_build_info{namespace=~"$namespace"}, job)' },
   ];
   return {
-    ...{ uid: 'graveyar-db', title: 'graveyar_db', schemaVersion: 39, graphTooltip: 1, refresh: '30s' },
+    uid: 'graveyar-db',
+    title: 'graveyar_db',
+    schemaVersion: 39,
+    graphTooltip: 1,
+    refresh: '30s',
     time: { from: 'now-3h', to: 'now' },
     templating: { list },
     panels: panels.map((one, at) => ({ id: at + 1, ...one })),

@@ -23,8 +23,15 @@ function manifest(): object {
     { import: `./${name}.mjs`, default: `./${name}.js` },
   ]);
   return {
-    ...{ name: CLIENT_PACKAGE, version, description: DESCRIPTION, license, engines },
-    ...{ type: 'commonjs', main: './index.js', types: './index.d.ts', exports: Object.fromEntries(exports) },
+    name: CLIENT_PACKAGE,
+    version,
+    description: DESCRIPTION,
+    license,
+    engines,
+    type: 'commonjs',
+    main: './index.js',
+    types: './index.d.ts',
+    exports: Object.fromEntries(exports),
     peerDependencies: OPTIONAL_PEERS,
     peerDependenciesMeta: Object.fromEntries(Object.keys(OPTIONAL_PEERS).map((name) => [name, { optional: true }])),
   };

@@ -44,8 +44,16 @@ const selfContained: Plugin = {
 /** Returns the files by their paths in the package, and the paths of the bundled sources. */
 export async function bundle(): Promise<{ files: Map<string, string>; inputs: string[] }> {
   const { outputFiles, metafile } = await build({
-    ...{ ...TARGET, bundle: true, format: 'esm', splitting: true, write: false, metafile: true },
-    ...{ absWorkingDir: ROOT, outdir: ROOT, chunkNames: 'chunks/[name]-[hash]', preserveSymlinks: true },
+    ...TARGET,
+    bundle: true,
+    format: 'esm',
+    splitting: true,
+    write: false,
+    metafile: true,
+    absWorkingDir: ROOT,
+    outdir: ROOT,
+    chunkNames: 'chunks/[name]-[hash]',
+    preserveSymlinks: true,
     entryPoints: ENTRY_POINTS,
     external: Object.keys(OPTIONAL_PEERS),
     inject: [join(import.meta.dirname, 'node-20.ts')],
@@ -57,7 +65,9 @@ export async function bundle(): Promise<{ files: Map<string, string>; inputs: st
     const output = defined(metafile.outputs[name], 'a description of each output');
     const isChunk = name.startsWith('chunks/');
     const { code } = await transform(text, {
-      ...{ ...TARGET, format: 'cjs', supported: { 'dynamic-import': false } },
+      ...TARGET,
+      format: 'cjs',
+      supported: { 'dynamic-import': false },
       // Parsing is most of the test store's start. The client stays readable in a debugger.
       ...(isChunk && output.entryPoint !== undefined ? { minifyWhitespace: true, lineLimit: 120 } : {}),
       legalComments: 'none',

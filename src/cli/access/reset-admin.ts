@@ -65,7 +65,8 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
   }
   const hash = await new PasswordHasher().hash(password);
   const request = JSON.stringify({ name, roles: [], password: hash, requestedAt: terminal.clock.nowMicros() });
-  const [file, next] = [`${directory}/${RESET_FILE}`, `${directory}/${RESET_FILE}.new`];
+  const file = `${directory}/${RESET_FILE}`;
+  const next = `${directory}/${RESET_FILE}.new`;
   try {
     await rm(next, { force: true });
     await writeFile(next, request, { mode: 0o600, flag: 'wx', flush: true });

@@ -153,7 +153,10 @@ export class RemoteStore {
           if (checksum(response.records) !== response.checksum) {
             throw new GraveyarError('UNAVAILABLE', 'records were damaged on their way from the server', true);
           }
-          if (response.records.length > 0) [failingSince, failures] = [null, 0];
+          if (response.records.length > 0) {
+            failingSince = null;
+            failures = 0;
+          }
           yield response;
         }
         return;

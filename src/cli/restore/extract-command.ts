@@ -60,9 +60,11 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
   await withArchive(flags, terminal, async (archive) => {
     const wanted = momentOf('--at', flags.at, flags.atPosition, terminal.clock, archive);
     const found = await extractStream(archive, streamId, wanted);
-    const [then, now] = [retentionOf(found.metadata.then), retentionOf(found.metadata.now)];
+    const then = retentionOf(found.metadata.then);
+    const now = retentionOf(found.metadata.now);
     if (!found.exists) throw notFound(streamId, found, then.state !== 'open');
-    let [text, count] = [metadataLine(found, stream, stream === streamId), 0];
+    let text = metadataLine(found, stream, stream === streamId);
+    let count = 0;
     for await (const events of found.events()) {
       terminal.interrupted.throwIfAborted();
       count += events.length;

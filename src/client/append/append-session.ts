@@ -94,7 +94,8 @@ export class AppendSession {
     this.#caller = caller;
     this.#backoff = new Backoff(caller.settings.backoff);
     checkOptions(options, 'options');
-    const [window, queue] = [options.window ?? 256, options.queue ?? 10_000];
+    const window = options.window ?? 256;
+    const queue = options.queue ?? 10_000;
     const requests = window === Infinity ? window : checkWhole(window, 'window', 1);
     this.#queue = new RequestWindow({ requests, bytes: WINDOW_BYTES }, ({ request }) => request.length);
     this.#capacity = requests + (queue === Infinity ? queue : checkWhole(queue, 'queue'));
@@ -308,7 +309,8 @@ export class AppendSession {
 
   /** Rejects the appends whose deadline has passed. */
   #expire(): void {
-    const [now, cause] = [this.#now(), this.#lastFailure];
+    const now = this.#now();
+    const cause = this.#lastFailure;
     const message = `no answer to the append within its deadline${cause === null ? '' : `: ${cause.message}`}`;
     for (const pending of this.#queue.all()) {
       if (pending.expired || pending.expiresAt > now) continue;

@@ -127,7 +127,8 @@ export class SharedAppends {
     attempt: AppendAttempt,
   ): Promise<Result> {
     const { request, requiresLeader, authorization, deadline, signal } = attempt;
-    const [metadata, until] = [callMetadata(requiresLeader, authorization), deadlineForGrpc(this.#clock, deadline)];
+    const metadata = callMetadata(requiresLeader, authorization);
+    const until = deadlineForGrpc(this.#clock, deadline);
     return kind.decode(await callOnce(client, kind.path, request, metadata, until, signal));
   }
 }

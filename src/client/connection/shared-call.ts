@@ -121,7 +121,8 @@ export class SharedCall<Result> {
         this.#abandon(shared, serviceError(Code.CANCELLED, 'the request was aborted'));
       };
       const release = (): void => signal?.removeEventListener('abort', abort);
-      const [correlationId, startedAt] = [this.#requests.nextId, this.#clock.monotonicMillis()];
+      const correlationId = this.#requests.nextId;
+      const startedAt = this.#clock.monotonicMillis();
       const shared = { correlationId, request, tag, startedAt, deadline, resolve, reject, release, settled: false };
       signal?.addEventListener('abort', abort, { once: true });
       this.#requests.add(shared);

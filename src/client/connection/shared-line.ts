@@ -54,7 +54,8 @@ export class SharedLine<Result> {
     const metadata = callMetadata(requiresLeader, authorization);
     const call = this.#client.makeBidiStreamRequest(this.#method.path, identity, identity, metadata, {});
     this.#call = new SharedCall(call, this.#clock, this.#method);
-    [this.#requiresLeader, this.#authorization] = [requiresLeader, authorization];
+    this.#requiresLeader = requiresLeader;
+    this.#authorization = authorization;
     return this.#call;
   }
 }

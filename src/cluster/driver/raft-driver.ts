@@ -76,9 +76,31 @@ export class RaftDriver {
     const followers = new FollowerActivity(node, role, clock, settings);
     const { transport, joinCluster, votes, records, reports, quarantine, disk } = parts;
     const loop = new ReadyLoop({
-      ...{ id, log, state, configuration, settings, transport, joinCluster, failure },
-      ...{ votes, records, reports, quarantine, disk, clock, random, nextTurn, observer, logger },
-      ...{ node, role, writer, applier, proposals, reads, barrier },
+      id,
+      log,
+      state,
+      configuration,
+      settings,
+      transport,
+      joinCluster,
+      failure,
+      votes,
+      records,
+      reports,
+      quarantine,
+      disk,
+      clock,
+      random,
+      nextTurn,
+      observer,
+      logger,
+      node,
+      role,
+      writer,
+      applier,
+      proposals,
+      reads,
+      barrier,
     });
     this.#parts = parts;
     this.#node = node;

@@ -115,10 +115,12 @@ export class LoadCall extends RequestStreamCall {
   }
 
   #sendAnswers(): void {
-    const [count, bytes] = [this.#ready.length, this.#readyBytes];
+    const count = this.#ready.length;
+    const bytes = this.#readyBytes;
     if (count === 0) return;
     const message = encodeLoadAnswers(this.#ready);
-    [this.#ready, this.#readyBytes] = [[], 0];
+    this.#ready = [];
+    this.#readyBytes = 0;
     this.send(message, () => {
       this.#inFlight -= count;
       this.#unsentBytes -= bytes;

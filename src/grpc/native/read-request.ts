@@ -45,9 +45,13 @@ function readLoad(reader: RequestReader, end: number): ListedLoad {
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === LIST.correlationId) load.correlationId = reader.safeInteger();
-    else if (tag === LIST.request) [load.stream, load.all] = [reader.bytes(), null];
-    else if (tag === LIST.otherRequest) [load.stream, load.all] = [null, reader.bytes()];
-    else skip(reader, tag);
+    else if (tag === LIST.request) {
+      load.stream = reader.bytes();
+      load.all = null;
+    } else if (tag === LIST.otherRequest) {
+      load.stream = null;
+      load.all = reader.bytes();
+    } else skip(reader, tag);
   }
   reader.expectEnd(end);
   return load;

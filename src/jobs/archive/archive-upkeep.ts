@@ -51,7 +51,8 @@ export class ArchiveUpkeep {
     const archive = this.#archive;
     if (clock.monotonicMillis() - this.#listedAt >= LIST_MILLIS) {
       await archive.refresh();
-      [this.#listedAt, this.#doneAt] = [clock.monotonicMillis(), null];
+      this.#listedAt = clock.monotonicMillis();
+      this.#doneAt = null;
     }
     const { end } = archive;
     if (end !== this.#doneAt) {
@@ -79,7 +80,8 @@ export class ArchiveUpkeep {
   async #prune({ keepMillis, prunedAt }: Pick<ArchiveCheckpoint, 'keepMillis' | 'prunedAt'>): Promise<void> {
     if (keepMillis === null) return;
     const { clock, logger, memoryBytes, fileBytes } = this.#parts;
-    const [now, last] = [clock.nowMicros(), Math.max(prunedAt, this.prunedAt)];
+    const now = clock.nowMicros();
+    const last = Math.max(prunedAt, this.prunedAt);
     if (now - last < 1000 * Math.min(keepMillis / PRUNES_PER_WINDOW, DAY_MILLIS)) return;
     // Event times do not follow a jump of the clock at once, so a wrong clock prunes nothing new.
     const before = Math.min(now, this.#archive.lastTime) - 1000 * keepMillis;

@@ -36,7 +36,10 @@ export class Trouble {
     const kind = `${step} ${error instanceof BackupError ? error.code : 'store'}`;
     const text = `${this.#what}: ${errorMessage(error)}`.slice(0, TEXT_LENGTH_MAX);
     const isNew = kind !== this.#kind;
-    if (isNew) [this.#kind, this.text] = [kind, text];
+    if (isNew) {
+      this.#kind = kind;
+      this.text = text;
+    }
     if (!isNew && clock.monotonicMillis() - this.#loggedAt < LOG_MILLIS) return;
     this.#loggedAt = clock.monotonicMillis();
     logger.error(text);
@@ -45,6 +48,7 @@ export class Trouble {
   succeeded(): void {
     this.error = null;
     if (this.#kind !== null) this.#parts.logger.info('the archive works again');
-    [this.#kind, this.text] = [null, null];
+    this.#kind = null;
+    this.text = null;
   }
 }

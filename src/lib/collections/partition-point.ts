@@ -4,7 +4,8 @@
 
 /** How many indexes below `length` are `isBefore`. These must come before all others. */
 export function partitionPoint(length: number, isBefore: (index: number) => boolean): number {
-  let [low, high] = [0, length];
+  let low = 0;
+  let high = length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(middle)) low = middle + 1;

@@ -3,8 +3,12 @@
  * and `JSON.parse` could take twenty times its size. To get indexes of bytes, scan them as Latin-1.
  */
 
-const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
-const [OPEN_LIST, OPEN_OBJECT] = [0x5b, 0x7b];
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+const COLON = 0x3a;
+const OPEN_LIST = 0x5b;
+const OPEN_OBJECT = 0x7b;
 /** The distance from an opening bracket to its closing one. */
 const TO_CLOSING = 2;
 const ESCAPE = /["\\/bfnrt]|u[\da-fA-F]{4}/y;

@@ -95,7 +95,12 @@ export async function planAllRead(
   return {
     ...wholeScan,
     ...openAll(store, filter, direction, read.includeRemovals, includeSystem),
-    ...{ direction, from, limit, filter, includeSystem, visibility },
+    direction,
+    from,
+    limit,
+    filter,
+    includeSystem,
+    visibility,
   };
 }
 

@@ -85,7 +85,8 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
   const slices = options.slices ?? new WorkSlices(clock);
   const hub = new LiveHub(store, settings, clock, observer);
   const memory = options.memory === undefined ? null : new LiveMemory(options.memory, clock);
-  const [batches, deliveries] = [sharedBatches(), new DeliveryTurns()];
+  const batches = sharedBatches();
+  const deliveries = new DeliveryTurns();
   const context = { store, hub, settings, observer, slices, memory, batches, deliveries };
   const parts = { store, clock, contact, waitMillis: settings.endWaitMillis };
   const operations = new Operations('subscriptions', settings.subscriptionsMax);

@@ -104,7 +104,8 @@ class Reader {
   }
 
   varint(): number | undefined {
-    const [value, end] = [readVarint(this.#bytes, this.#at), varintEnd(this.#bytes, this.#at)];
+    const value = readVarint(this.#bytes, this.#at);
+    const end = varintEnd(this.#bytes, this.#at);
     const isShortest = Number.isSafeInteger(value) && varintLength(value) === end - this.#at;
     this.#at = end;
     return isShortest && end <= this.#bytes.length ? value : undefined;

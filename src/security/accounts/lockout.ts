@@ -22,7 +22,8 @@ export function refuseLockout(directory: Directory, change: AccessChange, by: st
   if (change.kind === 'token' || change.kind === 'token-revoked') return;
   const hasAdministrator = administrators(directory).length > 0;
   const holders = hasAdministrator ? administrators : managers;
-  const [before, after] = [holders(directory), holders(changed(directory, change))];
+  const before = holders(directory);
+  const after = holders(changed(directory, change));
   const canSignIn = ({ name, password }: User): boolean => password !== null || name === by;
   const isLast = before.length > 0 && after.length === 0;
   if (!isLast && (after.some(canSignIn) || !before.some(canSignIn))) return;

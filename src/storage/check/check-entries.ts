@@ -67,7 +67,8 @@ export async function checkStreamIndex(
   range: KeyRange,
   isLeftover?: (firstRevision: number, place: RecordPlace) => Promise<boolean>,
 ): Promise<{ readonly streams: number; readonly records: number }> {
-  let [streams, records] = [0, 0];
+  let streams = 0;
+  let records = 0;
   let before: (RecordPlace & { readonly streamNumber: number; readonly nextRevision: number }) | null = null;
   await eachChunk(view.keyValue, problems, range, KEYS_AT_ONCE, false, async (entries) => {
     for (const { key, value } of entries) {

@@ -153,7 +153,9 @@ export class EventIdCheck {
   #bucket(run: LiveRun, bucket: number, value: Uint8Array, name: string, entries: Entry[]): void {
     let last = -1;
     for (let at = 0; at < value.length; at += ENTRY_BYTES) {
-      const [high, low, place] = [readU32(value, at), readU32(value, at + 4), readU32(value, at + 8)];
+      const high = readU32(value, at);
+      const low = readU32(value, at + 4);
+      const place = readU32(value, at + 8);
       const position = run.first + place;
       if (high >>> run.shift !== bucket || place <= last || position >= run.end) {
         this.#problems.add('index', `${name} has an entry that does not belong there`);
@@ -175,7 +177,8 @@ export class EventIdCheck {
   /** Checks two events with equal hashes: they must not have the same id in the same stream. */
   async #compare(one: Entry, other: Entry): Promise<void> {
     await this.#problems.guard(async () => {
-      const [first, second] = [await itemWith(this.#view, one.position), await itemWith(this.#view, other.position)];
+      const first = await itemWith(this.#view, one.position);
+      const second = await itemWith(this.#view, other.position);
       if (first instanceof RemovedRange || second instanceof RemovedRange) return;
       const id = first.eventId(one.position - first.firstPosition);
       if (first.streamNumber !== second.streamNumber || second.eventId(other.position - second.firstPosition) !== id)

@@ -118,7 +118,8 @@ export class FollowedState {
 
   /** Shows the next items, and returns their appends. Their indexes must be written. */
   take(items: readonly PageItem[]): readonly StoredAppend[] {
-    const [first, last] = [items[0], items.at(-1)];
+    const first = items[0];
+    const last = items.at(-1);
     if (first === undefined || last === undefined) return [];
     const follows = first instanceof RemovedRange ? first.firstPosition <= this.end : first.firstPosition === this.end;
     assert(follows, () => `position ${first.firstPosition} cannot follow ${this.end}`);

@@ -15,7 +15,8 @@ export function mergeEntries<Entry extends { readonly key: Uint8Array }>(
 ): Entry[] {
   const merged: Entry[] = [];
   for (let [n, o] = [0, 0]; merged.length < limit;) {
-    const [one, other] = [newer[n], older[o]];
+    const one = newer[n];
+    const other = older[o];
     const order =
       one === undefined ? 1 : other === undefined ? -1 : Buffer.compare(one.key, other.key) * (reverse ? -1 : 1);
     const next = order <= 0 ? one : other;

@@ -54,7 +54,8 @@ async function pays(state: ReclaimableState, run: LiveRun, forgotten: ForgottenP
   const step = Math.max(1, Math.floor((toBucket - fromBucket) / SAMPLES));
   const keys: Uint8Array[] = [];
   for (let bucket = fromBucket; bucket < toBucket; bucket += step) keys.push(eventIdBucketKey(level, run.run, bucket));
-  let [before, after] = [0, 0];
+  let before = 0;
+  let after = 0;
   for (const value of await state.view().keyValue.getMany(keys)) {
     // Missing buckets were merged meanwhile.
     if (value === null) continue;

@@ -37,7 +37,8 @@ export class ForgottenPositions {
     const end = first + count;
     this.#first = Math.min(this.#first, first);
     this.#end = end;
-    const [from, to] = [Math.ceil(first / PIECE), Math.floor(end / PIECE)];
+    const from = Math.ceil(first / PIECE);
+    const to = Math.floor(end / PIECE);
     if (from >= to) {
       this.#mark(first, end);
       return;

@@ -28,7 +28,9 @@ export function encodeProgress({ next, end, since }: ReclaimProgress): Uint8Arra
 
 /** Throws STORAGE_CORRUPT. */
 export function decodeProgress(value: Uint8Array): ReclaimProgress {
-  const [next, end, since] = [readU64(value, 0), readU64(value, 8), readU64(value, 16)];
+  const next = readU64(value, 0);
+  const end = readU64(value, 8);
+  const since = readU64(value, 16);
   if (value.length !== 24 || Number.isNaN(next + end + since)) {
     throw corruption('progress of reclaiming', `its ${value.length} bytes are invalid`);
   }

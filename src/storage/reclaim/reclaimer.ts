@@ -178,7 +178,9 @@ export class Reclaimer {
     this.#pace.begin();
     report('reclaiming space', { from: begin.next, to: begin.end });
     this.#task = 'reclaiming';
-    let [pieceFrom, pieceRead, pieceFreed] = [begin.next, 0, 0];
+    let pieceFrom = begin.next;
+    let pieceRead = 0;
+    let pieceFreed = 0;
     do {
       await this.#pace.spend(await this.#step(pass, archived), signal);
       this.#progress = pass.progress;
@@ -186,10 +188,13 @@ export class Reclaimer {
         this.#freedBytes += await forgetIds(state, pass.forgotten, pace, signal);
         pass.forgotten.clear();
       }
-      const [read, freed] = [pass.readBytes - pieceRead, pass.freedBytes - pieceFreed];
+      const read = pass.readBytes - pieceRead;
+      const freed = pass.freedBytes - pieceFreed;
       if (read < COMPACTION_BYTES && !isOver()) continue;
       if (freed > read * FREED_SHARE_MIN) await this.#compact(pieceFrom, pass.progress.next, pace, signal);
-      [pieceFrom, pieceRead, pieceFreed] = [pass.progress.next, pass.readBytes, pass.freedBytes];
+      pieceFrom = pass.progress.next;
+      pieceRead = pass.readBytes;
+      pieceFreed = pass.freedBytes;
     } while (!isOver());
     if (this.#overrun !== overrun && this.#overrun !== null) this.#parts.overran?.(this.#overrun);
     if (pass.freedBytes > pass.readBytes * FREED_SHARE_MIN)

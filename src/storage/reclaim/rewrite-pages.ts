@@ -69,7 +69,8 @@ export async function planRemoval(
     state.partitioning === undefined && isOnlyRecord(view, item, dropped);
   for (const { position, before } of found) {
     const endedStreams: string[] = [];
-    let [changed, isPostponed] = [false, false];
+    let changed = false;
+    let isPostponed = false;
     const after: PageItem[] = [];
     for (const item of before) {
       const remains = item.firstPosition + item.count > below ? item : await itemLeft(item, streams, now, mayEnd);
@@ -151,7 +152,8 @@ async function streamStates(
   const forgotten = await retentions.forgottenBelow(affected);
   return new Map(
     affected.map((streamId, i) => {
-      const [retention, forgottenBelow] = [defined(current[i], 'one each'), defined(forgotten[i], 'one each')];
+      const retention = defined(current[i], 'one each');
+      const forgottenBelow = defined(forgotten[i], 'one each');
       return [streamId, { head: heads[i] ?? null, retention, forgottenBelow }];
     }),
   );
@@ -236,8 +238,10 @@ function deleteSurplusFacts(
   before: readonly PageItem[],
   after: readonly PageItem[],
 ): void {
-  const [types, tags] = [new Set<string>(), new Set<string>()];
-  const [typesLeft, tagsLeft] = [new Set<string>(), new Set<string>()];
+  const types = new Set<string>();
+  const tags = new Set<string>();
+  const typesLeft = new Set<string>();
+  const tagsLeft = new Set<string>();
   for (const item of before) if (item instanceof StoredRecord) addFacts(item, types, tags);
   for (const item of after) if (item instanceof StoredRecord) addFacts(item, typesLeft, tagsLeft);
   for (const type of types) if (!typesLeft.has(type)) batch.delete(typeKey(type, position));

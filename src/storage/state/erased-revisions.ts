@@ -63,7 +63,8 @@ export class ErasedRevisions {
 /** Whether one of the ranges contains the revision. */
 function contains(bounds: readonly number[], revision: number): boolean {
   // Finds the first range that ends at or after the revision.
-  let [low, high] = [0, bounds.length / 2];
+  let low = 0;
+  let high = bounds.length / 2;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((bounds[2 * middle + 1] ?? 0) < revision) low = middle + 1;

@@ -115,7 +115,8 @@ export class Erasures {
 
   /** Whether the revision of the stream is erased; null if none of the stream is. */
   of(streamId: string): ((revision: number) => boolean) | null {
-    const [waiting, round] = [this.#waiting.of(streamId), this.#round.of(streamId)];
+    const waiting = this.#waiting.of(streamId);
+    const round = this.#round.of(streamId);
     if (waiting === null || round === null) return waiting ?? round;
     return (revision) => waiting(revision) || round(revision);
   }

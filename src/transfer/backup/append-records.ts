@@ -63,7 +63,8 @@ export async function appendRecords(
   if (options.isProven !== true) await proveSameHistory(archive, source);
   while (archive.end < source.end) await fill(archive, source, options, appended);
   await archive.removeDamaged();
-  const [mark, time] = [archive.mark('end'), source.currentAt ?? 0];
+  const mark = archive.mark('end');
+  const time = source.currentAt ?? 0;
   const isNews = mark === undefined || (source.end - mark.position || time - mark.time) > 0;
   if (isNews) await archive.setMark({ kind: 'end', position: source.end, time });
   return appended;

@@ -189,7 +189,8 @@ export class Archive {
   }
 
   #findPending(): number {
-    let [below, erasuresEnd] = [this.#erased.position, 0];
+    let below = this.#erased.position;
+    let erasuresEnd = 0;
     for (const file of this.#files.values()) {
       below = Math.min(below, this.erasedBelowIn(file));
       erasuresEnd = Math.max(erasuresEnd, file.erasuresEnd);
@@ -235,7 +236,8 @@ export class Archive {
       this.#marks = marks;
       this.#files = new Map([...files, ...written].map((file) => [file.name, file]));
       for (const name of this.#setAside.keys()) this.#files.delete(name);
-      [this.#links, this.#pendingFrom] = [null, null];
+      this.#links = null;
+      this.#pendingFrom = null;
     } finally {
       this.#written.delete(written);
     }

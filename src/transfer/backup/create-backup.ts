@@ -77,7 +77,8 @@ async function bringUpToDate(
   options: BackupOptions,
 ): Promise<BackupReport> {
   const { end: start, reach, target } = archive;
-  let [added, bytes] = [0, 0];
+  let added = 0;
+  let bytes = 0;
   // A running store may reclaim records because of events that came after the source's end.
   for (let round = 0; round === 0 || (gapsOf(archive).at(-1)?.to ?? 0) > archive.end; round += 1) {
     if (round === ROUNDS_MAX) {
@@ -92,7 +93,8 @@ async function bringUpToDate(
       );
     }
     const appended = await appendRecords(archive, paced(source, start, target.signal, options));
-    [added, bytes] = [added + appended.events, bytes + appended.bytes];
+    added = added + appended.events;
+    bytes = bytes + appended.bytes;
   }
   const { rewritten, warnings } = await carryOutErasures(archive);
   const unmerged = await mergeFiles(archive).then(

@@ -141,7 +141,8 @@ async function refusal(
   position: number,
   wanted: Parameters<typeof resolveMoment>[1],
 ): Promise<BackupError> {
-  const [before, after] = [spans.findLast(({ to }) => to < position), spans.find(({ to }) => to >= position)];
+  const before = spans.findLast(({ to }) => to < position);
+  const after = spans.find(({ to }) => to >= position);
   const nearest: string[] = [];
   if (before !== undefined) nearest.push(`${formatEventTime(before.toTime)} (position ${before.to})`);
   if (after !== undefined) {

@@ -208,7 +208,8 @@ async function withKey(target: BackupTarget, manifest: Manifest, key: Uint8Array
 export function assertKey(target: BackupTarget, manifest: Manifest, key: Uint8Array | null): void {
   const what = `the archive of lineage ${manifest.lineage} in ${target.url}`;
   if (manifest.keyCheck !== (key === null ? null : keyCheckOf(manifest, key))) {
-    const [isPlain, hasKey] = [manifest.keyCheck === null, key !== null];
+    const isPlain = manifest.keyCheck === null;
+    const hasKey = key !== null;
     const encrypted = hasKey ? 'is encrypted with another key' : 'is encrypted, but no key file was given';
     const plain = 'is not encrypted, but a key file was given: leave it out, or use a new target';
     const advice = 'name its key file with --key-file (servers: --archive-key-file)';

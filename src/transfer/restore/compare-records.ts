@@ -69,7 +69,8 @@ class Cursor {
     for (;;) {
       const chunk = await this.#chunks.next();
       if (chunk.done === true) return undefined;
-      [this.#items, this.#next] = [chunk.value, 0];
+      this.#items = chunk.value;
+      this.#next = 0;
       const item = this.at(position);
       if (item !== undefined) return item;
     }

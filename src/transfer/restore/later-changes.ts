@@ -55,7 +55,8 @@ export async function keepRestrictions(
   position: number,
   store: OpenStore,
 ): Promise<{ readonly restrictions: readonly Restriction[]; readonly administrators: readonly string[] | null }> {
-  const [then, now] = [new Directory(), new Directory()];
+  const then = new Directory();
+  const now = new Directory();
   for await (const event of eventsIn(all(ACCESS_STREAMS))) {
     const change = decodeChange(event);
     if (change === null) continue;

@@ -19,7 +19,8 @@ export type StoredEvent = Message & Readonly<Record<'revision' | 'position', big
 
 /** A page ends with the event that takes its text beyond this length. */
 const PAGE_LENGTH_MAX = 8 * MiB;
-const [READ_RESPONSE, EVENT] = [messageType('ReadResponse'), messageType('RecordedEvent')];
+const READ_RESPONSE = messageType('ReadResponse');
+const EVENT = messageType('RecordedEvent');
 
 /** Answers with `{"events":[…],"next":…}`. Rejects if the read fails before its first event. */
 export async function answerPage(served: ServedRequest): Promise<void> {

@@ -27,7 +27,10 @@ export async function answerRevision(served: ServedRequest): Promise<void> {
     // It has a later revision if the one asked for was removed.
     const event = await readOne(served, middle);
     if (event !== undefined && event.createdAt < time) low = event.revision + 1;
-    else [found, high] = [event?.revision, middle];
+    else {
+      found = event?.revision;
+      high = middle;
+    }
   }
   sendJson(served.response, JSON.stringify({ revision: found }));
 }

@@ -34,7 +34,8 @@ const HEARTBEAT_MILLIS = 15_000;
 const EVENT_ID = /^(-1|\d{1,15})(?::(.+):([^:]*))?$/s;
 /** Each line of an event gets a prefix. With more of them, its JSON is sent as text. */
 const LINES_MAX = 65_536;
-const [RESPONSE, EVENT] = [messageType('SubscribeResponse'), messageType('RecordedEvent')];
+const RESPONSE = messageType('SubscribeResponse');
+const EVENT = messageType('RecordedEvent');
 
 /** Rejects with the failure that ends the subscription. */
 export async function answerLive(served: ServedRequest, clock: Clock): Promise<void> {

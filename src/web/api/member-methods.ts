@@ -41,7 +41,8 @@ export interface MemberFacts {
 const shape = (name: string): MethodShape => ({ path: `/web/${name}`, requestStream: false, responseStream: false });
 export const MEMBER_SERVICE = { me: shape('Me'), server: shape('Server'), history: shape('History') };
 
-const [text, time] = [z.string(), z.string().meta({ format: 'date-time' })];
+const text = z.string();
+const time = z.string().meta({ format: 'date-time' });
 const engine = text.describe('The storage engine.');
 const grant = z.object({
   actions: z.array(text).readonly().describe('What the caller may do.'),

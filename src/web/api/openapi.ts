@@ -17,7 +17,8 @@ import type { Route } from './routes.ts';
 
 export const OPENAPI_PATH = `${API_PREFIX}/openapi.json`;
 
-const [TEXT, COUNT] = [{ type: 'string' }, { type: 'integer', minimum: 0 }];
+const TEXT = { type: 'string' };
+const COUNT = { type: 'integer', minimum: 0 };
 const LAST_EVENT_ID = {
   name: 'Last-Event-ID',
   in: 'header',

@@ -32,7 +32,8 @@ export async function withBody<T>(
   if (encoding !== 'identity') throw invalidArgument('content-encoding', `is "${encoding}"`, 'no compression');
   signal.throwIfAborted();
   const chunks: Buffer[] = [];
-  let [length, taken] = [0, 0];
+  let length = 0;
+  let taken = 0;
   let stop = (): void => undefined;
   try {
     await new Promise((resolve, reject) => {

@@ -53,7 +53,8 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
   const offered = VIEWS.filter(([, , isOffered]) => isOffered(session));
   const view = route.view || offered[0]?.[0] || '';
   const Shown = DETAILS.get(view) ?? offered.find(([name]) => name === view)?.[3] ?? Missing;
-  const [stream, revision] = [route.params.get('stream'), route.params.get('revision')];
+  const stream = route.params.get('stream');
+  const revision = route.params.get('revision');
   return (
     <div class={gone ? 'frame gone' : 'frame'}>
       <header>

@@ -42,7 +42,10 @@ export async function importStore(
   const end = await source.end();
   const ledger = new StreamLedger(exclude);
   const copy = new EventCopy(client);
-  let [events, retimed, createdAt, reached] = [0, 0, 1, 0];
+  let events = 0;
+  let retimed = 0;
+  let createdAt = 1;
+  let reached = 0;
   for await (const event of source.events()) {
     reached = event.position;
     if (event.position > end) break;

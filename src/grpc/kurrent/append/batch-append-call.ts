@@ -203,7 +203,8 @@ class BatchAppendCall extends ServerCall {
 
   /** The append counts towards the limits until it is decided. */
   readonly #answerLate = (append: OpenAppend): void => {
-    const [answer, error] = [new MessageBuffer(), deadlinePassed()];
+    const answer = new MessageBuffer();
+    const error = deadlinePassed();
     writeFailure(answer, append, error, this.#statusOf(error));
     this.send(answer.take(), () => undefined, true);
   };

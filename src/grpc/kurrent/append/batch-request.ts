@@ -90,7 +90,8 @@ function readOptions(reader: RequestReader, end: number): BatchOptions {
 
 /** Reads a Timestamp or a Duration, which have the same fields. */
 function readMillis(reader: RequestReader, end: number): number {
-  let [seconds, nanos] = [0, 0];
+  let seconds = 0;
+  let nanos = 0;
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 8) seconds = Number(reader.int64());
@@ -116,7 +117,8 @@ function readIdentifier(reader: RequestReader, end: number): StreamIdentifier {
 function addEvent(reader: RequestReader, end: number, events: ProposedEvent[]): StoreError | undefined {
   const metadata: Record<string, string> = {};
   let id: UUID | undefined;
-  let [customMetadata, data] = [NO_BYTES, NO_BYTES];
+  let customMetadata = NO_BYTES;
+  let data = NO_BYTES;
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) id = UUID.decode(reader, reader.uint32());
@@ -136,7 +138,8 @@ function addEvent(reader: RequestReader, end: number, events: ProposedEvent[]): 
 }
 
 function readEntry(reader: RequestReader, end: number, metadata: Record<string, string>): void {
-  let [key, value] = ['', ''];
+  let key = '';
+  let value = '';
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 10) key = reader.name();

@@ -71,7 +71,8 @@ export function redefinition(
   // The SDK for Go sends the beginning instead of the end, so it may mean either.
   const isAmbiguous = first === 'start' && userAgent?.includes('grpc-go/') === true;
   return (definition, hasBegun) => {
-    const [before, asked] = [startInEffect(definition, positions), printFirst(target.stream, first)];
+    const before = startInEffect(definition, positions);
+    const asked = printFirst(target.stream, first);
     const beginning = [printFirst(target.stream, 'start'), printFirst(target.stream, 0)];
     const isKept = asked === before || (beginning.includes(asked) && beginning.includes(before));
     const moves = !isKept && !isAmbiguous && first !== 'end' && !hasBegun;

@@ -71,7 +71,9 @@ export class SessionAnswers<T extends AnsweredAppend> {
     let bytes = 0;
     const finish = (): void => {
       messages.push({ message: this.#encode(answers), appends });
-      [appends, answers, bytes] = [[], [], 0];
+      appends = [];
+      answers = [];
+      bytes = 0;
     };
     for (const append of this.#takeReady()) {
       const answer = defined(append.answer, 'the answer of an append that is ready');

@@ -93,7 +93,9 @@ export class SessionRequest {
   }
 
   #readIfCanonical(): SessionAppend | null {
-    const [message, start, end] = [this.#message, this.#reader.pos, this.#end];
+    const message = this.#message;
+    const start = this.#reader.pos;
+    const end = this.#end;
     if (!this.#isChecked && !isCanonicalItem(message, start, end)) return null;
     this.#reader.pos = end;
     const hasId = message[start] === CORRELATION_ID;

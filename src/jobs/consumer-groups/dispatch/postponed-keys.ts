@@ -76,7 +76,8 @@ export class PostponedKeys {
 
   /** Postpones the last events of one key. Returns false when there are too many keys. */
   add(entries: readonly Entry[]): boolean {
-    const [first, last] = [entries[0], entries.at(-1)];
+    const first = entries[0];
+    const last = entries.at(-1);
     if (first === undefined || last === undefined) return false;
     const { key, place, revision, createdAt } = first;
     const known = this.#keys.get(key);

@@ -211,7 +211,8 @@ export class EventSource {
 
   #target(after: number | null): SubscriptionTarget {
     const start: SubscriptionStart = after === null ? { kind: 'beginning' } : { kind: 'after', value: after };
-    const [source, visibility] = [this.#source, this.#visibility];
+    const source = this.#source;
+    const visibility = this.#visibility;
     const common = { start, catchUpEvents: this.#catchUpEvents };
     return source.kind === 'stream' || visibility === null
       ? { ...source, ...common }

@@ -81,13 +81,15 @@ export class GroupLag {
 
 async function countOpen({ open, oldestCreatedAt }: Unsettled, { source, hasTime, signal }: Counting): Promise<Tally> {
   const places = open.map(({ place }) => place);
-  let [tally, at] = [NO_EVENTS, 0];
+  let tally = NO_EVENTS;
+  let at = 0;
   while (at < places.length && hasTime()) {
     const { events, examined } = await source.load(places.slice(at, at + LOAD_PLACES_MAX), signal);
     tally = sum(tally, tallyOf(events));
     at += examined.length;
   }
-  const [first, last] = [places[at], places.at(-1)];
+  const first = places[at];
+  const last = places.at(-1);
   if (first === undefined || last === undefined) return tally;
   return sum(tally, { count: places.length - at, first, last, oldest: oldestCreatedAt ?? Infinity, isExact: false });
 }

@@ -20,7 +20,8 @@ export const NO_EVENTS: Tally = { count: 0, first: Infinity, last: -1, oldest: I
 
 /** The tally of events that were read, in ascending order. */
 export function tallyOf(events: readonly Pick<SourceEvent, 'place' | 'createdAt'>[]): Tally {
-  const [first, last] = [events[0], events.at(-1)];
+  const first = events[0];
+  const last = events.at(-1);
   if (first === undefined || last === undefined) return NO_EVENTS;
   return { count: events.length, first: first.place, last: last.place, oldest: first.createdAt, isExact: true };
 }

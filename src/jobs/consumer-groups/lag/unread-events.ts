@@ -67,7 +67,8 @@ export class UnreadEvents {
 
   #cover(after: number, upTo: number): void {
     const kept = this.#ranges.filter((range) => range.upTo > after).map((range) => above(range, after, 0));
-    const [start, end] = [kept[0]?.after ?? after, kept.at(-1)?.upTo ?? after];
+    const start = kept[0]?.after ?? after;
+    const end = kept.at(-1)?.upTo ?? after;
     this.#ranges = [uncounted(after, start), ...kept, uncounted(end, upTo)].filter((one) => one.upTo > one.after);
   }
 }
@@ -90,7 +91,8 @@ function above(range: Range, after: number, below: number): Range {
 async function recount(range: Range, now: Pick<Range, 'version' | 'call'>, counting: Counting): Promise<Range[]> {
   const { source, removals, hasTime, signal } = counting;
   const parts: Range[] = [];
-  let [after, counted] = [range.after, 0];
+  let after = range.after;
+  let counted = 0;
   for await (const step of source.follow(after === -1 ? null : after, signal)) {
     const events = step.events.splice(0).filter(({ place }) => place <= range.upTo);
     const upTo = Math.min(range.upTo, step.examined ?? after);

@@ -60,7 +60,10 @@ export async function checkKeyspace(
   return {
     keyspace,
     clean: problemCount === 0,
-    ...{ events, removedEvents, streams, records },
+    events,
+    removedEvents,
+    streams,
+    records,
     // The advice in these errors is for a data directory.
     problems: problems.map((problem) => ({ ...problem, message: withoutAdvice(problem.message) })),
     problemCount,

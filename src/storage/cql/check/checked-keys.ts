@@ -51,7 +51,8 @@ async function isNeeded(view: StateView, key: Uint8Array): Promise<boolean> {
   const page = positionOfKey(key);
   const [value = null] = await view.keyValue.getMany([pageKey(page)]);
   const records = (await currentItems(view, page, value)).filter((item) => item instanceof StoredRecord);
-  const [types, tags] = [new Set<string>(), new Set<string>()];
+  const types = new Set<string>();
+  const tags = new Set<string>();
   for (const append of await view.visible(records)) addFacts(append, types, tags);
   const needed = [...[...types].map((type) => typeKey(type, page)), ...[...tags].map((tag) => tagKey(tag, page))];
   return needed.map(keyText).includes(keyText(key));

@@ -105,11 +105,13 @@ function advance(store: string, bucket: number, condition: LogCondition, change:
 
 function tailIn([row]: readonly Row[]): LogTail | null {
   if (row === undefined) return null;
-  const [start, next] = [numberIn(row, 'start'), numberIn(row, 'next')];
+  const start = numberIn(row, 'start');
+  const next = numberIn(row, 'next');
   return { epoch: numberIn(row, 'epoch'), start, next, mark: bytesIn(row, 'mark') };
 }
 
 function rowIn(row: Row): LogRow {
-  const [position, group] = [numberIn(row, 'pos'), textIn(row, 'grp')];
+  const position = numberIn(row, 'pos');
+  const group = textIn(row, 'grp');
   return { position, group, size: numberIn(row, 'size'), data: bytesIn(row, 'data') };
 }

@@ -67,7 +67,9 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
       const reports = await session.read(NODES, [shownIn]);
       const shown = new Map(reports.map((row) => [numberIn(row, 'id'), numberIn(row, 'beat')]));
       return rows.map((row) => {
-        const [id, name, endpoint] = [numberIn(row, 'id'), textIn(row, 'name'), textIn(row, 'endpoint')];
+        const id = numberIn(row, 'id');
+        const name = textIn(row, 'name');
+        const endpoint = textIn(row, 'endpoint');
         return { id, name, endpoint, beat: numberIn(row, 'beat'), shown: shown.get(id) ?? null };
       });
     },

@@ -96,7 +96,8 @@ export function* partsOf({ gte, lt }: KeyRange, layout: Layout, reverse = false)
     Buffer.compare(gte.subarray(0, at), lt.subarray(0, at)) === 0,
     'a range must not leave its stream, type or tag',
   );
-  const [first, last] = [numberOf(gte, at, layout), numberOf(lt, at, layout)];
+  const first = numberOf(gte, at, layout);
+  const last = numberOf(lt, at, layout);
   for (let i = 0; i <= last - first; i += 1) yield partWith(gte, reverse ? last - i : first + i, layout);
 }
 

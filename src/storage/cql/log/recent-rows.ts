@@ -25,7 +25,10 @@ export class RecentRows {
   add(committed: readonly LogRow[], end: number): void {
     const rows = committed.filter(({ position }) => position >= this.#floor);
     if (rows.length === 0 || end <= this.#end) return;
-    if (rows[0]?.position !== this.#end) [this.#rows, this.#bytes] = [[], 0];
+    if (rows[0]?.position !== this.#end) {
+      this.#rows = [];
+      this.#bytes = 0;
+    }
     this.#end = end;
     for (const row of rows) {
       this.#rows.push(row);
@@ -53,7 +56,8 @@ export class RecentRows {
   /** What the log has in this range. Null: that may include rows that are not in memory. */
   scan({ from, to, limit, reverse }: RowRange): readonly LogRow[] | null {
     if (to > this.#end) return null;
-    const [first, end] = [this.#indexOf(from), this.#indexOf(to)];
+    const first = this.#indexOf(from);
+    const end = this.#indexOf(to);
     const hasAll = from >= (this.#rows[0]?.position ?? Infinity);
     if (!reverse) return hasAll ? this.#rows.slice(first, Math.min(end, first + limit)) : null;
     return hasAll || end >= limit ? this.#rows.slice(Math.max(first, end - limit), end).reverse() : null;

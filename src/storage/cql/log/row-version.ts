@@ -15,7 +15,8 @@ const END_MAX = 2 ** 48 - 1;
 /** A new id for a row that has the id `group`. `random` returns fractions. */
 export function rewrittenId(group: string, end: number, random: () => number): string {
   for (let nonce = Math.floor(random() * 2 ** 28); ; nonce = (nonce + 1) % 2 ** 28) {
-    const [middle, last] = [hex(nonce, 7), hex(Math.min(end, END_MAX), 12)];
+    const middle = hex(nonce, 7);
+    const last = hex(Math.min(end, END_MAX), 12);
     const id = `${group.slice(0, ORIGIN)}${REWRITTEN}${middle.slice(0, 3)}-${middle.slice(3)}-${last}`;
     if (id !== group) return id;
   }

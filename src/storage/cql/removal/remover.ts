@@ -89,7 +89,10 @@ export class Remover {
     const partitioning = { pagesMax: PAGES_MAX, mayJoin };
     this.#state = { ...own, keyValue, partitioning, view: () => ({ ...own.view(), keyValue }) };
     this.reclaimer = new Reclaimer({
-      ...{ ...times, state: this.#state, clock: working, bytesPerSecond },
+      ...times,
+      state: this.#state,
+      clock: working,
+      bytesPerSecond,
       report: (message, fields) => {
         logger.info(message, fields);
       },

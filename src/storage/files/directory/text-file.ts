@@ -19,7 +19,8 @@ export interface TextFile {
  * it.
  */
 export function textFile(fileSystem: FileSystem, path: string, name: string): TextFile {
-  const [location, next] = [`${path}/${name}`, `${path}/${name}.new`];
+  const location = `${path}/${name}`;
+  const next = `${path}/${name}.new`;
   return {
     read: async () => ((await fileSystem.exists(location)) ? readText(fileSystem, location) : null),
     write: async (text) => {

@@ -44,7 +44,8 @@ export class RecentIds {
 
   /** The entries at from <= position < to. The next change invalidates them. */
   entries(from: number, to: number): HashedEvents {
-    const [a, b] = [this.#numberFrom(from), this.#numberFrom(to)];
+    const a = this.#numberFrom(from);
+    const b = this.#numberFrom(to);
     return {
       highs: this.#highs.subarray(a, b),
       lows: this.#lows.subarray(a, b),
@@ -92,7 +93,8 @@ export class RecentIds {
 
   /** How many entries are below the position. */
   #numberFrom(position: number): number {
-    let [low, high] = [0, this.#count];
+    let low = 0;
+    let high = this.#count;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#positions[middle] ?? 0) < position) low = middle + 1;
@@ -110,7 +112,9 @@ export class RecentIds {
 
   #grow(): void {
     const capacity = 2 * this.#highs.length;
-    const [highs, lows, positions] = [this.#highs, this.#lows, this.#positions];
+    const highs = this.#highs;
+    const lows = this.#lows;
+    const positions = this.#positions;
     this.#highs = new Uint32Array(capacity);
     this.#lows = new Uint32Array(capacity);
     this.#positions = new Float64Array(capacity);

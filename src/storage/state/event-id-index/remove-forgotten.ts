@@ -29,7 +29,8 @@ export async function removeForgotten(
     return eventIdBucketKey(level, fromRun, fromBucket + i);
   });
   const values = await keyValue.getMany(keys);
-  let [read, freed] = [0, 0];
+  let read = 0;
+  let freed = 0;
   const changed: (readonly [key: Uint8Array, value: Uint8Array])[] = [];
   for (const [i, key] of keys.entries()) {
     const value = values[i] ?? null;

@@ -58,7 +58,10 @@ export class HotStreams {
     if (!this.#offered.has(streamId)) {
       // Long ids count more, so that the ids take at most a 16th of the budget.
       this.#offeredWeight += Math.max(BUDGET_PER_OFFER, 32 * streamId.length);
-      if (this.#offeredWeight > this.#budget.limit) [this.#offered, this.#offeredWeight] = [new Set<string>(), 0];
+      if (this.#offeredWeight > this.#budget.limit) {
+        this.#offered = new Set<string>();
+        this.#offeredWeight = 0;
+      }
       this.#offered.add(streamId);
       return;
     }
@@ -73,7 +76,8 @@ export class HotStreams {
       const { streamId, firstRevision, count } = append;
       const entry = this.#young.entries.get(streamId) ?? this.#old.entries.get(streamId);
       if (entry === undefined) continue;
-      const [last, bytes] = [firstRevision + count - 1, entry.bytes + sizeOf(append)];
+      const last = firstRevision + count - 1;
+      const bytes = entry.bytes + sizeOf(append);
       const fits = firstRevision === entry.last + 1 && last - entry.first < LOAD_EVENTS_MAX && bytes <= LOAD_BYTES_MAX;
       if (fits) this.#set(streamId, { first: entry.first, last, records: [...entry.records, copyOf(append)], bytes });
       else this.#drop(streamId);

@@ -79,7 +79,8 @@ export class StreamLoads {
     const wanted = revisionsOf(load, this.#parts.firstKept(retention, lastRevision), head);
     if (wanted.first > wanted.last) return { lastRevision, appends: [] };
     if (wanted.last - wanted.first >= LOAD_EVENTS_MAX) return null;
-    const [view, erased] = [this.#parts.view(), erasures.forRead()];
+    const view = this.#parts.view();
+    const erased = erasures.forRead();
     const cached = this.#hot?.get(streamId, wanted) ?? null;
     const records = cached ?? (await loadRecords(reader, head, wanted));
     if (records === null || !fitsIntoLoad(records)) return null;

@@ -102,7 +102,10 @@ class ItemSource implements PageSource {
     );
     this.#rarest = rarest.term;
     this.#batches = 1;
-    for (const term of this.#terms) [term.asked, term.had] = [0, 0];
+    for (const term of this.#terms) {
+      term.asked = 0;
+      term.had = 0;
+    }
     return rarest.batch;
   }
 }

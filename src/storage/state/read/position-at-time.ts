@@ -14,7 +14,8 @@ import type { StateView } from '../state-view.ts';
  */
 export async function positionAtTime(view: StateView, micros: number): Promise<number> {
   // All events below `low` are too old; none at or above `high` are. Both are page boundaries.
-  let [low, high] = [0, view.end];
+  let low = 0;
+  let high = view.end;
   while (low < high) {
     const items = await itemsWith(view, Math.floor((low + high) / 2));
     const recent = items.find(({ createdAt }) => createdAt >= micros);

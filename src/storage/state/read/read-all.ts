@@ -17,7 +17,8 @@ import type { StateView } from '../state-view.ts';
 export async function* readAllForwards(view: StateView, from: number): AsyncGenerator<readonly PageItem[]> {
   if (from >= view.end) return;
   const first = await pageWith(view, from);
-  let [next, isRemoved] = [first, false];
+  let next = first;
+  let isRemoved = false;
   for await (const items of pageChunks(view, first, view.end, 'forwards')) {
     const begin = Math.max(from, next);
     for (const item of items) {

@@ -81,7 +81,8 @@ export class OpenRun {
     if (encoded.buffer !== bytes.buffer) bytes.set(encoded, this.#end);
     const end = this.#end + encoded.length;
     for (let at = this.#end; at < end;) {
-      const [keyAt, keyBytes] = [at + LENGTH_BYTES, readU16(bytes, at)];
+      const keyAt = at + LENGTH_BYTES;
+      const keyBytes = readU16(bytes, at);
       const kind = bytes[keyAt];
       const next = keyAt + keyBytes + valueBytes(kind);
       const isOfIndex = kind === keyKinds.streamIndex && keyBytes === INDEX_KEY_BYTES;
@@ -109,7 +110,8 @@ export class OpenRun {
 
   /** The first heads of a range. Looks at all heads. */
   scanHeads(range: KeyRange, { limit, reverse = false }: ScanOptions): KeyValueEntry[] {
-    const [gte, lt] = [keyText(range.gte), keyText(range.lt)];
+    const gte = keyText(range.gte);
+    const lt = keyText(range.lt);
     const names = [...this.#heads.keys()].filter((name) => name >= gte && name < lt).sort();
     return (reverse ? names.reverse() : names)
       .slice(0, limit)
@@ -118,12 +120,14 @@ export class OpenRun {
 
   /** The first entries of a range of the stream index. */
   scanIndex({ gte, lt }: KeyRange, { limit, reverse = false }: ScanOptions): KeyValueEntry[] {
-    const [first, last] = [readU64(gte, 1), lt[0] === keyKinds.streamIndex ? readU64(lt, 1) : Infinity];
+    const first = readU64(gte, 1);
+    const last = lt[0] === keyKinds.streamIndex ? readU64(lt, 1) : Infinity;
     const streams = first === last ? [first] : [...this.#index.keys()].filter((one) => one >= first && !(one > last));
     const entries: KeyValueEntry[] = [];
     for (const streamNumber of streams.sort((a, b) => (reverse ? b - a : a - b))) {
       const starts = this.#index.get(streamNumber) ?? [];
-      const [from, to] = [this.#countBelow(starts, gte), this.#countBelow(starts, lt)];
+      const from = this.#countBelow(starts, gte);
+      const to = this.#countBelow(starts, lt);
       for (let i = 0; i < to - from; i++) {
         if (entries.push(this.#entry(starts[reverse ? to - 1 - i : from + i] ?? 0)) === limit) return entries;
       }
@@ -182,7 +186,8 @@ export class OpenRun {
 
   /** How many of a stream's entries have a smaller key. */
   #countBelow(starts: readonly number[], key: Uint8Array): number {
-    let [low, high] = [0, starts.length];
+    let low = 0;
+    let high = starts.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#compare(starts[middle] ?? 0, key) < 0) low = middle + 1;

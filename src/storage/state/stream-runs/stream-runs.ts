@@ -113,7 +113,8 @@ export class StreamRuns implements KeyValue {
       this.#packs.getMany(missing(true)),
       this.#engine.getMany(missing(false)),
     ]);
-    let [place, other] = [0, 0];
+    let place = 0;
+    let other = 0;
     return keys.map((key, i) => values[i] ?? (isOfIndex(key) ? places[place++] : others[other++]) ?? null);
   }
 

@@ -119,7 +119,8 @@ export function* chunksIn(
   chunkBytes: number,
   damaged: () => Error,
 ): Generator<PageItem[]> {
-  let [start, next] = [0, file.from];
+  let start = 0;
+  let next = file.from;
   do {
     let end = start;
     while (end < raw.length && end - start < chunkBytes) end += RECORD_LENGTH_SIZE + readU32(raw, end);

@@ -40,7 +40,8 @@ function s3Place(text: string): S3Place {
     if (!PARAMETERS.includes(name)) throw invalid(`has no parameter "${name}", only ${PARAMETERS.join(', ')}`);
     if (value === '' || parameters.getAll(name).length > 1) throw invalid(`needs one value for "${name}"`);
   }
-  const [endpoint, style] = [parameters.get('endpoint'), parameters.get('path-style')];
+  const endpoint = parameters.get('endpoint');
+  const style = parameters.get('path-style');
   if (endpoint !== null && !(/^https?:\/\/[^@]+$/i.test(endpoint) && URL.canParse(endpoint))) {
     throw invalid('needs an endpoint like https://host:port, without credentials');
   }

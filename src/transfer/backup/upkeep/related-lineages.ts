@@ -67,7 +67,8 @@ async function openRelative({ target, manifest, key }: Archive, folder: string):
 
 async function follow(archive: Archive, relative: Archive): Promise<ErasureReport> {
   const { end, manifest } = archive;
-  const [shared, own] = [sharedEvents(manifest, relative.manifest), folderOf(manifest.lineage)];
+  const shared = sharedEvents(manifest, relative.manifest);
+  const own = folderOf(manifest.lineage);
   const mark = relative.mark('retired');
   const isOurs = mark !== undefined && (await relative.io.lines(mark)).has(own);
   if (!isOurs || relative.reach > mark.position) {

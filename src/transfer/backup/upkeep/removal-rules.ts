@@ -85,7 +85,8 @@ async function streamStates(
   });
   retentions.take(encoded);
   const streamIds = [...heads.keys()];
-  const [found, forgotten] = [await retentions.of(streamIds), await retentions.forgottenBelow(streamIds)];
+  const found = await retentions.of(streamIds);
+  const forgotten = await retentions.forgottenBelow(streamIds);
   return new Map(
     [...heads].map(([streamId, head], i) => [
       streamId,

@@ -62,6 +62,7 @@ export function parseList(text: string): string[] {
 
 /** The text from which {@link parseList} gets exactly these names. */
 export function listText(names: readonly string[]): string {
-  const [plain, json] = [names.join(', '), JSON.stringify(names)];
+  const plain = names.join(', ');
+  const json = JSON.stringify(names);
   return JSON.stringify(parseList(plain)) === json && !/[\r\n]/.test(plain) ? plain : json;
 }

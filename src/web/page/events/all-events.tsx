@@ -29,7 +29,8 @@ export function AllEvents({ params }: Route): VNode {
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
     const values = valuesOf(new FormData(event.target as HTMLFormElement));
-    const [type, tag] = [parseList(values('type')), parseList(values('tag'))];
+    const type = parseList(values('type'));
+    const tag = parseList(values('tag'));
     go(link('events', { prefix: values('prefix'), type, tag, system: values('system') !== '' }));
   };
   return (

@@ -31,7 +31,8 @@ export function Append({ params }: Route): VNode {
   const submit = async (values: Values): Promise<void> => {
     setLast(null);
     id.current ||= randomId();
-    const [name, expect] = [values('stream'), values('expect').trim()];
+    const name = values('stream');
+    const expect = values('expect').trim();
     const expectedVersion =
       EXPECTED.get(expect) ?? parseCount(expect, 'the expected version, unless it is any, none or exists,');
     const body = { events: [{ id: id.current, ...eventOf(values) }], expectedVersion };
@@ -106,7 +107,9 @@ export function FirstAppend({ title, stream, may }: { title: string; stream?: st
 
 /** By the rules of `graveyar append`, so that the command stores the same. */
 function eventOf(values: Values): object {
-  const [data, metadata, given] = [values('data'), values('metadata'), values('contentType')];
+  const data = values('data');
+  const metadata = values('metadata');
+  const given = values('contentType');
   const problem = data === '' ? null : jsonProblem(data);
   if (problem !== null && given === '' && /^\s*[{["]/.test(data)) {
     throw new Error(`the data looks like JSON but is invalid: ${problem}; to store it as text, set the content type`);

@@ -31,7 +31,8 @@ const at = (place: { to?: number; since?: number }): string => here({ to: null, 
 
 /** The list. */
 export function EventList({ source, params, columns, firstKept = 0, children }: EventListProps): VNode {
-  const [to, since] = [params.get('to') ?? '', params.get('since') ?? ''];
+  const to = params.get('to') ?? '';
+  const since = params.get('since') ?? '';
   const isLive = to === '' && since === '';
   const loaded = useFeed<Shown>(
     async (signal, show) => {
@@ -86,7 +87,8 @@ export function EventList({ source, params, columns, firstKept = 0, children }: 
 export function listCommand(source: Source, params: URLSearchParams): Command {
   const { streamId: name, streamPrefix, type, tag, includeSystem: system } = source;
   const filter = { 'stream-prefix': !hasQuery(source) && streamPrefix, type, tag, system };
-  const [to, since] = [params.get('to'), params.get('since')];
+  const to = params.get('to');
+  const since = params.get('since');
   if (to === null && since === null) return { verb: 'tail', name, flags: filter };
   const range = { from: since ?? to, backwards: since === null, limit: PAGE_EVENTS };
   return { verb: 'read', name, flags: { all: name === undefined, ...filter, ...range } };

@@ -143,7 +143,8 @@ function ofArchive({ archive }: ClusterState): Problem[] {
 
 function ofCertificates({ name, certificates, now }: Server): Problem[] {
   return certificates.flatMap(({ for: purpose, expiresAt, usable }) => {
-    const [left, subject] = [Date.parse(expiresAt) - Date.parse(now), `The certificate of ${name} for ${purpose}`];
+    const left = Date.parse(expiresAt) - Date.parse(now);
+    const subject = `The certificate of ${name} for ${purpose}`;
     const advice = 'Replace its files; the member reads them again without a restart.';
     if (left <= 0) return [bad(`${subject} has expired`, advice)];
     if (!usable) return [bad(`${subject} cannot be used`, `Its log says why. ${advice}`)];

@@ -35,7 +35,8 @@ async function firstWithStreams(query: Record<string, string | number>, signal: 
 
 /** The view. */
 export function Streams({ params }: Route): VNode {
-  const [prefix, pageToken] = [params.get('prefix') ?? '', params.get('page') ?? ''];
+  const prefix = params.get('prefix') ?? '';
+  const pageToken = params.get('page') ?? '';
   // The store lists only forwards, so the way back is that by which the user came.
   const [previous] = useState(new Map<string, string>());
   const query = { prefix, pageToken, pageSize: PAGE_STREAMS };

@@ -3,7 +3,7 @@
  * streams then does not read the whole store.
  */
 import { METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-metadata.ts';
-import { currentItems, readHeads } from '../state/state-view.ts';
+import { currentItems, pageWith, readHeads } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
 import { keyAfter, pageKey, positionOfKey, typeKey } from '../state/keys.ts';
 import { recordsIn } from '../../record/removed-records.ts';
@@ -13,8 +13,8 @@ const PAGES_AT_ONCE = 64;
 const PAGES_MAX = 4096;
 
 /**
- * The first position of any stream whose metadata changed at or after `since`, and of its metadata
- * stream. Null if nothing changed.
+ * The page with the first event of any stream whose metadata changed at or after `since`, or of its
+ * metadata stream. A pass would skip a page that begins before its start. Null if nothing changed.
  */
 export async function changedFrom(view: StateView, since: number): Promise<number | null> {
   let first: number | null = null;
@@ -24,7 +24,7 @@ export async function changedFrom(view: StateView, since: number): Promise<numbe
   for (let pages = 0; ; pages += PAGES_AT_ONCE) {
     const entries = await view.keyValue.scan({ gte, lt }, { limit: PAGES_AT_ONCE, keysOnly: true });
     const last = entries.at(-1);
-    if (last === undefined) return first;
+    if (last === undefined) return first === null ? null : pageWith(view, first);
     if (pages >= PAGES_MAX) return 0;
     const positions = entries.map(({ key }) => positionOfKey(key));
     const values = await view.keyValue.getMany(positions.map(pageKey));

@@ -151,9 +151,10 @@ describe('a proxy', () => {
     ['https://s3.example.test', 'other.test', 'proxy:3128'],
     ['https://s3.example.test', 'example.test', undefined],
     ['https://10.1.2.3', '10.0.0.0/8', undefined],
-    ['https://localhost:9000', '', undefined],
     ['http://s3.example.test', '', undefined],
   ])('for %s with NO_PROXY=%s is %s', (endpoint, exceptions, host) => {
-    expect(s3Proxy(new URL(endpoint), { HTTPS_PROXY: 'proxy:3128', NO_PROXY: exceptions })?.host).toBe(host);
+    const environment = { HTTPS_PROXY: 'proxy:3128', NO_PROXY: exceptions };
+    expect(s3Proxy(new URL(endpoint), { ...environment, NODE_USE_ENV_PROXY: '1' })?.host).toBe(host);
+    expect(s3Proxy(new URL(endpoint), environment)).toBeNull();
   });
 });

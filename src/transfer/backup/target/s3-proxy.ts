@@ -3,7 +3,7 @@
  */
 import http from 'node:http';
 import https from 'node:https';
-import { isExcluded, isThisMachine } from '../../../net/proxy.ts';
+import { isExcluded } from '../../../net/proxy.ts';
 import type { Environment } from '../../../net/proxy.ts';
 import { BackupError } from '../backup-error.ts';
 
@@ -19,6 +19,8 @@ export interface S3Proxy {
 
 /** The proxy for an endpoint. Null: connect directly. Throws INVALID_ARGUMENT. */
 export function s3Proxy(endpoint: URL, environment: Environment): S3Proxy | null {
+  // A proxy may be set for other programs, and be unable to reach a target that works without it.
+  if (environment['NODE_USE_ENV_PROXY'] !== '1') return null;
   const variable = (name: string): string =>
     [environment[name.toLowerCase()], environment[name]].find(Boolean)?.trim() ?? '';
   const isSecure = endpoint.protocol === 'https:';
@@ -29,7 +31,6 @@ export function s3Proxy(endpoint: URL, environment: Environment): S3Proxy | null
   const exceptions = { no_proxy: variable('NO_PROXY') };
   // Node's own matching knows neither subnets nor the subdomains of a plain name.
   if (text === '' || isExcluded({ host, port }, exceptions)) return null;
-  if (isThisMachine(host) && environment['NODE_USE_ENV_PROXY'] !== '1') return null;
   const url = URL.parse(text.includes('://') ? text : `http://${text}`);
   if (url === null || /%(?![\da-f]{2})/i.test(text)) {
     throw new BackupError('INVALID_ARGUMENT', `${name} must be like http://user:password@host:port, percent-encoded`);

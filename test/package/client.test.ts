@@ -7,6 +7,7 @@ import * as sdk from '../../src/client/index.ts';
 import { codeBlocks, commandsOf } from '../docs/markdown.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { startPostgres } from '../support/processes/postgres.ts';
+import { checkOutRelease } from '../support/releases/checkout.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
@@ -196,14 +197,17 @@ describe('with the tools of a developer', () => {
   });
 });
 
-it("the manual's application compiles, passes its tests and runs", async () => {
-  const folder = join(scratch.path, 'accounts');
+it.each([
+  ['today', ROOT],
+  ['0.2.0', checkOutRelease('8288002e').root],
+])('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
+  const folder = join(scratch.path, `accounts-${manual}`);
   await install(folder, { type: 'module' });
   mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
   for (const name of ['@types', '.bin/tsc', 'pg']) {
     symlinkSync(join(ROOT, 'node_modules', name), join(folder, 'node_modules', name));
   }
-  const blocks = codeBlocks(readFileSync(join(ROOT, 'docs/applications/example.md'), 'utf8'));
+  const blocks = codeBlocks(readFileSync(join(root, 'docs/applications/example.md'), 'utf8'));
   for (const { text } of blocks.filter(({ language }) => language === 'ts')) {
     expect(text).not.toMatch(/\bas (?!const\b)|\bany\b|@ts-/);
     writeFileSync(join(folder, text.slice('// '.length, text.indexOf('\n'))), text);

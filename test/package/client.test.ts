@@ -147,7 +147,8 @@ it('runs the test kit and a cached decider under Jest, whose tests have a realm 
         await expect(cached.handle('show', null)).rejects.toThrow(RangeError);
         const stored = client.typed().commandHandler(seats, { snapshots: { name: 'n', version: 1, every: 1 } });
         for (const one of [cached, stored, stored]) expect(await one.load('show')).toStrictEqual({ free: 0, taken: [3, 2, 1] });
-        expect(evolve).toHaveBeenCalledTimes(6);
+        // The load that stores the snapshot folds twice, and the next one folds nothing.
+        expect(evolve).toHaveBeenCalledTimes(9);
       } finally {
         await stop();
       }

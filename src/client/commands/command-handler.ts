@@ -74,7 +74,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     checkKeys(options, ['attemptsMax', 'cache', 'snapshots'], 'options');
     this.#attemptsMax = checkWhole(options.attemptsMax ?? 20, 'options.attemptsMax', 1);
     const cache = options.cache === undefined ? null : new StateCache<State>(options.cache, parts.clock, parts.warn);
-    const snapshots = options.snapshots === undefined ? null : new Snapshots<State>(options.snapshots, parts);
+    const snapshots = options.snapshots === undefined ? null : new Snapshots<State>(options.snapshots, parts, rules);
     this.#parts = parts;
     this.#rules = rules;
     this.#shared = { client: parts.client, rules, cache, snapshots, lastStore: null };

@@ -10,6 +10,7 @@ import { checkJson } from '../typed/exact-value.ts';
 import type { DomainEvent, NewTypedEvent } from '../typed/typed-event.ts';
 import { UnreadableEventError } from '../typed/unreadable-event.ts';
 import { merged } from './command-metadata.ts';
+import type { Constants } from './state/constants.ts';
 import type { Held } from './state/held-state.ts';
 import { InitialState } from './state/initial-state.ts';
 
@@ -52,6 +53,11 @@ export class Rules<State, Command, E extends DomainEvent> {
 
   get #initial(): InitialState<State> {
     return (this.#knownInitial ??= new InitialState(() => this.#decider.initialState()));
+  }
+
+  /** The objects that the decider puts into several states. */
+  get constants(): Constants {
+    return this.#initial.constants;
   }
 
   /** The state without events. */

@@ -7,13 +7,14 @@
  * load that began before `forget` cannot write what it has read afterwards.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { defined } from '../../lib/assert.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
 import { InvalidArgumentError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected } from '../new-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import type { Mark, NextCall } from './boundary.ts';
-import { hold } from './state/held-state.ts';
+import type { Constants, Places } from './state/constants.ts';
 import type { Held } from './state/held-state.ts';
 import { stateFromJson, stateToJson } from './state/state-json.ts';
 import type { StateJson } from './state/state-json.ts';
@@ -36,7 +37,23 @@ export interface Snapshot<State> {
   readonly last: Mark;
 }
 
-type Stored<State> = StateJson<State> & Omit<Snapshot<State>, 'held'> & { readonly version: number };
+/** A snapshot that was read. */
+interface Found<State> extends Snapshot<State> {
+  /** An equal state that shares only constants with `held`. */
+  readonly parseAgain: () => Held<State>;
+}
+
+/** A snapshot to be stored. */
+interface Next<State> extends Snapshot<State> {
+  /** An equal state that shares only constants with `held`. Null: events were removed since. */
+  readonly foldAgain: () => Promise<Held<State> | null>;
+}
+
+interface Stored<State> extends StateJson<State>, Omit<Snapshot<State>, 'held'> {
+  readonly version: number;
+  /** Snapshots of 0.2.0 lack it. */
+  readonly constants?: Places;
+}
 
 const TYPE = '$snapshot';
 
@@ -44,34 +61,40 @@ const TYPE = '$snapshot';
 export class Snapshots<State> {
   readonly every: number;
   readonly #parts: ClientParts;
+  readonly #rules: { readonly constants: Constants };
   readonly #name: string;
   readonly #version: number;
   /** Whether a failure was reported since the last snapshot was stored. */
   #hasWarned = false;
 
   /** Throws InvalidArgumentError. */
-  constructor(options: SnapshotOptions, parts: ClientParts) {
+  constructor(options: SnapshotOptions, parts: ClientParts, rules: { readonly constants: Constants }) {
     checkKeys(options, ['name', 'version', 'every'], 'options.snapshots');
     this.#name = checkText(options.name, 'options.snapshots.name');
     if (!/^[^:]+$/u.test(this.#name)) throw invalid('options.snapshots.name', 'is empty or has a colon', 'other text');
     this.#version = checkWhole(options.version, 'options.snapshots.version');
     this.every = checkWhole(options.every ?? 100, 'options.snapshots.every', 1);
     this.#parts = parts;
+    this.#rules = rules;
   }
 
   /** The snapshot of this version, and the expected version for the next. Null: the read failed. */
   async read(
     streamId: string,
     nextCall: NextCall,
-  ): Promise<{ snapshot: Snapshot<State> | null; expected: Expected } | null> {
+  ): Promise<{ snapshot: Found<State> | null; expected: Expected } | null> {
     const call = nextCall();
     try {
       const event = await firstOf(this.#parts.client, this.#streamOf(streamId), { ...call, direction: 'backwards' });
       const stored = (event?.type === TYPE ? event.json() : null) as Stored<State> | null;
       const expected = event?.revision ?? 'no-stream';
       if (stored?.version !== this.#version) return { snapshot: null, expected };
+      const held = this.#stateOf(stored);
+      if (held === null) return { snapshot: null, expected };
+      const parseAgain = (): Held<State> =>
+        defined(this.#stateOf(event?.json() as Stored<State>), 'unchanged constants');
       return {
-        snapshot: { held: hold(stateFromJson(stored)), first: markOf(stored.first), last: markOf(stored.last) },
+        snapshot: { held, parseAgain, first: markOf(stored.first), last: markOf(stored.last) },
         expected,
       };
     } catch (error) {
@@ -84,7 +107,7 @@ export class Snapshots<State> {
   /** Replaces the snapshot, unless another process has done so. */
   async write(
     streamId: string,
-    { held, first, last }: Snapshot<State>,
+    { held, first, last, foldAgain }: Next<State>,
     expectedVersion: Expected,
     nextCall: NextCall,
   ): Promise<void> {
@@ -93,8 +116,15 @@ export class Snapshots<State> {
     const call = nextCall();
     try {
       if (!held.isReusable) throw invalid('state', 'has a function, a getter or an instance of a class', 'JSON');
-      const data: Stored<State> = { version: this.#version, ...stateToJson(held.take()), first, last };
-      const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, call)));
+      const { constants } = this.#rules;
+      constants.check(held);
+      const json = stateToJson(held.take());
+      const again = await foldAgain();
+      if (again?.isReusable !== true) return;
+      constants.learn(held, again);
+      constants.check(held);
+      const data: Stored<State> = { version: this.#version, ...json, constants: constants.placesIn(held), first, last };
+      const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, nextCall())));
       // Whoever may not read the events may not read their state.
       const acl = source?.metadata.acl;
       const wanted = { maxCount: 1, ...(acl === undefined ? {} : { acl }) };
@@ -119,6 +149,10 @@ export class Snapshots<State> {
       if (error instanceof InvalidArgumentError && error.field === 'ranges') return null;
       throw error;
     }
+  }
+
+  #stateOf(stored: Stored<State>): Held<State> | null {
+    return this.#rules.constants.putBack(stateFromJson(stored), stored.constants ?? {});
   }
 
   #streamOf(streamId: string): string {

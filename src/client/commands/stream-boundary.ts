@@ -128,20 +128,29 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     const isWhole =
       snapshot !== null && isMarked(await firstOf(client, this.streamId, this.#nextCall()), snapshot.first);
     let read = isWhole ? await this.#read(snapshot.held, snapshot.last) : null;
-    const first = read === null ? undefined : snapshot?.first;
+    const base = read === null ? null : snapshot;
     while (read === null) read = await this.#read(rules.initial(), null);
     if (snapshots === null || stored === null || read.first === null || read.last === null) return read;
-    if (read.last.revision - read.first.revision + 1 >= snapshots.every) {
-      const next = { held: read.held, first: first ?? read.first, last: read.last };
-      await snapshots.write(this.streamId, next, stored.expected, this.#nextCall);
-    }
+    const { held, first, last } = read;
+    const count = last.revision - first.revision + 1;
+    if (count < snapshots.every) return read;
+    const foldAgain = async (): Promise<Held<State> | null> => {
+      const again = await (base === null
+        ? this.#read(rules.initial(), null, { limit: count })
+        : this.#read(base.parseAgain(), base.last, { limit: count + 1 }));
+      const isSame =
+        again !== null && isMarked(again.first ?? undefined, first) && isMarked(again.last ?? undefined, last);
+      return isSame ? again.held : null;
+    };
+    const next = { held, first: base?.first ?? first, last, foldAgain };
+    await snapshots.write(this.streamId, next, stored.expected, this.#nextCall);
     return read;
   }
 
   /** Folds the events after `after`. Null: it is gone, or events were lost during the read. */
-  async #read(start: Held<State>, after: Mark | null): Promise<Read<State> | null> {
+  async #read(start: Held<State>, after: Mark | null, bounds: { limit?: number } = {}): Promise<Read<State> | null> {
     const { client, rules } = this.#parts;
-    const read = client.readStream(this.streamId, { ...this.#nextCall(), from: after?.revision });
+    const read = client.readStream(this.streamId, { ...this.#nextCall(), from: after?.revision, ...bounds });
     let held = start;
     let first: Mark | null = null;
     let last = after;

@@ -3,6 +3,7 @@
  * event changed them, all other streams would begin with that event.
  */
 import { invalid } from '../../arguments.ts';
+import { Constants } from './constants.ts';
 import { contentsOf, isMutable } from './contents.ts';
 import type { Contents } from './contents.ts';
 import { hold } from './held-state.ts';
@@ -14,6 +15,7 @@ const CHECKED_MEMBERS_MAX = 256;
 
 /** The initial state of one decider. */
 export class InitialState<State> {
+  readonly constants: Constants;
   readonly #make: () => State;
   readonly #checked: readonly object[];
   readonly #copied: readonly object[];
@@ -29,6 +31,7 @@ export class InitialState<State> {
     const members = mutable.reduce((sum, [, { items, properties }]) => sum + items.length + properties.length / 2, 0);
     const constants = mutable.map(([object]) => object);
     const isCopied = first.isComplete && members > CHECKED_MEMBERS_MAX;
+    this.constants = new Constants(shared.map(([object]) => object));
     this.#make = make;
     this.#uncopyable = instances.flatMap((instance) => [...new StateImage(instance).objects.keys()]);
     this.#checked = isCopied ? [] : [...constants, ...this.#uncopyable];

@@ -186,6 +186,50 @@ describe('snapshots', () => {
     expect([await kept(), warnings]).toEqual([[undefined], []]);
   });
 
+  describe('of a state with constants', () => {
+    const OPEN = { name: 'open' };
+    const SHUT = { name: 'shut' };
+    const doors = <State>(initialState: () => State, evolve: (state: State) => State) =>
+      client.typed<Moved>().commandHandler({ initialState, evolve, decide: () => [] }, { snapshots });
+
+    it.each<[string, (door: object) => unknown, (state: unknown) => unknown]>([
+      ['is', (door) => door, (state) => state],
+      ['has', (door) => ({ none: undefined, all: [door] }), (state) => (state as { all: object[] }).all[0]],
+    ])('give the plain fold if the state %s one', async (_, wrap, unwrap) => {
+      const toggled = doors(
+        () => wrap(OPEN),
+        (state) => wrap(unwrap(state) === SHUT ? OPEN : unwrap(state) === OPEN ? SHUT : {}),
+      );
+      for (let events = 3; events < 12; events += 1) {
+        expect(await toggled.load('a')).toStrictEqual(wrap(events % 2 === 0 ? OPEN : SHUT));
+        await other.append('a', [moved(1)]);
+      }
+      expect(await kept()).toMatchObject([{ last: { revision: 7 } }]);
+    });
+
+    it('warn once of a constant of evolve, and do not search for it again', async () => {
+      const shut = doors(
+        () => OPEN,
+        () => SHUT,
+      );
+      await shut.load('a');
+      expect(await client.callsOf(() => shut.load('a'))).toEqual([`read ${SNAPSHOTS} -`, 'read a -']);
+      expect([await kept(), warnings]).toEqual([[], [expect.stringContaining('state: has a constant')]]);
+    });
+
+    it('are used until the constant of the initial state is another', async () => {
+      const loadFrom = (door: object) =>
+        doors(
+          () => ({ door }),
+          (state) => state,
+        ).load('a');
+      await loadFrom(OPEN);
+      expect(await client.callsOf(() => loadFrom({ ...OPEN }))).toContain('read a 2');
+      expect(await loadFrom(SHUT)).toEqual({ door: SHUT });
+      expect([await kept(), warnings]).toMatchObject([[{ state: { door: SHUT } }], []]);
+    });
+  });
+
   it('fail no command when they cannot be stored or read', async () => {
     const decider = {
       initialState: () => new Set<number>(),

@@ -1,0 +1,71 @@
+/**
+ * A decider may compare its constants with `===`, but JSON has only copies. So a snapshot names the
+ * constants of the initial state, which every process can put back. No other constant can be found
+ * again, so a state that has one gets no snapshot.
+ */
+import { invalid } from '../../arguments.ts';
+import { fill } from './contents.ts';
+import { hold } from './held-state.ts';
+import type { Held } from './held-state.ts';
+import { StateImage } from './state-image.ts';
+
+/** For the number of an object in a state, breadth first: its index among the initial constants. */
+export type Places = Readonly<Record<number, number>>;
+
+/** The constants of one decider. */
+export class Constants {
+  readonly #initial: readonly object[];
+  readonly #others = new WeakSet<object>();
+
+  constructor(initial: readonly object[]) {
+    this.#initial = initial;
+  }
+
+  /** Two separate folds of the same events share nothing but constants. */
+  learn(one: Held<unknown>, other: Held<unknown>): void {
+    const objects = new Set(objectsOf(one));
+    for (const object of this.#initial) objects.delete(object);
+    for (const object of objectsOf(other)) if (objects.has(object)) this.#others.add(object);
+  }
+
+  /** Throws InvalidArgumentError if the state has a known constant that cannot be put back. */
+  check(held: Held<unknown>): void {
+    if (!objectsOf(held).some((object) => this.#others.has(object))) return;
+    const problem = 'has a constant object that the initial state lacks';
+    throw invalid('state', problem, 'text or a copy in its place, such as structuredClone(constant)');
+  }
+
+  /** Where the state has constants of the initial state. */
+  placesIn(held: Held<unknown>): Places {
+    const indexes = new Map(this.#initial.map((object, index) => [object, index]));
+    const places: Record<number, number> = {};
+    for (const [number, object] of objectsOf(held).entries()) {
+      const index = indexes.get(object);
+      if (index !== undefined) places[number] = index;
+    }
+    return places;
+  }
+
+  /** Replaces the copies in a parsed state. Null: the decider now has other constants. */
+  putBack<State>(state: State, places: Places): Held<State> | null {
+    if (Object.keys(places).length === 0) return hold(state);
+    const { objects } = new StateImage(state);
+    const originals = new Map<unknown, unknown>();
+    for (const [number, copy] of [...objects.keys()].entries()) {
+      const index = places[number];
+      if (index === undefined) continue;
+      if (JSON.stringify(copy) !== JSON.stringify(this.#initial[index])) return null;
+      originals.set(copy, this.#initial[index]);
+    }
+    const originalOf = (member: unknown): unknown => originals.get(member) ?? member;
+    for (const [object, { items, properties }] of objects) {
+      if (!items.concat(properties).some((member) => originals.has(member))) continue;
+      fill(object, { items: items.map(originalOf), properties: properties.map(originalOf) });
+    }
+    return hold(originalOf(state) as State);
+  }
+}
+
+function objectsOf(held: Held<unknown>): object[] {
+  return held.lend((state) => [...new StateImage(state).objects.keys()]);
+}

@@ -115,7 +115,8 @@ export class Claim {
       throw this.#classified(error, false);
     });
     if (found !== null && versionOf(found) < versionOf(this.#own)) {
-      this.#parts.warn(`${title} rebuilds its read model, because an instance with the SDK 0.2.0 has taken it over`);
+      const other = versionOf(found) === 0 ? 'no version or the SDK 0.2.0' : `version ${versionOf(found)}`;
+      this.#parts.warn(`${title} rebuilds its read model, because an instance with ${other} has taken it over`);
     }
     const behind = outdated(found, this.#definition);
     const warning =

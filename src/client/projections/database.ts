@@ -41,7 +41,7 @@ export interface ReadModelDatabase<Tx> {
    */
   isTransientError?(error: unknown): boolean;
   /**
-   * Whether a handler's error means that the database lacks a right, a table or a column. Good
+   * Whether a handler's error means that the database lacks a right or a part of its schema. Good
    * events fail then too, so the projection stops instead of skipping them. Default: false.
    */
   isSetupError?(error: unknown): boolean;

@@ -50,8 +50,8 @@ const END_FROZEN = `select pg_terminate_backend(pid) from pg_locks join pg_stat_
     and state like 'idle in transaction%' and extract(epoch from clock_timestamp() - state_change) * 1000 > $2`;
 
 const UNDEFINED_TABLE = '42P01';
-/** A missing right, table, column and schema. */
-const SETUP_ERRORS = ['42501', UNDEFINED_TABLE, '42703', '3F000'];
+/** A missing right, table, column, schema, function, type, and unique index for `on conflict`. */
+const SETUP_ERRORS = ['42501', UNDEFINED_TABLE, '42703', '3F000', '42883', '42704', '42P10'];
 /** A lock timeout and a statement timeout. */
 const TIMEOUTS = /^(?:55P03|57014)$/u;
 /**

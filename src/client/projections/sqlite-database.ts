@@ -18,7 +18,8 @@ const SQLITE_BUSY = 5;
 /** SQLITE_BUSY, SQLITE_NOMEM, SQLITE_IOERR, SQLITE_FULL and SQLITE_CANTOPEN. */
 const TRANSIENT_CODES = [SQLITE_BUSY, 7, 10, 13, 14];
 /** These errors have no codes of their own. */
-const SETUP_ERRORS = /^(?:no such (?:table|column):|table .* has no column named) /u;
+const SETUP_ERRORS =
+  /^(?:no such (?:table|column|function):|ON CONFLICT clause does not match|table .* has no column named) /u;
 const BUSY_MILLIS_MAX = 60_000;
 /** The lock covers the whole file, so a standby must outwait the batches of other projections. */
 const TAKE_OVER_MILLIS_MAX = 1_000;

@@ -115,6 +115,9 @@ describe('a projection in PostgreSQL', () => {
   it.each([
     ['right', 'set local role pg_monitor; select from graveyar_checkpoints', 'permission denied'],
     ['table', 'select from gone', 'does not exist'],
+    ['function', 'select gone()', 'does not exist'],
+    ['type', 'select null::gone', 'does not exist'],
+    ['unique index', 'insert into list values (1) on conflict (number) do nothing', 'no unique or exclusion'],
     ['column', 'select gone from graveyar_checkpoints', 'does not exist'],
   ])('skips no event for a missing %s', async (_, sql, message) => {
     const { client, options, list } = await scene();

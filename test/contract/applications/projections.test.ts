@@ -76,16 +76,19 @@ describe('four events and a table in SQLite', () => {
     return { events: client.typed(), db, options, list, warnings };
   }
 
-  it.each(['select 1 from gone', 'select gone from list', 'insert into list (gone) values (1)'])(
-    'skips no event for a missing table or column: %s',
-    async (sql) => {
-      const { events, db, options, list } = await scene();
-      const broken = events.projection({ ...options, handle: () => db.exec(sql), skip: () => 0 });
-      await expect(broken.run({ untilCaughtUp: true })).rejects.toThrow(/failed at event 0 .* gone/u);
-      await events.projection(options).run({ untilCaughtUp: true });
-      expect(list()).toEqual([0, 1, 2, 3]);
-    },
-  );
+  it.each([
+    'select 1 from gone',
+    'select gone from list',
+    'insert into list (gone) values (1)',
+    'select gone()',
+    'insert into list (position) values (1) on conflict (position) do nothing',
+  ])('skips no event for a missing part of the schema: %s', async (sql) => {
+    const { events, db, options, list } = await scene();
+    const broken = events.projection({ ...options, handle: () => db.exec(sql), skip: () => 0 });
+    await expect(broken.run({ untilCaughtUp: true })).rejects.toThrow(/failed at event 0 .* (?:gone|UNIQUE)/u);
+    await events.projection(options).run({ untilCaughtUp: true });
+    expect(list()).toEqual([0, 1, 2, 3]);
+  });
 
   it('saves no checkpoint without its events when a handler hides a rollback', async () => {
     const { events, options, list } = await scene();
@@ -95,6 +98,22 @@ describe('four events and a table in SQLite', () => {
     };
     await expect(events.projection({ ...options, handle }).run()).rejects.toThrow(/event 2 .* has ended early/u);
     expect([list(), await options.database.checkpoint('n')]).toMatchObject([[0, 1], { position: 1 }]);
+  });
+
+  it('names the lower version that has taken over after the checkpoint was removed', async () => {
+    const { events, db, options, warnings } = await scene();
+    const stop = new AbortController();
+    const projection = events.projection({ ...options, version: 2, takeOverMillis: 500 });
+    const running = projection.run({ signal: stop.signal });
+    await projection.until(3);
+    await options.database.transaction('n', () => {
+      db.exec('drop table list');
+      return Promise.resolve({ position: null, store: null, claim: 'v1:' });
+    });
+    await projection.until(3);
+    stop.abort();
+    await running;
+    expect(warnings).toEqual([expect.stringContaining('an instance with version 1 has taken it over')]);
   });
 
   it('waits for space, and skips nothing meanwhile', async () => {

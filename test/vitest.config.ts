@@ -28,6 +28,11 @@ const WAITING = [
   'test/integration/grpc/{idle-subscribers,upload-windows,workers}',
   'test/integration/server/{leader-label,start-settings}',
 ];
+/** These set globals: the clock, the proxy, the tracer, or the messages of KurrentDB's clients. */
+const ISOLATED = [
+  'test/contract/kurrent/**',
+  'test/contract/{applications/traces,grpc/forwarding,grpc/long-deadlines}',
+];
 /** Their servers live in the test's process, so files that share a worker load the server once. */
 const CONTRACT = ['test/contract/**'];
 /** With unit and contract tests, these cover every layer. All others are `slow`. */
@@ -78,8 +83,8 @@ export default defineConfig({
       project('e2e', END_TO_END, []),
       project('long', LONG, [], { fileParallelism: false }),
       project('system', SYSTEM, UNIT),
-      project('contract', CONTRACT, [...SYSTEM, ...WAITING], { isolate: false }),
-      project('quick', QUICK, [...SYSTEM, ...WAITING]),
+      project('contract', CONTRACT, [...SYSTEM, ...WAITING, ...ISOLATED], { isolate: false }),
+      project('quick', [...QUICK, ...ISOLATED], [...SYSTEM, ...WAITING]),
       project('waiting', WAITING, []),
       project('slow', ['test/**'], [...UNIT, ...END_TO_END, ...LONG, ...SYSTEM, ...CONTRACT, ...QUICK]),
       project('workers', WITH_WORKER_THREADS, [], { env: { TEST_WORKERS: '1' } }),

@@ -25,6 +25,8 @@ Examples:
   graveyar cluster fork /mnt/copy --owner staging
   graveyar cluster fork /mnt/copy-1 /mnt/copy-2 --into ./data`;
 
+const NAME_LENGTH_MAX = 63;
+
 interface ForkFlags {
   readonly name: string;
   readonly owner?: string;
@@ -82,6 +84,7 @@ async function fork(paths: readonly string[], flags: ForkFlags, { stdout }: Term
     await writeJson(stdout, await summariseDirectory(path));
     return;
   }
+  checkNames(flags);
   const options = { name, owner, clusterId };
   const made = into === undefined ? await forkDirectory(path, options) : await forkCopies(paths, into, options);
   if (made === null) {
@@ -90,4 +93,12 @@ async function fork(paths: readonly string[], flags: ForkFlags, { stdout }: Term
   }
   if (flags.json === true) await writeJson(stdout, made);
   else await write(stdout, `${into ?? path} is now cluster ${made.clusterId} with ${counted(made.events, 'event')}\n`);
+}
+
+/** Refuses the names with which the directory could not be opened again. */
+function checkNames({ name, owner, clusterId }: ForkFlags): void {
+  if (name === '' || name.length > NAME_LENGTH_MAX)
+    throw new CommandFailure(`--name: must have 1 to ${NAME_LENGTH_MAX} characters`, EXIT.usage);
+  if (owner === '') throw new CommandFailure('--owner: must not be empty', EXIT.usage);
+  if (clusterId === '') throw new CommandFailure('--cluster-id: must not be empty', EXIT.usage);
 }

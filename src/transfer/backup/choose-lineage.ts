@@ -11,6 +11,7 @@ import { Archive } from './archive.ts';
 import { ArchiveDamage, BackupError } from './backup-error.ts';
 import { keyCheckOf, sharedEvents } from './format/manifest.ts';
 import type { Manifest } from './format/manifest.ts';
+import { currentAt } from './moments.ts';
 import { assertKey, openArchive, recordFilesIn, surveyTarget } from './open-archive.ts';
 import type { UnusableFolder } from './open-archive.ts';
 import { recordsOfStreams } from './read-archive.ts';
@@ -131,6 +132,8 @@ function doubtAbout(newest: Life, { archive, began, active }: Life): string | nu
   const isAncestor = newest.archive.manifest.ancestors.some(({ lineage }) => lineage === manifest.lineage);
   if (!isAncestor && reach > (links.at(-1)?.to ?? 0))
     return 'cannot be compared, because the newest files of the second are missing';
-  const wentOn = began < newest.began && active > newest.began && newest.active - active < ALONE_MICROS;
-  return wentOn ? 'ran side by side, so the first may be a trial copy' : null;
+  const wentOn = active > newest.began && newest.active - active < ALONE_MICROS;
+  // A quiet store takes no events, but its backups still note the time.
+  const outlived = currentAt(archive) > Math.max(newest.active, currentAt(newest.archive));
+  return began < newest.began && (wentOn || outlived) ? 'ran side by side, so the first may be a trial copy' : null;
 }

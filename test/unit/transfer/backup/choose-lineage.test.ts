@@ -46,6 +46,17 @@ it('refuses lineages that ran side by side, until one is retired or has been sil
   expect(await newest(files)).toBe('second');
 });
 
+it('refuses a trial copy that a quiet original has outlived', async () => {
+  const files: TargetFiles = new Map();
+  const first = await archived(files, original());
+  const second = await archived(files, restored().wait(DAY).append('trial'), SECOND_SHOP);
+  const time = second.lastTime + SECOND;
+  await first.setMark({ kind: 'end', position: first.end, time });
+  await expect(newest(files)).rejects.toThrow('ran side by side');
+  await second.setMark({ kind: 'end', position: second.end, time });
+  expect(await newest(files)).toBe('second');
+});
+
 it.each([
   ['manifest', 'its manifest is missing'],
   ['records', 'newest files of the second are missing'],

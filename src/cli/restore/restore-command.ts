@@ -6,6 +6,8 @@ import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
+import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
+import { shortfallOf } from '../../transfer/backup/moments.ts';
 import { listLineages } from '../../transfer/backup/open-archive.ts';
 import type { RestoreOptions, RestoreReport } from '../../transfer/restore/restore-store.ts';
 import { addArchiveFlags, withArchive, withTarget } from '../backup/archive-flags.ts';
@@ -92,9 +94,12 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
         ? await withTarget(flags.from, flags, terminal, (target) => listLineages(target))
         : null;
     if (lineages?.length === 0) return null;
-    return withArchive(flags, terminal, (archive) => {
+    return withArchive(flags, terminal, async (archive) => {
       const moment = momentOf('--to-time', flags.toTime, flags.toPosition, clock, archive);
-      return restoreInto(archive, into, { ...options, moment }, terminal);
+      // It is added here, because a drill fails on every warning, and may run beside a backup.
+      const shortfall = shortfallOf(archive);
+      const made = await restoreInto(archive, into, { ...options, moment }, terminal);
+      return { ...made, warnings: [...made.warnings, ...shortfall] };
     });
   });
   if (report === null) return unchanged(`${flags.from} has no archive, so nothing was restored`);
@@ -122,6 +127,10 @@ export async function restoreInto(
   const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
   try {
     return await useTarget(into, clock, signal, (open) => run(archive, open, { ...options, signal, onProgress }));
+  } catch (error) {
+    if (!(error instanceof ArchiveDamage) || options.salvage === true) throw error;
+    const advice = 'put an intact copy back, or restore with --salvage into an empty directory or keyspace';
+    throw new ArchiveDamage(`${error.message}; ${advice}`, error.file);
   } finally {
     progress.finish();
   }

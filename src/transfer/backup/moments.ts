@@ -112,6 +112,16 @@ export function currentAt(archive: Archive): number {
   return Math.max(archive.lastTime, mark !== undefined && mark.position <= archive.end ? mark.time : 0);
 }
 
+/** Says so if the files show that the store had events beyond the last of them. */
+export function shortfallOf({ files, reach }: Archive): readonly string[] {
+  // A backup sets `erasedBelow` of each new file to the end of the store.
+  const known = files.reduce((end, { erasedBelow }) => Math.max(end, erasedBelow), 0);
+  if (known <= reach) return [];
+  return [
+    `the store had at least ${known} events, but the archive ends at ${reach}: a backup runs, or was interrupted`,
+  ];
+}
+
 /** The position of the first event after the time. Infinity: the archive does not reach so far. */
 async function positionAt(archive: Archive, time: number): Promise<number> {
   const { end } = archive;

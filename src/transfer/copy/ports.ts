@@ -79,7 +79,9 @@ export function verifiedIn(text: string | null, { replica, kept }: CopyPurpose):
   }
   const note = decodeNote(text);
   if (note.replica !== replica) {
-    throw new CopyRefused(`the target is an incomplete copy of ${note.replica}, but the source is ${replica}`);
+    throw new CopyRefused(
+      `the target is an incomplete copy of ${note.replica}, but the source is ${replica}: repeat the earlier command, or use a new directory or keyspace`,
+    );
   }
   if (note.keepsIdentity !== (kept !== null)) {
     const how = note.keepsIdentity ? 'with' : 'without';

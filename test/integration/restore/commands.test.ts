@@ -1,7 +1,7 @@
 // `backup restore`, `extract` and `drill` as users run them, with real servers before and after.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { readdir, writeFile } from 'node:fs/promises';
+import { cp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
@@ -148,11 +148,57 @@ describe('backup restore', () => {
     expect(existsSync(at('refused'))).toBe(false);
   });
 
+  it('says that the last backup was interrupted, and how to get past a damaged file', async () => {
+    const from = ['--from', at('cut')];
+    const restore = (name: string, ...flags: string[]) =>
+      run(['backup', 'restore', ...from, '--into', at(name), ...flags]);
+    await withServer(at('large'), [], async (large, { address }) => {
+      await graveyar('backup', 'create', '--to', at('cut'), '--address', address);
+      await cp(at('cut'), at('earlier'), { recursive: true });
+      for (let i = 0; i < 20; i += 1) await large.append('large', [{ type: 't', data: new Uint8Array(500_000) }]);
+      await graveyar('backup', 'create', '--to', at('cut'), '--address', address);
+    });
+    expect((await restore('whole')).stdout).not.toContain('warning');
+    const folder = at(`cut/${nth(await readdir(at('cut')), 0)}`);
+    const last = `${folder}/records/${nth((await readdir(`${folder}/records`)).sort(), 1)}`;
+
+    await truncate(last);
+    expect((await restore('failed')).stderr).toContain('restore with --salvage into an empty');
+    expect((await restore('failed', '--salvage')).stderr).toContain('use a new directory or keyspace');
+
+    for (const unwritten of [last, `${folder}/marks`]) await rm(unwritten, { recursive: true });
+    await cp(at('earlier'), at('cut'), { recursive: true });
+    const shortfall = 'the store had at least 20 events, but the archive ends at 17';
+    expect((await restore('short')).stdout).toContain(`warning: ${shortfall}`);
+    expect(await graveyar('backup', 'verify', ...from)).toContain(`note: ${shortfall}`);
+  });
+
   it('reads times that lie back', () => {
     const clock = new ManualClock();
     for (const text of ['90s ago', '1 minute 30 seconds ago']) {
       expect(momentOf('--at', text, undefined, clock)).toEqual({ time: clock.micros - 90e6 });
     }
+  });
+});
+
+describe('cluster fork', () => {
+  it('refuses only the names with which the directory could not be opened again', async () => {
+    await backUp();
+    await graveyar('backup', 'restore', ...FROM, '--into', at('fork'));
+    const fork = ['cluster', 'fork', at('fork')];
+    const before = await graveyar(...fork, '--inspect');
+    for (const flags of [
+      ['--cluster-id', ''],
+      ['--owner', ''],
+      ['--name', ''],
+      ['--name', 'n'.repeat(64)],
+    ]) {
+      const { code, stderr } = await run([...fork, ...flags]);
+      expect([code, stderr]).toEqual([2, expect.stringContaining(`${nth(flags, 0)}: must`)]);
+    }
+    expect(await graveyar(...fork, '--inspect')).toBe(before);
+    await graveyar(...fork, '--name', 'ü'.repeat(63), '--owner', 'o'.repeat(300));
+    expect(await graveyar('check', at('fork'))).toContain('is sound');
   });
 });
 

@@ -12,7 +12,7 @@ import { itemsWithin } from '../chain.ts';
 import { Continuity } from '../continuity.ts';
 import { MARKS, parseMark, parseRecordFile, RECORDS } from '../format/names.ts';
 import type { RecordFile } from '../format/names.ts';
-import { gapsOf } from '../moments.ts';
+import { gapsOf, shortfallOf } from '../moments.ts';
 import { assertOneHistory } from '../overlaps.ts';
 
 const READS_MAX = 3;
@@ -47,6 +47,7 @@ export async function verifyArchive(archive: Archive, onProgress?: OnProgress): 
   }
   const { files, end } = archive;
   findMissing(archive, problems, notes);
+  notes.push(...shortfallOf(archive));
   if ((gapsOf(archive).at(-1)?.to ?? 0) > end)
     notes.push('its end is not restorable: a backup runs, or was interrupted');
   if (archive.erasedBelow < end) notes.push('erasures are pending: the archiver or the next backup carries them out');

@@ -10,8 +10,14 @@ import { FAULTS } from './table.ts';
 
 const SAMPLE_SIZE = 6;
 
+/** A fault that may take minutes to catch is left to the long tier. */
+const SEEDS_MAX = { core: 1000, whole: 100 };
+
+const quickFaults = FAULTS.filter(
+  ({ caughtBy }) => 'scenario' in caughtBy || caughtBy.seeds <= SEEDS_MAX[caughtBy.nodes ?? 'core'],
+);
 const rankOf = (name: string): string => hash('sha256', `${SAMPLE_SEED} ${name}`);
-const sample = FAULTS.toSorted((a, b) => rankOf(a.name).localeCompare(rankOf(b.name))).slice(0, SAMPLE_SIZE);
+const sample = quickFaults.toSorted((a, b) => rankOf(a.name).localeCompare(rankOf(b.name))).slice(0, SAMPLE_SIZE);
 
 describe('scenarios', () => {
   for (const [name, scenario] of Object.entries(SCENARIOS)) {

@@ -6,9 +6,9 @@ import type { CopyOptions, CopyReport } from '../../transfer/copy/copy-store.ts'
 import { openCqlSource } from '../../transfer/copy/cql-source.ts';
 import { openCqlTarget } from '../../transfer/copy/cql-target.ts';
 import { openDirectorySource } from '../../transfer/copy/directory-source.ts';
-import { hasStoreAt, openDirectoryTarget } from '../../transfer/copy/directory-target.ts';
+import { contentAt, openDirectoryTarget } from '../../transfer/copy/directory-target.ts';
 import { CopyRefused } from '../../transfer/copy/ports.ts';
-import type { CopyPurpose, CopySource, CopyTarget } from '../../transfer/copy/ports.ts';
+import type { CopyPurpose, CopySource, CopyTarget, PlaceContent } from '../../transfer/copy/ports.ts';
 import type { Settings } from '../../config/settings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -96,13 +96,14 @@ export function checkPlace(
   );
 }
 
-/** Whether there is a store, and not just an incomplete copy. Changes nothing. */
-export async function hasStore(place: StorePlace, clock: Clock, signal: AbortSignal): Promise<boolean> {
-  if (place.kind === 'directory') return hasStoreAt(place.path);
+/** What the place holds. Changes nothing. */
+export async function contentOf(place: StorePlace, clock: Clock, signal: AbortSignal): Promise<PlaceContent> {
+  if (place.kind === 'directory') return contentAt(place.path);
   const record = await asking(clock, signal, ({ ask }) =>
     useTables(place.settings, ({ control }) => ask(() => control.read())),
   );
-  return record !== null && copyNoteIn(record) === null;
+  if (record === null) return 'nothing';
+  return copyNoteIn(record) === null ? 'store' : 'incomplete';
 }
 
 async function asking<T>(

@@ -80,9 +80,11 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   const unchanged = (why: string): Promise<void> =>
     flags.json === true ? writeJson(stdout, { unchanged: true }) : write(stdout, `${why}\n`);
   // Loads RocksDB and the CQL driver, so only the commands that need them import it.
-  const { fillPlace, hasStore } = await import('../copy/copy-places.ts');
-  if (await hasStore(into, clock, terminal.interrupted)) {
-    const found = `${into.kind === 'directory' ? into.path : 'the keyspace'} has a store already`;
+  const { contentOf, fillPlace } = await import('../copy/copy-places.ts');
+  const content = await contentOf(into, clock, terminal.interrupted);
+  const place = into.kind === 'directory' ? into.path : 'the keyspace';
+  if (content === 'store') {
+    const found = `${place} has a store already`;
     if (flags.ifEmpty !== true)
       throw new CommandFailure(`${found}: restore into a new directory or keyspace`, EXIT.conflict);
     return unchanged(`${found} and was not changed`);
@@ -102,6 +104,11 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
       return { ...made, warnings: [...made.warnings, ...shortfall] };
     });
   });
+  if (report === null && content === 'incomplete') {
+    const problem = `${flags.from} has no archive, but ${place} has an incomplete restore or copy`;
+    const advice = 'complete it from its source, or use a new directory or keyspace';
+    throw new CommandFailure(`${problem}: ${advice}`, EXIT.conflict);
+  }
   if (report === null) return unchanged(`${flags.from} has no archive, so nothing was restored`);
   await (flags.json === true ? writeJson(stdout, report) : write(stdout, restoreText(report, into, options.member)));
 }

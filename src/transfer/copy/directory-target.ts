@@ -23,7 +23,7 @@ import { newClusterKey } from '../../cluster/membership/cluster-secrets.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../cluster/membership/configuration.ts';
 import { singleVoter } from '../../cluster/recover-log.ts';
 import { encodeNote, verifiedIn } from './ports.ts';
-import type { CopyPurpose, CopyTarget } from './ports.ts';
+import type { CopyPurpose, CopyTarget, PlaceContent } from './ports.ts';
 
 /** The objects of a larger group would outlive the young generation. */
 const GROUPS_END_AT = { bytes: 512 * 1024, positions: Infinity };
@@ -81,11 +81,13 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
   }
 }
 
-/** Whether the directory belongs to a member, and is not just an incomplete copy. Takes no lock. */
-export async function hasStoreAt(path: string): Promise<boolean> {
-  if (!(await nodeFileSystem.exists(`${path}/${IDENTITY_FILE}`))) return awaitsSuccessor(nodeFileSystem, path);
+/** What the directory holds. That of a rejoining member counts as a store. Takes no lock. */
+export async function contentAt(path: string): Promise<PlaceContent> {
+  if (!(await nodeFileSystem.exists(`${path}/${IDENTITY_FILE}`))) {
+    return (await awaitsSuccessor(nodeFileSystem, path)) ? 'store' : 'nothing';
+  }
   const { forking, clusterId } = await readIdentity(nodeFileSystem, path);
-  return !forking || clusterId !== null;
+  return forking && clusterId === null ? 'incomplete' : 'store';
 }
 
 /** The log begins after its first entry, so that new members get a snapshot with the events. */

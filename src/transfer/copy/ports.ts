@@ -97,3 +97,6 @@ function decodeNote(text: string): z.output<typeof NOTE> {
     throw corruption('note of the incomplete copy', 'it cannot be read');
   }
 }
+
+/** What a directory or keyspace holds. No server starts on an incomplete copy or restore. */
+export type PlaceContent = 'nothing' | 'incomplete' | 'store';

@@ -144,8 +144,10 @@ describe('a data directory', () => {
 
     reset('nothing');
     await graveyar(['copy', '--from', SOURCE, '--to', NEW, '--partial']);
-    await graveyar(boot);
+    await expect(graveyar(boot)).rejects.toThrow(`has no archive, but ${NEW} has an incomplete restore or copy`);
     expect(await started()).toBe('refused');
+    await graveyar(['copy', '--from', SOURCE, '--to', NEW]);
+    expect(await started()).toEqual(WHOLE);
   });
 });
 

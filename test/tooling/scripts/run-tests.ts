@@ -20,7 +20,8 @@ async function runQuick(filter: readonly string[]): Promise<Step[]> {
     check('lint and types', 'npm', ['run', '--silent', 'lint']),
     check('generated code', 'node', ['src/build/generate-code.ts', '--check']),
   ]);
-  return [...checks, await test(['unit', 'contract', 'quick'])];
+  // These files start few processes and often wait for timers, so two cores carry a third worker.
+  return [...checks, await test(['unit', 'contract', 'quick'], ['--maxWorkers=3'])];
 }
 
 async function runSystem(filter: readonly string[]): Promise<Step[]> {

@@ -37,8 +37,11 @@ const shellWith = (version: string): Environment => userShell(version, scratch.p
 async function install(name: string, source: string, place: 'local' | 'global', env: Environment): Promise<string> {
   const folder = join(scratch.path, name);
   mkdirSync(folder);
-  // With --engine-strict, a warning about the version of Node is an error.
-  const flags = ['--engine-strict', '--prefix', folder, `--global=${place === 'global'}`];
+  const flags = ['--prefix', folder];
+  if (place === 'global') flags.push('--global');
+  // This turns a warning about the version of Node into an error. An install from git is exempt,
+  // because it first installs the tools of the build.
+  if (source === sources.tarball) flags.push('--engine-strict');
   await run(folder, env, 'npm', 'install', source, ...flags);
   return join(folder, place === 'global' ? 'bin' : 'node_modules/.bin', 'graveyar');
 }

@@ -63,7 +63,12 @@ it('serves every route on a follower, and live events go on at another member wh
   const tls = { ca: read('ca.crt'), cert: read('tls.crt'), key: read('tls.key') };
   const cluster = await startCluster(path, 3, {
     flags: (name) => ['--tls-directory', join(path, 'certs', name), '--workers', '1', '--audit-retention', '1h'],
-    environment: { GRAVEYAR_AUTHENTICATION: 'true', GRAVEYAR_ADMIN_PASSWORD: ADMIN.password },
+    environment: {
+      // The follower must stay one until the leader is killed, also on a busy machine.
+      GRAVEYAR_ELECTION_TIMEOUT: '3s',
+      GRAVEYAR_AUTHENTICATION: 'true',
+      GRAVEYAR_ADMIN_PASSWORD: ADMIN.password,
+    },
     client: { tls, credentials: ADMIN },
   });
   onTestFinished(() => cluster.stop());

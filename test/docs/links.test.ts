@@ -32,7 +32,8 @@ it('every link leads to a file and a heading', () => {
   expect(broken).toEqual([]);
 });
 
-it('the README links every page of the manual', () => {
-  const linked = new Set(linksOf('README.md').map(({ path }) => path));
-  expect(pages.filter((page) => page.startsWith('docs/') && !linked.has(page))).toEqual([]);
+it('the index has a line that describes each page of the manual', () => {
+  const lines = read('docs/README.md').matchAll(/^ *- \[.+?\]\((.+?)\): \S/gm);
+  const listed = ['README.md', ...Array.from(lines, ([, link = '']) => link)].map((link) => `docs/${link}`);
+  expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
 });

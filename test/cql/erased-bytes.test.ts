@@ -1,4 +1,4 @@
-// Erases events on a real Cassandra, does what docs/operating/cql.md tells its operator to do, and
+// Erases events on a real Cassandra, does what docs/operating/cql/erasure.md describes, and
 // then searches all its files. The keyspace is of the release 0e67bb42, whose server runs at first.
 import { randomBytes } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';

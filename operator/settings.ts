@@ -5,7 +5,6 @@
  */
 import { Command } from 'commander';
 import { z } from 'zod';
-import { SettingsError } from '../src/config/load-settings.ts';
 import {
   durationSetting,
   flagOf,
@@ -15,6 +14,7 @@ import {
   wordSetting,
 } from '../src/config/setting.ts';
 import type { Setting } from '../src/config/setting.ts';
+import { SettingsError } from '../src/config/settings-error.ts';
 import { readVariables } from '../src/config/variables.ts';
 import type { Environment, Variables } from '../src/config/variables.ts';
 import { LOG_LEVELS } from '../src/telemetry/logger.ts';

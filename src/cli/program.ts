@@ -3,70 +3,57 @@
  * code, and a failure into a message on standard error.
  */
 import { Command, CommanderError } from 'commander';
-import { addRolesCommand } from './access/roles-command.ts';
-import { addTokensCommand } from './access/tokens-command.ts';
-import { addUsersCommand } from './access/users-command.ts';
-import { addAppendCommand } from './events/append-command.ts';
-import { addBenchCommand } from './bench/bench-command.ts';
-import { addEmptyServerCommand } from './bench/empty-server-command.ts';
-import { addCertsCommand } from './certs/certs-command.ts';
-import { addCheckCommand } from './check-command.ts';
-import { addClusterCommand } from './cluster/cluster-command.ts';
-import { addBackupCommand } from './backup/backup-command.ts';
-import { addCopyCommand } from './copy/copy-command.ts';
-import { addCqlCommand } from './cql-command.ts';
-import { addDevClusterCommand } from './dev-cluster/dev-cluster-command.ts';
-import { ENVIRONMENT_PREFIX } from '../config/setting.ts';
-import { withoutEmpty } from '../config/variables.ts';
+import { ENVIRONMENT_PREFIX, withoutEmpty } from '../config/variables.ts';
 import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../exit/exit-code.ts';
 import { describeFailure } from '../exit/failure.ts';
 import { BUILD } from '../lib/build-info.ts';
-import { addConsumeCommand } from './consumer-groups/consume-command.ts';
-import { addGroupsCommand } from './consumer-groups/groups-command.ts';
 import { withGuardedOutput } from './guarded-output.ts';
-import { addReadCommand } from './events/read-command.ts';
-import { addServeCommand } from './serve-command.ts';
-import { addStreamCommand } from './stream/stream-command.ts';
-import { addStreamsCommand } from './events/streams-command.ts';
-import { addTailCommand } from './events/tail-command.ts';
 import type { Terminal } from './terminal.ts';
-import { addExportCommand } from './transfer/export-command.ts';
-import { addImportCommand } from './transfer/import-command.ts';
 
-/** The commands, in the order of `--help`. */
-const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
-  addServeCommand,
-  addDevClusterCommand,
-  addClusterCommand,
-  addAppendCommand,
-  addReadCommand,
-  addTailCommand,
-  addStreamsCommand,
-  addStreamCommand,
-  addGroupsCommand,
-  addConsumeCommand,
-  addImportCommand,
-  addExportCommand,
-  addCopyCommand,
-  addBackupCommand,
-  addCertsCommand,
-  addUsersCommand,
-  addRolesCommand,
-  addTokensCommand,
-  addCheckCommand,
-  addCqlCommand,
-  addBenchCommand,
-  addEmptyServerCommand,
-];
+type AddCommand = (program: Command, terminal: Terminal) => void;
 
-/** Returns `graveyar` with all its commands. Runs none. */
-export function createProgram(terminal: Terminal): Command {
+/**
+ * The commands by name, in the order of `--help`. Each is loaded on demand, because loading all of
+ * them takes longer than most commands run.
+ */
+const COMMANDS = new Map<string, () => Promise<AddCommand>>([
+  ['serve', async () => (await import('./serve-command.ts')).addServeCommand],
+  ['dev-cluster', async () => (await import('./dev-cluster/dev-cluster-command.ts')).addDevClusterCommand],
+  ['cluster', async () => (await import('./cluster/cluster-command.ts')).addClusterCommand],
+  ['append', async () => (await import('./events/append-command.ts')).addAppendCommand],
+  ['read', async () => (await import('./events/read-command.ts')).addReadCommand],
+  ['tail', async () => (await import('./events/tail-command.ts')).addTailCommand],
+  ['streams', async () => (await import('./events/streams-command.ts')).addStreamsCommand],
+  ['stream', async () => (await import('./stream/stream-command.ts')).addStreamCommand],
+  ['groups', async () => (await import('./consumer-groups/groups-command.ts')).addGroupsCommand],
+  ['consume', async () => (await import('./consumer-groups/consume-command.ts')).addConsumeCommand],
+  ['import', async () => (await import('./transfer/import-command.ts')).addImportCommand],
+  ['export', async () => (await import('./transfer/export-command.ts')).addExportCommand],
+  ['copy', async () => (await import('./copy/copy-command.ts')).addCopyCommand],
+  ['backup', async () => (await import('./backup/backup-command.ts')).addBackupCommand],
+  ['certs', async () => (await import('./certs/certs-command.ts')).addCertsCommand],
+  ['users', async () => (await import('./access/users-command.ts')).addUsersCommand],
+  ['roles', async () => (await import('./access/roles-command.ts')).addRolesCommand],
+  ['tokens', async () => (await import('./access/tokens-command.ts')).addTokensCommand],
+  ['check', async () => (await import('./check-command.ts')).addCheckCommand],
+  ['cql', async () => (await import('./cql-command.ts')).addCqlCommand],
+  ['bench', async () => (await import('./bench/bench-command.ts')).addBenchCommand],
+  ['bench-empty-server', async () => (await import('./bench/empty-server-command.ts')).addEmptyServerCommand],
+]);
+
+/**
+ * Returns `graveyar` without running it. If `name` is a command, the program has only that command.
+ * Otherwise it has all, which the help and the suggestion after a typing error need.
+ */
+export async function createProgram(terminal: Terminal, name = ''): Promise<Command> {
+  const named = COMMANDS.get(name);
+  const commands = await Promise.all((named === undefined ? [...COMMANDS.values()] : [named]).map((load) => load()));
   const program = new Command('graveyar')
     .description('graveyar_db, an event-store database: the server and its client commands')
     .version(`graveyar ${BUILD.version} (commit ${BUILD.commit})`, '-V, --version', 'print the version and the commit')
     .showSuggestionAfterError()
     .addHelpText('after', `\n${EXIT_CODE_HELP}`);
-  for (const add of COMMANDS) add(program, terminal);
+  for (const add of commands) add(program, terminal);
   // `--version` counts only before a command: after it, it may be the value of a flag. Commands
   // that are added later would inherit this.
   program.enablePositionalOptions();
@@ -91,8 +78,8 @@ export function createProgram(terminal: Terminal): Command {
  */
 export async function runProgram(args: readonly string[], given: Terminal): Promise<number> {
   const terminal = withGuardedOutput({ ...given, environment: withoutEmpty(given.environment, ENVIRONMENT_PREFIX) });
-  const program = createProgram(terminal);
   try {
+    const program = await createProgram(terminal, args[0]);
     await program.parseAsync([...args], { from: 'user' });
     return EXIT.ok;
   } catch (error) {

@@ -10,11 +10,12 @@ import { LONGEST_NAME } from './address-setting.ts';
 import { hasPeerPort, peerAddressOf } from './advertised.ts';
 import { exposureProblem } from './exposure.ts';
 import { jwtProblems } from './jwt-problems.ts';
-import { flagOf, ENVIRONMENT_PREFIX, variableOf } from './setting.ts';
+import { flagOf, variableOf } from './setting.ts';
+import { SettingsError } from './settings-error.ts';
 import { SETTING_KEYS, settingOf } from './settings.ts';
 import type { SettingKey, Settings } from './settings.ts';
 import { tlsFilesIn } from './tls-directory.ts';
-import { nearestName, readVariables } from './variables.ts';
+import { ENVIRONMENT_PREFIX, nearestName, readVariables } from './variables.ts';
 import type { Environment, Variables } from './variables.ts';
 
 /** The sources of settings. */
@@ -41,17 +42,6 @@ const CLIENT_VARIABLES: readonly string[] = [
   'GRAVEYAR_TOKEN_FILE',
   'GRAVEYAR_SOURCE_PASSWORD',
 ];
-
-/** The settings are invalid. `problems` has one line for each error. */
-export class SettingsError extends Error {
-  override readonly name = 'SettingsError';
-  readonly problems: readonly string[];
-
-  constructor(problems: readonly string[]) {
-    super(`the configuration has ${problems.length === 1 ? 'an error' : `${problems.length} errors`}`);
-    this.problems = problems;
-  }
-}
 
 /** Returns the effective settings. Throws {@link SettingsError} with all errors. */
 export function loadSettings(sources: SettingsSources): Settings {

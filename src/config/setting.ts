@@ -5,10 +5,8 @@
 import { z } from 'zod';
 import { formatDuration, parseDuration } from './duration.ts';
 import { formatSize, parseSize } from './size.ts';
+import { ENVIRONMENT_PREFIX } from './variables.ts';
 import { parseWord } from './word.ts';
-
-/** Prefix of all environment variables of graveyar_db. */
-export const ENVIRONMENT_PREFIX = 'GRAVEYAR_';
 
 export interface Setting<T> {
   /** One line for `--help`. */

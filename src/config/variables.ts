@@ -3,6 +3,9 @@
  * Pure; the server and the operator share it.
  */
 
+/** Prefix of all environment variables of graveyar_db. */
+export const ENVIRONMENT_PREFIX = 'GRAVEYAR_';
+
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface Variables {

@@ -2,9 +2,9 @@
  * Translates errors into what the user sees: a message and an exit code. Expected errors have a
  * message without a stack trace. Any other error is a bug and keeps its stack trace.
  */
+import { SettingsError } from '../config/settings-error.ts';
 import { StoreError } from '../domain/errors.ts';
 import type { ErrorCode } from '../domain/errors.ts';
-import { SettingsError } from '../config/load-settings.ts';
 import { PlatformError } from '../domain/platform-error.ts';
 import { printHostPort } from '../net/host-port.ts';
 import { EXIT, interruptionCode } from './exit-code.ts';

@@ -3,8 +3,9 @@
  * variables and mounts collide with the operator's. No member restarts for a spec that fails here.
  */
 import type { V1Container } from '@kubernetes/client-node';
-import { loadSettings, SettingsError } from '../../../src/config/load-settings.ts';
+import { loadSettings } from '../../../src/config/load-settings.ts';
 import { flagOf } from '../../../src/config/setting.ts';
+import { SettingsError } from '../../../src/config/settings-error.ts';
 import { SETTING_KEYS } from '../../../src/config/settings.ts';
 import { InvalidCluster } from '../../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';

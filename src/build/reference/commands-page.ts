@@ -45,10 +45,10 @@ function section(name: string, command: Command, connection: ReadonlySet<string>
   return [also.length === 0 ? summary : `${summary} Takes ${also.join(', ')}.`, fresh.join('\n')].join('\n\n').trim();
 }
 
-export function commandsPage(): string {
+export async function commandsPage(): Promise<string> {
   const { stdin, stdout, stderr } = process;
   const interrupted = new AbortController().signal;
-  const program = createProgram({ stdin, stdout, stderr, environment: {}, clock: systemClock, interrupted });
+  const program = await createProgram({ stdin, stdout, stderr, environment: {}, clock: systemClock, interrupted });
   const connection = addServerFlags(new Command()).options.map(flagLine);
   const described = new Set<string>();
   const [, ...exitCodes] = EXIT_CODE_HELP.split('\n');

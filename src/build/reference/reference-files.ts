@@ -12,7 +12,7 @@ import { settingsPage } from './settings-page.ts';
 export async function referenceFiles(): Promise<Map<string, string>> {
   return new Map([
     ['docs/reference/settings.md', settingsPage()],
-    ['docs/reference/commands.md', commandsPage()],
+    ['docs/reference/commands.md', await commandsPage()],
     ['docs/reference/metrics.md', await metricsPage()],
     ['docs/reference/errors.md', errorsPage()],
     ['docs/reference/limits.md', limitsPage()],

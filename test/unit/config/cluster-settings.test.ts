@@ -1,7 +1,8 @@
 // The settings of a cluster member: their valid values and combinations.
 import { describe, expect, it } from 'vitest';
 import { clientAddressOf } from '../../../src/config/advertised.ts';
-import { loadSettings, printSettings, SettingsError } from '../../../src/config/load-settings.ts';
+import { loadSettings, printSettings } from '../../../src/config/load-settings.ts';
+import { SettingsError } from '../../../src/config/settings-error.ts';
 import type { SettingKey } from '../../../src/config/settings.ts';
 
 type Flags = Partial<Record<SettingKey, string | boolean>>;

@@ -1,7 +1,8 @@
 // A server that other machines can reach needs TLS and authentication, or `--insecure`.
 import { describe, expect, it } from 'vitest';
 import { describeRisks, risksOf } from '../../../src/config/exposure.ts';
-import { loadSettings, SettingsError } from '../../../src/config/load-settings.ts';
+import { loadSettings } from '../../../src/config/load-settings.ts';
+import { SettingsError } from '../../../src/config/settings-error.ts';
 import type { SettingKey } from '../../../src/config/settings.ts';
 
 type Flags = Partial<Record<SettingKey, string | boolean>>;

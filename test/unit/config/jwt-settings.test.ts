@@ -1,6 +1,7 @@
 // The settings for JWTs, and the rules between them.
 import { expect, it } from 'vitest';
-import { loadSettings, printSettings, SettingsError } from '../../../src/config/load-settings.ts';
+import { loadSettings, printSettings } from '../../../src/config/load-settings.ts';
+import { SettingsError } from '../../../src/config/settings-error.ts';
 import type { Settings } from '../../../src/config/settings.ts';
 
 function load(flags: Readonly<Record<string, string | boolean>>): Settings {

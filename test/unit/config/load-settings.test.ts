@@ -1,9 +1,10 @@
 // Settings: their sources and precedence. All errors are reported together.
 import { describe, expect, it } from 'vitest';
 import { loadOperatorSettings, operatorVariables } from '../../../operator/settings.ts';
-import { loadSettings, printSettings, serverVariables, SettingsError } from '../../../src/config/load-settings.ts';
+import { loadSettings, printSettings, serverVariables } from '../../../src/config/load-settings.ts';
 import type { SettingsSources } from '../../../src/config/load-settings.ts';
 import { flagOf, variableOf } from '../../../src/config/setting.ts';
+import { SettingsError } from '../../../src/config/settings-error.ts';
 import { SETTING_KEYS } from '../../../src/config/settings.ts';
 
 function load(sources: Partial<SettingsSources>): ReturnType<typeof loadSettings> {

@@ -1,5 +1,5 @@
 // Which TLS versions and ciphers the ports accept, as openssl sees them. The manual lists them in
-// docs/operating/security.md.
+// docs/operating/security/certificates.md.
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -38,7 +38,7 @@ export class StoreUsers {
   readonly #access: AccessClient;
   readonly #call: () => CallOptions;
   /** The role that marks the users of this cluster; null: no other cluster has its store. */
-  readonly #mark: string | null;
+  readonly #ownerRole: string | null;
   readonly #users: ReadonlyMap<string, User>;
   readonly #roles: ReadonlyMap<string, Role>;
   readonly #tokens: ReadonlyMap<string, readonly Token[]>;
@@ -58,7 +58,7 @@ export class StoreUsers {
   ) {
     this.#access = access;
     this.#call = call;
-    this.#mark = spec.storage.cql === undefined ? null : `${CLUSTER_PREFIX}${metadata.namespace}.${metadata.name}`;
+    this.#ownerRole = spec.storage.cql === undefined ? null : `${CLUSTER_PREFIX}${metadata.namespace}.${metadata.name}`;
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#roles = new Map(roles.map((role) => [role.name, role]));
     this.#tokens = Map.groupBy(tokens, ({ user }) => user);
@@ -76,7 +76,7 @@ export class StoreUsers {
 
   /** Removes this cluster's users, roles and tokens, except those of these users. */
   async keepOnly(wanted: ReadonlySet<string>): Promise<void> {
-    const ofOthers = [...this.#users.values()].filter(({ roles }) => roles.some((role) => this.#marksOthers(role)));
+    const ofOthers = [...this.#users.values()].filter(({ roles }) => roles.some((role) => this.#isOtherOwner(role)));
     const names = new Set([...wanted, ...ofOthers.map(({ name }) => name)]);
     for (const name of [...this.#users.keys()].filter((one) => one.startsWith(USER_PREFIX) && !names.has(one))) {
       if (this.#isOwn(name)) await this.#access.removeUser(name, this.#call());
@@ -86,7 +86,7 @@ export class StoreUsers {
     const kept = new Set([...names].map(roleOf));
     const isUnused = (role: string): boolean =>
       role.startsWith(CLUSTER_PREFIX)
-        ? !this.#marksOthers(role) && (role !== this.#mark || wanted.size === 0)
+        ? !this.#isOtherOwner(role) && (role !== this.#ownerRole || wanted.size === 0)
         : role.startsWith(ROLE_PREFIX) && !kept.has(role);
     for (const role of [...this.#roles.keys()].filter(isUnused)) await this.#access.removeRole(role, this.#call());
   }
@@ -98,7 +98,7 @@ export class StoreUsers {
 
   /** Makes the user exist and belong to this cluster, with these grants and no others. */
   async grant(name: string, grants: readonly Grant[]): Promise<void> {
-    const wanted = new Map<string, readonly Grant[]>(this.#mark === null ? [] : [[this.#mark, []]]);
+    const wanted = new Map<string, readonly Grant[]>(this.#ownerRole === null ? [] : [[this.#ownerRole, []]]);
     for (const [role, given] of wanted.set(roleOf(name), grants)) {
       if (isDeepStrictEqual(this.#roles.get(role)?.grants, given)) continue;
       await this.#access.setRole(role, given, this.#call());
@@ -143,8 +143,8 @@ export class StoreUsers {
     for (const { id } of tokens) await this.#access.revokeToken(id, this.#call());
   }
 
-  #marksOthers(role: string): boolean {
-    return this.#mark !== null && role !== this.#mark && role.startsWith(CLUSTER_PREFIX);
+  #isOtherOwner(role: string): boolean {
+    return this.#ownerRole !== null && role !== this.#ownerRole && role.startsWith(CLUSTER_PREFIX);
   }
 
   #isOwn(name: string): boolean {

@@ -75,7 +75,7 @@ export type { TypedEventStream, TypedMessage, TypedSubscription } from './typed/
 export { eventId } from './typed/event-id.ts';
 export { UnreadableEventError } from './typed/unreadable-event.ts';
 export type { CommandHandler, CommandHandlerOptions, CommandOptions } from './commands/command-handler.ts';
-export type { CommandResult } from './commands/command-run.ts';
+export type { CommandResult } from './commands/command-execution.ts';
 export type { Decider } from './commands/decider.ts';
 export type { QueryTarget } from './commands/query-boundary.ts';
 export type { Projection, ProjectionLag } from './projections/projection.ts';

@@ -7,7 +7,7 @@
  * (src/client/error-from-status.ts), the exit code (src/exit/failure.ts), the manual's advice
  * (src/build/reference/errors-page.ts), and the test of them all (test/unit/wire/status.test.ts).
  * Check `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY`
- * (src/jobs/consumer-groups/state/journal.ts) by hand.
+ * (src/jobs/consumer-groups/state/checkpoint-stream.ts) by hand.
  */
 import type { StoreIdentity } from './store-identity.ts';
 import { MiB } from '../lib/sizes.ts';

@@ -56,7 +56,7 @@ export class FencedCheckpoint {
   /**
    * Writes a checkpoint with `others`, atomically. Retries while the cause may be temporary; event
    * ids make that safe. One call at a time. Rejects with the signal's reason, and when this member
-   * cannot write the next checkpoint: with a retryable error, because the next run may.
+   * cannot write the next checkpoint: with a retryable error, because the next instance may.
    */
   async write(checkpoint: ProposedEvent, others: readonly StreamAppend[], signal: AbortSignal): Promise<void> {
     const append: Append = { streams: [this.part(checkpoint), ...others], condition: null };

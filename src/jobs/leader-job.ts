@@ -1,8 +1,8 @@
 /**
  * Work that only the leader does. It runs while this member leads, and ends when it no longer does.
  *
- * Invariant: at most one run is current, and its signal is aborted before the next one starts. A
- * deposed leader may not know it yet, so a run must write through a `FencedCheckpoint`.
+ * Invariant: at most one instance is current, and its signal is aborted before the next one starts.
+ * A deposed leader may not know it yet, so an instance must write through a `FencedCheckpoint`.
  */
 import { notLeader, notServing } from '../domain/errors.ts';
 import { delay } from '../lib/clock.ts';
@@ -17,7 +17,7 @@ export interface Leadership {
 }
 
 /** What a job knows and does while this member leads. */
-export interface JobRun {
+export interface JobInstance {
   /** Finishes its work and makes its progress durable, because the server stops. */
   drain(reason: Error): Promise<void>;
   /** Frees what it holds, at once. Called once, after its signal was aborted. */
@@ -25,32 +25,32 @@ export interface JobRun {
 }
 
 /** A job, and what it runs on. */
-export interface LeaderJobOptions<Run extends JobRun> {
-  /** Reads the job's state from the store. `signal` is aborted when the run must end. */
-  readonly start: (signal: AbortSignal) => Promise<Run>;
+export interface LeaderJobOptions<Instance extends JobInstance> {
+  /** Reads the job's state from the store. `signal` is aborted when the instance must end. */
+  readonly start: (signal: AbortSignal) => Promise<Instance>;
   /** `on-demand`: with the first {@link LeaderJob.current}. `at-once`: when this member leads. */
   readonly starts: 'on-demand' | 'at-once';
   readonly leadership: Leadership;
   readonly clock: Clock;
 }
 
-interface Started<Run> {
-  readonly run: Promise<Run>;
+interface Started<Instance> {
+  readonly instance: Promise<Instance>;
   readonly over: AbortController;
 }
 
-/** Without a quorum, a run cannot write its last checkpoint. */
+/** Without a quorum, an instance cannot write its last checkpoint. */
 const DRAIN_MILLIS = 2_000;
-/** The pause before a job that starts at once replaces a run that has failed. */
+/** The pause before a job that starts at once replaces an instance that has failed. */
 const RESTART_MILLIS = 1_000;
 
-export class LeaderJob<Run extends JobRun> {
-  readonly #options: LeaderJobOptions<Run>;
+export class LeaderJob<Instance extends JobInstance> {
+  readonly #options: LeaderJobOptions<Instance>;
   readonly #stopped = new AbortController();
-  #current: Started<Run> | null = null;
+  #current: Started<Instance> | null = null;
   #cancelRestart: CancelTimer | null = null;
 
-  constructor(options: LeaderJobOptions<Run>) {
+  constructor(options: LeaderJobOptions<Instance>) {
     this.#options = options;
     void this.#watch();
   }
@@ -61,10 +61,10 @@ export class LeaderJob<Run extends JobRun> {
   }
 
   /**
-   * The run; starts one if there is none. Rejects with NOT_LEADER on other members, with
+   * The instance; starts one if there is none. Rejects with NOT_LEADER on other members, with
    * NOT_SERVING after {@link stop}, and as `start` does.
    */
-  async current(): Promise<Run> {
+  async current(): Promise<Instance> {
     this.stopped.throwIfAborted();
     const leader = this.#options.leadership.leader();
     if (!leader.self) {
@@ -73,33 +73,37 @@ export class LeaderJob<Run extends JobRun> {
     }
     const current = (this.#current ??= this.#start());
     try {
-      return await current.run;
+      return await current.instance;
     } catch (error) {
       if (this.#current === current) this.#end(notServing('the job could not start'));
       throw error;
     }
   }
 
-  /** Ends the run with this signal, if it is still current. The next one reads its state anew. */
+  /**
+   * Ends the instance with this signal, if it is still current. The next one reads its state anew.
+   */
   discard(signal: AbortSignal, reason: Error): void {
     if (this.#current?.over.signal === signal) this.#end(reason);
   }
 
-  /** Drains and ends the run for good. Call it before leadership is transferred. Idempotent. */
+  /**
+   * Drains and ends the instance for good. Call it before leadership is transferred. Idempotent.
+   */
   async stop(): Promise<void> {
     const reason = notServing('the server is stopping');
     this.#stopped.abort(reason);
     this.#cancelRestart?.();
     const done = new AbortController();
-    const drained = this.#current?.run.then((run) => run.drain(reason)) ?? Promise.resolve();
+    const drained = this.#current?.instance.then((instance) => instance.drain(reason)) ?? Promise.resolve();
     await Promise.race([drained, delay(this.#options.clock, DRAIN_MILLIS, done.signal)]).catch(() => undefined);
     done.abort(reason);
     this.#end(reason);
   }
 
-  #start(): Started<Run> {
+  #start(): Started<Instance> {
     const over = new AbortController();
-    return { over, run: this.#options.start(over.signal) };
+    return { over, instance: this.#options.start(over.signal) };
   }
 
   async #watch(): Promise<void> {
@@ -127,9 +131,9 @@ export class LeaderJob<Run extends JobRun> {
     if (current === null) return;
     this.#current = null;
     current.over.abort(reason);
-    current.run.then(
-      (run) => {
-        run.end(reason);
+    current.instance.then(
+      (instance) => {
+        instance.end(reason);
       },
       () => undefined,
     );

@@ -17,7 +17,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../pipeline/append/append-options.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
-import { markTime } from '../pipeline/system/time-marks.ts';
+import { appendTimeEvents } from '../pipeline/system/time-events.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import { meterReads } from '../storage/metered-store.ts';
@@ -116,7 +116,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     const groups = openGroups(context, { pipeline, node, registry, accounts });
     started.groups = groups;
-    started.stopMarking = markTime({
+    started.stopMarking = appendTimeEvents({
       pipeline,
       store: node.store,
       clock,

@@ -8,7 +8,7 @@ import { systemClock } from '../../src/lib/clock.ts';
 import { FencedLog } from '../../src/storage/cql/log/fenced-log.ts';
 import type { LogTable } from '../../src/storage/cql/log/log-table.ts';
 import { rewrittenId } from '../../src/storage/cql/log/row-version.ts';
-import { Journal } from '../../src/storage/cql/removal/journal.ts';
+import { IntentLog } from '../../src/storage/cql/removal/intent-log.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
 import { memoryTables } from '../support/cql/memory-tables.ts';
 
@@ -19,14 +19,14 @@ async function takeOver(table: LogTable, epoch: number): Promise<FencedLog> {
   return defined(await FencedLog.takeOver(table, RETRIES, epoch, 0, signal), 'the log of the newest epoch');
 }
 
-/** The next leader has read the journal already, so it would not clean up after this rewrite. */
+/** The next leader has read the intent log already, so it would not clean up after this rewrite. */
 export async function deposedLeaderRewritesNothing(): Promise<void> {
   const { log, state } = memoryTables();
-  const journal = new Journal({ table: state, ask: (ask) => ask(), log: await takeOver(log, 1) });
+  const intentLog = new IntentLog({ table: state, ask: (ask) => ask(), log: await takeOver(log, 1) });
   const entry = { buckets: [0], pages: [], records: [] };
-  ensure(await journal.allowsRewrite(entry), 'a leader may rewrite', () => 'it is refused');
+  ensure(await intentLog.allowsRewrite(entry), 'a leader may rewrite', () => 'it is refused');
   await takeOver(log, 2);
-  ensure(!(await journal.allowsRewrite(entry)), 'a deposed leader rewrites nothing', () => 'it is allowed');
+  ensure(!(await intentLog.allowsRewrite(entry)), 'a deposed leader rewrites nothing', () => 'it is allowed');
 }
 
 /** The answer to a commit is lost, and the next leader rewrites the page before the repetition. */

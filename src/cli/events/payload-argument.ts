@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer as readAll } from 'node:stream/consumers';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { withoutMark } from '../../lib/text/decode-text.ts';
+import { withoutByteOrderMark } from '../../lib/text/decode-text.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The bytes, with the media type detected from them. */
@@ -52,7 +52,7 @@ export function refuseBrokenJson(argument: string, flag: string): void {
 /** JSON without its byte order mark, which parsers reject. Any other payload is unchanged. */
 export function unmarkedJson(payload: Payload): Payload {
   if (payload.contentType === 'application/json') return payload;
-  const unmarked = typed(withoutMark(payload.bytes));
+  const unmarked = typed(withoutByteOrderMark(payload.bytes));
   return unmarked.contentType === 'application/json' ? unmarked : payload;
 }
 

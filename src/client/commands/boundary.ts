@@ -13,7 +13,7 @@ import type { TurnKeys } from './turns.ts';
 export type NextCall = () => CallOptions;
 
 /** Recognizes a stored event. */
-export interface Mark {
+export interface EventRef {
   readonly id: string;
   readonly revision: number;
   readonly position: number;
@@ -23,7 +23,7 @@ export interface Mark {
 /** A state, and the last event in it; null: none. */
 export interface Folded<State> {
   readonly held: Held<State>;
-  readonly last: Mark | null;
+  readonly last: EventRef | null;
   /** The store that the events came from; null: unknown. */
   readonly store: StoreIdentity | null;
 }

@@ -18,8 +18,8 @@ import type { ClientParts } from '../typed/untyped-client.ts';
 import type { Boundary, Folded, NextCall } from './boundary.ts';
 import { metadataOf } from './command-metadata.ts';
 import type { CommandMetadata } from './command-metadata.ts';
-import { loadedOf, runCommand } from './command-run.ts';
-import type { CommandResult, CommandRun, Loaded } from './command-run.ts';
+import { loadedOf, runCommand } from './command-execution.ts';
+import type { CommandResult, CommandExecution, Loaded } from './command-execution.ts';
 import { CommandTrace } from './command-trace.ts';
 import type { Rules } from './decider.ts';
 import { queryBoundary } from './query-boundary.ts';
@@ -108,7 +108,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
       throw invalid('expectedVersion', 'is set for a query, whose state has no revision', 'only for a stream');
     }
     const trace = new CommandTrace(client, boundary.streamId, commandId ?? randomUUID(), nextCall);
-    const run = {
+    const execution = {
       command,
       rules: this.#rules,
       boundary,
@@ -121,7 +121,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
       clock,
       nextCall,
     };
-    return this.#inTurn(boundary, nextCall, () => runCommand(run));
+    return this.#inTurn(boundary, nextCall, () => runCommand(execution));
   }
 
   /** The current state of a stream or a query. */
@@ -173,7 +173,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     streamId: string,
     options: CommandOptions,
     nextCall: NextCall,
-  ): CommandRun<State, Command, E>['checkOrigin'] {
+  ): CommandExecution<State, Command, E>['checkOrigin'] {
     const store = checkStore(options.store);
     if (store === undefined) return null;
     const version = asNumber(options.expectedVersion);

@@ -13,12 +13,12 @@ import { checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
 import { InvalidArgumentError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected } from '../new-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
-import type { Mark, NextCall } from './boundary.ts';
+import type { EventRef, NextCall } from './boundary.ts';
 import type { Constants, Places } from './state/constants.ts';
 import type { Held } from './state/held-state.ts';
 import { stateFromJson, stateToJson } from './state/state-json.ts';
 import type { StateJson } from './state/state-json.ts';
-import { firstOf, markOf } from './stream-events.ts';
+import { firstOf, refOf } from './stream-events.ts';
 
 /** Stores the states of long streams, which must be JSON. */
 export interface SnapshotOptions {
@@ -33,8 +33,8 @@ export interface SnapshotOptions {
 /** A state, with the first and the last event in it. */
 export interface Snapshot<State> {
   readonly held: Held<State>;
-  readonly first: Mark;
-  readonly last: Mark;
+  readonly first: EventRef;
+  readonly last: EventRef;
 }
 
 /** A snapshot that was read. */
@@ -94,7 +94,7 @@ export class Snapshots<State> {
       const parseAgain = (): Held<State> =>
         defined(this.#stateOf(event?.json() as Stored<State>), 'unchanged constants');
       return {
-        snapshot: { held, parseAgain, first: markOf(stored.first), last: markOf(stored.last) },
+        snapshot: { held, parseAgain, first: refOf(stored.first), last: refOf(stored.last) },
         expected,
       };
     } catch (error) {

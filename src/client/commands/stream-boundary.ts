@@ -12,12 +12,12 @@ import { StoreChangedError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
-import type { Boundary, Folded, Mark, NextCall } from './boundary.ts';
+import type { Boundary, Folded, EventRef, NextCall } from './boundary.ts';
 import type { Rules } from './decider.ts';
 import type { Held } from './state/held-state.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { Origin, StateCache } from './state-cache.ts';
-import { batchesOf, firstOf, isMarked, markOf } from './stream-events.ts';
+import { batchesOf, firstOf, matchesRef, refOf } from './stream-events.ts';
 import type { TurnKeys } from './turns.ts';
 
 /** What the commands of one handler share. */
@@ -35,7 +35,7 @@ export interface StreamParts<State, E extends DomainEvent> {
 
 /** The result of a read, with the first event that it added. */
 interface Read<State> extends Folded<State> {
-  readonly first: Mark | null;
+  readonly first: EventRef | null;
 }
 
 /** The boundary of one command on one stream. */
@@ -113,7 +113,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     const missed = conflict?.missedEvents ?? [];
     const newest = missed.at(-1);
     if (newest !== undefined && missed[0]?.revision === last.revision + 1) {
-      return { held: this.#parts.rules.afterStored(held, missed), last: markOf(newest), store };
+      return { held: this.#parts.rules.afterStored(held, missed), last: refOf(newest), store };
     }
     const read = await this.#read(held, last);
     return store === null || isSameStore(store, read?.store ?? store) ? read : null;
@@ -126,7 +126,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     const snapshot = stored?.snapshot ?? null;
     // A snapshot has too much once the stream is truncated.
     const isWhole =
-      snapshot !== null && isMarked(await firstOf(client, this.streamId, this.#nextCall()), snapshot.first);
+      snapshot !== null && matchesRef(await firstOf(client, this.streamId, this.#nextCall()), snapshot.first);
     let read = isWhole ? await this.#read(snapshot.held, snapshot.last) : null;
     const base = read === null ? null : snapshot;
     while (read === null) read = await this.#read(rules.initial(), null);
@@ -139,7 +139,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
         ? this.#read(rules.initial(), null, { limit: count })
         : this.#read(base.parseAgain(), base.last, { limit: count + 1 }));
       const isSame =
-        again !== null && isMarked(again.first ?? undefined, first) && isMarked(again.last ?? undefined, last);
+        again !== null && matchesRef(again.first ?? undefined, first) && matchesRef(again.last ?? undefined, last);
       return isSame ? again.held : null;
     };
     const next = { held, first: base?.first ?? first, last, foldAgain };
@@ -148,16 +148,20 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
   }
 
   /** Folds the events after `after`. Null: it is gone, or events were lost during the read. */
-  async #read(start: Held<State>, after: Mark | null, bounds: { limit?: number } = {}): Promise<Read<State> | null> {
+  async #read(
+    start: Held<State>,
+    after: EventRef | null,
+    bounds: { limit?: number } = {},
+  ): Promise<Read<State> | null> {
     const { client, rules } = this.#parts;
     const read = client.readStream(this.streamId, { ...this.#nextCall(), from: after?.revision, ...bounds });
     let held = start;
-    let first: Mark | null = null;
+    let first: EventRef | null = null;
     let last = after;
     let awaited = after;
     try {
       for await (const batch of batchesOf(read)) {
-        if (awaited !== null && !isMarked(batch[0], awaited)) return null;
+        if (awaited !== null && !matchesRef(batch[0], awaited)) return null;
         const events = awaited === null ? batch : batch.slice(1);
         awaited = null;
         const oldest = events[0];
@@ -165,8 +169,8 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
         if (oldest === undefined || newest === undefined) continue;
         if (newest.revision !== (last?.revision ?? oldest.revision - 1) + events.length) return null;
         held = rules.afterStored(held, events);
-        first ??= markOf(oldest);
-        last = markOf(newest);
+        first ??= refOf(oldest);
+        last = refOf(newest);
       }
     } catch (error) {
       if (error instanceof StoreChangedError) return null;

@@ -6,7 +6,7 @@ import type { ReadStreamOptions } from '../read/read-requests.ts';
 import type { EventStream } from '../read/event-stream.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
-import type { Mark } from './boundary.ts';
+import type { EventRef } from './boundary.ts';
 
 /** The batches of a read; none if the stream does not exist. */
 export async function* batchesOf(read: EventStream): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
@@ -28,18 +28,18 @@ export async function firstOf(
   return first;
 }
 
-/** A mark that keeps neither the event's content nor its message in memory. */
-export function markOf({ id, revision, position, erased }: Mark): Mark {
+/** A reference that keeps neither the event's content nor its message in memory. */
+export function refOf({ id, revision, position, erased }: EventRef): EventRef {
   return { id, revision, position, erased };
 }
 
 /** Whether the event is the marked one, and was not erased since. */
-export function isMarked(event: Mark | undefined, mark: Mark): boolean {
+export function matchesRef(event: EventRef | undefined, ref: EventRef): boolean {
   // A command that is repeated after a restore gives its events the same ids.
   return (
-    event?.id === mark.id &&
-    event.revision === mark.revision &&
-    event.position === mark.position &&
-    event.erased === mark.erased
+    event?.id === ref.id &&
+    event.revision === ref.revision &&
+    event.position === ref.position &&
+    event.erased === ref.erased
   );
 }

@@ -25,8 +25,8 @@ export interface DiskLimits {
 }
 
 /**
- * Bytes that one appended byte may take for a moment: in the log, in the journal and a table of the
- * storage engine, and in the output of a compaction.
+ * Bytes that one appended byte may take for a moment: in the log, in the write-ahead log and a
+ * table of the storage engine, and in the output of a compaction.
  */
 export const WRITE_AMPLIFICATION = 4;
 
@@ -45,8 +45,8 @@ export function defaultReserve(totalBytes: number, upkeepBytes: number): number 
 
 /**
  * The storage engine's write buffer for a disk, at most `wantedBytes`. The engine allocates a
- * journal of this size at once, and writes a table of this size before it deletes the journal. On a
- * small disk these would take most of the space.
+ * write-ahead log of this size at once, and writes a table of this size before it deletes the
+ * write-ahead log. On a small disk these would take most of the space.
  */
 export function writeBufferFor(totalBytes: number, wantedBytes: number): number {
   return Math.floor(Math.max(MiB, Math.min(wantedBytes, totalBytes / 64)));

@@ -1,6 +1,6 @@
 /**
  * Opens a member for reading when its disk has no space for a start. A start writes files: the new
- * generation, the engine's journal and tables, and the next segment of the log.
+ * generation, the engine's write-ahead log and tables, and the next segment of the log.
  *
  * Only a sole voter is opened like this. Every entry of its log will be committed by its next
  * start, and no other member can add one. So the entries that its state lacks are applied in

@@ -11,12 +11,12 @@ import type { DriverSettings } from '../driver/settings.ts';
 import { memberIds } from '../membership/configuration.ts';
 
 /** The last index of the log at the time when `bytes` bytes had been appended. */
-interface Mark {
+interface Sample {
   readonly index: number;
   readonly bytes: number;
 }
 
-const MARK_BYTES = 1024 * 1024;
+const SAMPLE_BYTES = 1024 * 1024;
 
 export interface LogCompactorParts {
   readonly log: RaftLogStore;
@@ -28,7 +28,7 @@ export interface LogCompactorParts {
 
 export class LogCompactor {
   readonly #parts: LogCompactorParts;
-  readonly #marks: Mark[] = [];
+  readonly #samples: Sample[] = [];
   #grown: number;
   #running: Promise<void> | null = null;
   #stopped = false;
@@ -41,8 +41,8 @@ export class LogCompactor {
   }
 
   /** Number of places in the log that it remembers. Does not grow with the store. */
-  get marks(): number {
-    return this.#marks.length;
+  get samples(): number {
+    return this.#samples.length;
   }
 
   /**
@@ -52,7 +52,8 @@ export class LogCompactor {
   applied(): void {
     const { driver, settings, log } = this.#parts;
     const bytes = driver.appendedBytes;
-    if (bytes - (this.#marks.at(-1)?.bytes ?? 0) >= MARK_BYTES) this.#marks.push({ index: log.lastIndex(), bytes });
+    if (bytes - (this.#samples.at(-1)?.bytes ?? 0) >= SAMPLE_BYTES)
+      this.#samples.push({ index: log.lastIndex(), bytes });
     if (this.#stopped || this.#running !== null || bytes - this.#grown < settings.trimBytes) return;
     void this.trim();
   }
@@ -113,10 +114,10 @@ export class LogCompactor {
   #keepFrom(): number {
     const { driver, settings, state } = this.#parts;
     const least = driver.appendedBytes - settings.keepBytes;
-    // Also without followers: otherwise the marks of a single node would grow with its store.
-    while (this.#marks.length > 1 && (this.#marks[1]?.bytes ?? 0) <= least) this.#marks.shift();
+    // Also without followers: otherwise the samples of a single node would grow with its store.
+    while (this.#samples.length > 1 && (this.#samples[1]?.bytes ?? 0) <= least) this.#samples.shift();
     if (memberIds(driver.configuration.confState).size <= 1) return Infinity;
-    const [oldest] = this.#marks;
+    const [oldest] = this.#samples;
     const byBytes = oldest === undefined || oldest.bytes > least ? 0 : oldest.index;
     return Math.max(byBytes, state.appliedIndex - settings.keepEntries) + 1;
   }

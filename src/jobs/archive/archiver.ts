@@ -16,10 +16,10 @@ import { openOrCreateArchive, recordFilesIn } from '../../transfer/backup/open-a
 import type { BackupTarget } from '../../transfer/backup/target/target.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
-import { ArchiveRun } from './archive-run.ts';
-import type { RunParts } from './archive-run.ts';
+import { ArchiverInstance } from './archiver-instance.ts';
+import type { InstanceParts } from './archiver-instance.ts';
 
-export interface ArchiverParts extends Omit<RunParts, 'open' | 'fileBytes'> {
+export interface ArchiverParts extends Omit<InstanceParts, 'open' | 'fileBytes'> {
   readonly leadership: Leadership;
   /** Both are called for each attempt, so that a repaired key file needs no restart. */
   readonly openTarget: (signal: AbortSignal) => Promise<BackupTarget>;
@@ -30,12 +30,12 @@ export interface ArchiverParts extends Omit<RunParts, 'open' | 'fileBytes'> {
 const FILES_IN_MEMORY = 8;
 
 /** Starts the job. Stop it before leadership is transferred: it then archives what is left. */
-export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiveRun>, 'stop'> {
+export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiverInstance>, 'stop'> {
   const { store, leadership, clock, logger, own, memoryBytes } = parts;
   const fileBytes = Math.min(FILE_BYTES, Math.floor(memoryBytes / FILES_IN_MEMORY));
-  const runParts: RunParts = { ...parts, fileBytes, open: (...how) => openArchiveOf(parts, ...how) };
+  const instanceParts: InstanceParts = { ...parts, fileBytes, open: (...how) => openArchiveOf(parts, ...how) };
   let lastRefusal = '';
-  const start = async (signal: AbortSignal): Promise<ArchiveRun> => {
+  const start = async (signal: AbortSignal): Promise<ArchiverInstance> => {
     await store.awaitLinearizable(signal);
     const { lineage } = defined(store.identity, 'the identity of a leader');
     const stored = await readArchiveCheckpoint(store, lineage);
@@ -45,17 +45,22 @@ export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiveRun>,
       if (last?.isOn === true) logger.warn('the settings of the archive change', { from: settingsOf(last), to: own });
       else logger.info('archiving is switched on', { ...own });
     }
-    const run = new ArchiveRun(runParts, stored, firstCheckpoint(last, own, lineage, clock.nowMicros()), signal);
-    run.recording.catch((error: unknown) => {
+    const instance = new ArchiverInstance(
+      instanceParts,
+      stored,
+      firstCheckpoint(last, own, lineage, clock.nowMicros()),
+      signal,
+    );
+    instance.recording.catch((error: unknown) => {
       const reason = errorMessage(error);
       const isExpected = signal.aborted || (isStoreError(error) && error.is('NOT_LEADER'));
       if (!isExpected && reason !== lastRefusal) logger.warn('the archiver starts again', { reason });
       lastRefusal = reason;
       job.discard(signal, notServing(reason));
     });
-    return run;
+    return instance;
   };
-  const job: LeaderJob<ArchiveRun> = new LeaderJob({ start, starts: 'at-once', leadership, clock });
+  const job: LeaderJob<ArchiverInstance> = new LeaderJob({ start, starts: 'at-once', leadership, clock });
   return job;
 }
 

@@ -51,8 +51,8 @@ export class GroupConsumer {
     return this.#host.definition;
   }
 
-  /** Identifies the run of the consumer group, within which settled events stay settled. */
-  get run(): object {
+  /** Identifies the instance of the consumer group, within which settled events stay settled. */
+  get instance(): object {
     return this.#host;
   }
 

@@ -12,13 +12,13 @@ import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
 import { keepNewest } from '../job-events.ts';
-import type { JobRun } from '../leader-job.ts';
+import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { GroupParts } from './group-runner.ts';
 import { checkOrderChange } from './order-change.ts';
 import { startEvent } from './state/checkpoint-event.ts';
-import { GroupJournal } from './state/journal.ts';
+import { CheckpointStream } from './state/checkpoint-stream.ts';
 import { changeEvent, deletion, GROUPS_STREAM, readChange } from './state/records.ts';
 import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
 import { ServedGroup } from './served-group.ts';
@@ -45,7 +45,7 @@ export interface GroupUpdate {
  */
 export type Redefinition = (definition: GroupDefinition, hasBegun: boolean) => GroupUpdate;
 
-export class GroupDirectory implements JobRun {
+export class GroupDirectory implements JobInstance {
   /** Aborted when this directory is no longer current. */
   readonly signal: AbortSignal;
   readonly #parts: GroupParts;
@@ -175,17 +175,17 @@ export class GroupDirectory implements JobRun {
     redefine: Redefinition,
   ): Promise<{ readonly update: UpdatedGroup; readonly others: readonly StreamAppend[] } | null> {
     const { definition } = group;
-    const journal = await GroupJournal.open(this.#parts, definition, this.signal);
+    const checkpoints = await CheckpointStream.open(this.#parts, definition, this.signal);
     const running = group.runner?.isEnding === false ? group.runner.dispatcher : null;
-    const hasBegun = !journal.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
+    const hasBegun = !checkpoints.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
     const { start, ...changed } = redefine(definition, hasBegun);
     if (start === undefined && isDeepStrictEqual({ ...definition, ...changed }, definition)) return null;
-    checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? journal.checkpoint);
+    checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? checkpoints.checkpoint);
     const update = { name: definition.name, ...changed };
     if (start === undefined) return { update, others: [] };
     assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
     const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.signal);
-    return { update: { ...update, startsAfter }, others: [journal.restartAfter(startsAfter)] };
+    return { update: { ...update, startsAfter }, others: [checkpoints.restartAfter(startsAfter)] };
   }
 
   /** Throws OVERLOADED when a large definition does not fit. All definitions stay in memory. */

@@ -26,7 +26,7 @@ import { GroupMemory } from './group-memory.ts';
 import { PostponedFeed } from './feed/postponed-feed.ts';
 import type { Removals } from './feed/removals.ts';
 import type { Stalls } from './stalls.ts';
-import { GroupJournal } from './state/journal.ts';
+import { CheckpointStream } from './state/checkpoint-stream.ts';
 import { parkedAppends } from './state/parked-events.ts';
 import type { ParkedList } from './state/parked-list.ts';
 import type { Unparking } from './state/parked-events.ts';
@@ -62,7 +62,7 @@ export class GroupRunner implements ConsumerHost {
   readonly ended: Promise<void>;
   readonly #parts: GroupParts;
   readonly memory: GroupMemory;
-  readonly #journal: GroupJournal;
+  readonly #checkpoints: CheckpointStream;
   readonly #schedule: CheckpointSchedule;
   readonly #liveBufferSize: number;
   readonly #keys: EventKeys;
@@ -81,20 +81,25 @@ export class GroupRunner implements ConsumerHost {
   #ending = false;
   #timer: { readonly dueAt: number; readonly cancel: CancelTimer } | null = null;
 
-  private constructor(parts: GroupParts, definition: GroupDefinition, stalls: Stalls, journal: GroupJournal) {
+  private constructor(parts: GroupParts, definition: GroupDefinition, stalls: Stalls, checkpoints: CheckpointStream) {
     const { pipeline, clock } = parts;
     this.#parts = parts;
     this.definition = definition;
     this.stalls = stalls;
     this.memory = new GroupMemory(parts.memory);
-    this.#journal = journal;
+    this.#checkpoints = checkpoints;
     this.ended = this.#closed.promise;
     const settings = settingsInEffect(definition);
-    this.dispatcher = new Dispatcher(settings, journal.checkpoint);
+    this.dispatcher = new Dispatcher(settings, checkpoints.checkpoint);
     const { dispatcher } = this;
     const { liveBufferSize, readBatchSize, minCheckpointCount } = tuningOf(definition);
     this.#liveBufferSize = liveBufferSize;
-    this.#schedule = new CheckpointSchedule(settings, journal.checkpoint, clock.monotonicMillis(), minCheckpointCount);
+    this.#schedule = new CheckpointSchedule(
+      settings,
+      checkpoints.checkpoint,
+      clock.monotonicMillis(),
+      minCheckpointCount,
+    );
     const source = new EventSource(pipeline, definition, readBatchSize);
     this.#keys = source.keys;
     const changed = (): void => {
@@ -133,9 +138,9 @@ export class GroupRunner implements ConsumerHost {
     stalls: Stalls,
     signal: AbortSignal,
   ): Promise<GroupRunner> {
-    const journal = await GroupJournal.open(parts, definition, signal);
-    const runner = new GroupRunner(parts, definition, stalls, journal);
-    const isHolding = definition.settings.parkedPolicy === 'hold' && journal.checkpoint.parked > 0;
+    const checkpoints = await CheckpointStream.open(parts, definition, signal);
+    const runner = new GroupRunner(parts, definition, stalls, checkpoints);
+    const isHolding = definition.settings.parkedPolicy === 'hold' && checkpoints.checkpoint.parked > 0;
     for (const { key, place } of isHolding ? await parts.parkedList.read(definition, signal) : []) {
       runner.dispatcher.parked.hold(runner.#keys.current(key), place);
     }
@@ -145,7 +150,7 @@ export class GroupRunner implements ConsumerHost {
     signal.addEventListener('abort', end, { once: true });
     try {
       // No checkpoint may be written before all open events are known again.
-      await runner.#feed.restore(journal.checkpoint, journal.createdAt);
+      await runner.#feed.restore(checkpoints.checkpoint, checkpoints.createdAt);
     } catch (error) {
       signal.throwIfAborted();
       throw error;
@@ -212,7 +217,9 @@ export class GroupRunner implements ConsumerHost {
     this.#stop.signal.throwIfAborted();
   }
 
-  /** Resolves when the events that count as parked now are durable, or at the end of the run. */
+  /**
+   * Resolves when the events that count as parked now are durable, or at the end of the instance.
+   */
   async flushParked(): Promise<void> {
     await this.#writing;
     if (this.dispatcher.counts.parking > 0 && !this.#stop.signal.aborted) await (this.#writing ?? this.#write());
@@ -314,7 +321,7 @@ export class GroupRunner implements ConsumerHost {
     const changes = this.dispatcher.changes + parkings.length;
     const checkpoint = unparking === null ? progress : withUnparked(progress, unparking);
     const others = parkedAppends(this.definition.name, parkings, unparking);
-    const written = this.#journal.write(checkpoint, others, this.#stop.signal).then(
+    const written = this.#checkpoints.write(checkpoint, others, this.#stop.signal).then(
       () => {
         this.dispatcher.written(parkings);
         this.#schedule.written(checkpoint, changes, this.now());

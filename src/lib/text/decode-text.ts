@@ -21,6 +21,6 @@ export function decodeText(bytes: Uint8Array): string | null {
  * The text in UTF-8 without its mark, for libraries like OpenSSL that reject the mark. Bytes that
  * {@link decodeText} cannot decode stay as they are.
  */
-export function withoutMark(bytes: Uint8Array): Buffer {
+export function withoutByteOrderMark(bytes: Uint8Array): Buffer {
   return Buffer.from(decodeText(bytes) ?? bytes);
 }

@@ -13,8 +13,8 @@ import type { ReadDirection, StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventBatch, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from './batch-builder.ts';
-import { selectRuns } from './selection.ts';
-import type { Runs } from './selection.ts';
+import { selectRanges } from './selection.ts';
+import type { Ranges } from './selection.ts';
 import { endsPass, visibleChunks } from './visible-chunks.ts';
 
 export interface ScanPlan {
@@ -230,7 +230,7 @@ class ChunkScan {
     while (from < to && !this.ended) {
       const piece = Math.min(to - from, this.#testsAtOnce);
       const [first, end] = forwards ? [from, from + piece] : [to - piece, to];
-      yield* this.#takeRuns(append, selectRuns(append, first, end, this.#plan.filter));
+      yield* this.#takeRanges(append, selectRanges(append, first, end, this.#plan.filter));
       if (forwards) from = end;
       else to = first;
       this.#tests += piece;
@@ -240,12 +240,12 @@ class ChunkScan {
     }
   }
 
-  *#takeRuns(append: StoredAppend, runs: Runs): Generator<ScanStep, void, undefined> {
+  *#takeRanges(append: StoredAppend, ranges: Ranges): Generator<ScanStep, void, undefined> {
     const forwards = this.#plan.direction === 'forwards';
-    for (let pair = 0; pair < runs.length && !this.ended; pair += 2) {
-      const at = forwards ? pair : runs.length - 2 - pair;
-      let from = defined(runs[at], 'the start of a run');
-      let to = defined(runs[at + 1], 'the end of a run');
+    for (let pair = 0; pair < ranges.length && !this.ended; pair += 2) {
+      const at = forwards ? pair : ranges.length - 2 - pair;
+      let from = defined(ranges[at], 'the start of a range');
+      let to = defined(ranges[at + 1], 'the end of a range');
       if (to - from > this.#remaining) {
         if (forwards) to = from + this.#remaining;
         else from = to - this.#remaining;

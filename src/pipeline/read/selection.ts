@@ -1,5 +1,5 @@
 /**
- * Selects events of an append, as runs of ordinals: a flat array [from, to, from, to, ...] with
+ * Selects events of an append, as ranges of ordinals: a flat array [from, to, from, to, ...] with
  * from < to, ascending, never adjacent. It is flat because filters create one for every append.
  */
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
@@ -10,12 +10,14 @@ import { unreachable } from '../../lib/assert.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { NoticeRecord } from './removal-notices.ts';
 
-export type Runs = readonly number[];
+export type Ranges = readonly number[];
 
-const NONE: Runs = [];
+const NONE: Ranges = [];
 
-/** The runs of the events with ordinals from <= n < to that match the filter (null: all match). */
-export function selectRuns(append: StoredAppend, from: number, to: number, filter: CompiledFilter | null): Runs {
+/**
+ * The ranges of the events with ordinals from <= n < to that match the filter (null: all match).
+ */
+export function selectRanges(append: StoredAppend, from: number, to: number, filter: CompiledFilter | null): Ranges {
   if (from >= to) return NONE;
   if (filter === null) return [from, to];
   // The types and tags of removed events are unknown, so any of them may have matched.
@@ -28,9 +30,9 @@ export function selectRuns(append: StoredAppend, from: number, to: number, filte
     case 'stream':
       return filter.test(append.streamId) ? [from, to] : NONE;
     case 'type':
-      return collectRuns(from, to, (ordinal) => filter.test(append.facts(ordinal).type));
+      return collectRanges(from, to, (ordinal) => filter.test(append.facts(ordinal).type));
     case 'query':
-      return collectRuns(from, to, (ordinal) => filter.test(append.facts(ordinal)));
+      return collectRanges(from, to, (ordinal) => filter.test(append.facts(ordinal)));
     default:
       return unreachable(filter, 'filter');
   }
@@ -42,14 +44,14 @@ export function tombstonedStream(append: StoredAppend): string | null {
   return subject !== null && decodeRetention(append.event(0).metadata).state === 'tombstoned' ? subject : null;
 }
 
-function collectRuns(from: number, to: number, wanted: (ordinal: number) => boolean): Runs {
-  const runs: number[] = [];
-  for (let ordinal = from; ordinal < to; ordinal++) if (wanted(ordinal)) extendRuns(runs, ordinal);
-  return runs;
+function collectRanges(from: number, to: number, wanted: (ordinal: number) => boolean): Ranges {
+  const ranges: number[] = [];
+  for (let ordinal = from; ordinal < to; ordinal++) if (wanted(ordinal)) extendRanges(ranges, ordinal);
+  return ranges;
 }
 
-/** Adds an ordinal greater than all in `runs`. */
-export function extendRuns(runs: number[], ordinal: number): void {
-  if (runs.length > 0 && runs[runs.length - 1] === ordinal) runs[runs.length - 1] = ordinal + 1;
-  else runs.push(ordinal, ordinal + 1);
+/** Adds an ordinal greater than all in `ranges`. */
+export function extendRanges(ranges: number[], ordinal: number): void {
+  if (ranges.length > 0 && ranges[ranges.length - 1] === ordinal) ranges[ranges.length - 1] = ordinal + 1;
+  else ranges.push(ordinal, ordinal + 1);
 }

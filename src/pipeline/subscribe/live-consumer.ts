@@ -3,7 +3,7 @@
  */
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
-import type { Runs } from '../read/selection.ts';
+import type { Ranges } from '../read/selection.ts';
 
 /**
  * The events of one append that match a route. Created once, shared by all consumers of the route,
@@ -11,7 +11,7 @@ import type { Runs } from '../read/selection.ts';
  */
 export interface LiveEvents {
   readonly append: StoredAppend;
-  readonly runs: Runs;
+  readonly ranges: Ranges;
   /**
    * Bytes of appends that the hub had received up to this one. Its distance from the current total
    * is the age of these events.

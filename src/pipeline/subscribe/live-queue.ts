@@ -31,7 +31,7 @@ export class LiveQueue {
   #entries: Entry[] = [];
   #head = 0;
   #bytes = 0;
-  /** Within the first entry: the next run, and the first ordinal in it that was not taken yet. */
+  /** Within the first entry: the next range, and the first ordinal in it that was not taken yet. */
   #pair = 0;
   #ordinal = 0;
 
@@ -58,11 +58,11 @@ export class LiveQueue {
   batchBytes(bytesMax: number): number {
     const first = this.oldest;
     if (first === null) return 0;
-    const ordinal = Math.max(first.runs[this.#pair] ?? 0, this.#ordinal);
+    const ordinal = Math.max(first.ranges[this.#pair] ?? 0, this.#ordinal);
     let bytes = 0;
     for (let at = this.#head; at < this.#entries.length && bytes < bytesMax; at += 1) {
-      const { append, runs } = defined(this.#entries[at], 'an entry').events;
-      bytes += append.wireLength(runs[0] ?? 0, runs.at(-1) ?? 0);
+      const { append, ranges } = defined(this.#entries[at], 'an entry').events;
+      bytes += append.wireLength(ranges[0] ?? 0, ranges.at(-1) ?? 0);
     }
     return Math.max(Math.min(bytes, bytesMax), first.append.wireLength(ordinal, ordinal + 1));
   }
@@ -105,15 +105,15 @@ export class LiveQueue {
   moveTo(builder: BatchBuilder, lowest: (append: StoredAppend) => number, most = Infinity): void {
     for (let left = most; left > 0 && this.length > 0 && !builder.isFull(); left--) {
       const { events } = defined(this.#entries[this.#head], 'the first entry');
-      const { append, runs } = events;
+      const { append, ranges } = events;
       const skip = Math.max(this.#ordinal, lowest(append));
-      while (this.#pair < runs.length && !builder.isFull()) {
-        const to = defined(runs[this.#pair + 1], 'the end of a run');
-        const from = Math.max(defined(runs[this.#pair], 'the start of a run'), this.#ordinal, skip);
+      while (this.#pair < ranges.length && !builder.isFull()) {
+        const to = defined(ranges[this.#pair + 1], 'the end of a range');
+        const from = Math.max(defined(ranges[this.#pair], 'the start of a range'), this.#ordinal, skip);
         this.#ordinal = from < to ? builder.add(append, from, to) : to;
         if (this.#ordinal >= to) this.#pair += 2;
       }
-      if (this.#pair >= runs.length) this.#shift();
+      if (this.#pair >= ranges.length) this.#shift();
     }
   }
 

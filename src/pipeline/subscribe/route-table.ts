@@ -8,8 +8,8 @@ import type { CompiledFilter, TextFilter } from '../../domain/query/compiled-fil
 import { TOMBSTONE_TYPE } from '../../domain/query/filter.ts';
 import { BoundedMemo } from '../../lib/collections/bounded-memo.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
-import { extendRuns, tombstonedStream } from '../read/selection.ts';
-import type { Runs } from '../read/selection.ts';
+import { extendRanges, tombstonedStream } from '../read/selection.ts';
+import type { Ranges } from '../read/selection.ts';
 import type { LiveConsumer, LiveEvents, LiveRoute } from './live-consumer.ts';
 import { PrefixIndex } from './prefix-index.ts';
 import { QueryIndex } from './query-index.ts';
@@ -66,8 +66,8 @@ export class RouteTable {
   route(append: StoredAppend, age: number): void {
     if (this.#consumers === 0) return;
     this.#turn += 1;
-    const whole: Runs = [0, append.count];
-    const all: LiveEvents = { append, runs: whole, age };
+    const whole: Ranges = [0, append.count];
+    const all: LiveEvents = { append, ranges: whole, age };
     if (this.#everything !== null) offer(this.#everything, all);
     const stream = this.#streams.get(append.streamId);
     if (stream !== undefined) offer(stream, all);
@@ -85,7 +85,7 @@ export class RouteTable {
     const add = (routes: readonly Route[], ordinal: number): void => {
       for (const route of routes) {
         route.touch(this.#turn, touched);
-        extendRuns(route.runs, ordinal);
+        extendRanges(route.ranges, ordinal);
       }
     };
     for (let ordinal = 0; ordinal < append.count; ordinal++) {
@@ -96,11 +96,11 @@ export class RouteTable {
         route.touch(this.#turn, touched);
         if (route.lookedAt === ordinal) return;
         route.lookedAt = ordinal;
-        if (filter.test(facts)) extendRuns(route.runs, ordinal);
+        if (filter.test(facts)) extendRanges(route.ranges, ordinal);
       });
     }
     for (const route of touched) {
-      if (route.runs.length > 0) offer(route, { append, runs: route.runs, age });
+      if (route.ranges.length > 0) offer(route, { append, ranges: route.ranges, age });
     }
   }
 

@@ -11,7 +11,7 @@ export class Route {
    * While an append is routed: its events that match this route, and the last ordinal that was
    * evaluated.
    */
-  runs: number[] = [];
+  ranges: number[] = [];
   lookedAt = -1;
   #turn = 0;
 
@@ -20,13 +20,13 @@ export class Route {
   }
 
   /**
-   * Resets `runs` for the append with this number, and adds the route to `touched`; both once per
+   * Resets `ranges` for the append with this number, and adds the route to `touched`; both once per
    * append.
    */
   touch(turn: number, touched: Route[]): void {
     if (this.#turn === turn) return;
     this.#turn = turn;
-    this.runs = [];
+    this.ranges = [];
     this.lookedAt = -1;
     touched.push(this);
   }

@@ -18,7 +18,7 @@ import type { EventBatch, SubscriptionMessage, SubscriptionTarget, Visibility } 
 import { BatchBuilder } from '../read/batch-builder.ts';
 import type { SharedBatches } from '../read/batch-builder.ts';
 import { withNotices } from '../read/removal-notices.ts';
-import { selectRuns } from '../read/selection.ts';
+import { selectRanges } from '../read/selection.ts';
 import { CatchUpPass } from './catch-up-pass.ts';
 import type { DeliveryTurns } from './delivery-turns.ts';
 import type { LiveConsumer, LiveEvents } from './live-consumer.ts';
@@ -135,8 +135,8 @@ export class Subscription implements LiveConsumer {
     }
     // The hub cannot route notices, so it offers everything, and the filter is applied here.
     for (const append of withNotices(events.append)) {
-      const runs = selectRuns(append, 0, append.count, this.#filter);
-      if (runs.length > 0 && this.#detach !== null) this.#enqueue({ append, runs, age: events.age });
+      const ranges = selectRanges(append, 0, append.count, this.#filter);
+      if (ranges.length > 0 && this.#detach !== null) this.#enqueue({ append, ranges, age: events.age });
     }
   }
 

@@ -52,8 +52,8 @@ export interface WriteBatch {
 
 export interface KeyValue extends KeyValueReader {
   /**
-   * Bytes of journal from which opening recovered writes. Older writes were read from synced files.
-   * After a crash, the owner should verify this part first.
+   * Bytes of the write-ahead log from which opening recovered writes. Older writes were read from
+   * synced files. After a crash, the owner should verify this part first.
    */
   readonly recoveredBytes: number;
 

@@ -10,7 +10,8 @@
  * - A batch takes effect when it is flushed, and is empty afterwards. It must be destroyed
  *   (`autoDestroy` does that), otherwise `close` waits for it.
  * - Iterators are streams. One that is not read to its end must be destroyed.
- * - The RocksDB journal cannot be synced. `flush` writes memtables to files and syncs those.
+ * - The RocksDB write-ahead log cannot be synced. `flush` writes memtables to files and syncs
+ *   those.
  */
 import { createRequire } from 'node:module';
 

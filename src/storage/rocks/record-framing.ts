@@ -1,6 +1,6 @@
 /**
- * Checks the framing of RocksDB's journals and manifests before RocksDB opens them. Knows the
- * record headers of RocksDB's log format (blocks of 32 KiB; CRC, length and type before each
+ * Checks the framing of RocksDB's write-ahead logs and manifests before RocksDB opens them. Knows
+ * the record headers of RocksDB's log format (blocks of 32 KiB; CRC, length and type before each
  * fragment), but not the content.
  *
  * A single flipped bit in a type byte can turn a record into a "recyclable" one, which occurs only
@@ -37,8 +37,9 @@ function recyclableRecord(block: Buffer): number | null {
 }
 
 /**
- * Checks the record headers of one journal or manifest. Throws STORAGE_CORRUPT with the file and
- * the byte if RocksDB would hang on one of them. Errors of the file system are thrown unchanged.
+ * Checks the record headers of one write-ahead log or manifest. Throws STORAGE_CORRUPT with the
+ * file and the byte if RocksDB would hang on one of them. Errors of the file system are thrown
+ * unchanged.
  */
 export async function checkRecordFraming(path: string): Promise<void> {
   const file = await open(path, 'r');

@@ -2,9 +2,9 @@
  * The key-value port on RocksDB. Knows the properties of the binding and RocksDB's options; must
  * not know what keys mean.
  *
- * Writes go to RocksDB's own journal without a sync. A crash of the process loses nothing. A crash
- * of the machine may revert the state to an earlier write; replaying the Raft log restores the
- * rest.
+ * Writes go to RocksDB's own write-ahead log without a sync. A crash of the process loses nothing.
+ * A crash of the machine may revert the state to an earlier write; replaying the Raft log restores
+ * the rest.
  *
  * Records share one column family with the indexes. A family of their own gains too little for a
  * migration and a private interface of the binding.
@@ -116,13 +116,13 @@ export class RocksKeyValue implements KeyValue {
     options: RocksOptions = {},
     wrap: WrapBatch = (batch) => batch,
   ): Promise<RocksKeyValue> {
-    const { isNew, journalBytes } = await look(path);
+    const { isNew, walBytes } = await look(path);
     // Before the opening: a member that fails at each start would else leave a log each time.
     if (options.readOnly !== true) await trimInfoLogs(path);
     try {
       const database = openRocksDatabase(path, { ...OPTIONS, ...options, createIfMissing: isNew });
       await database.ready();
-      return new RocksKeyValue(path, database, options, journalBytes, wrap);
+      return new RocksKeyValue(path, database, options, walBytes, wrap);
     } catch (error) {
       throw rocksError(path, error);
     }
@@ -231,7 +231,7 @@ export class RocksKeyValue implements KeyValue {
  * Inspects the directory before RocksDB opens it, because RocksDB would create a new database over
  * the old files if CURRENT is missing.
  */
-async function look(path: string): Promise<{ readonly isNew: boolean; readonly journalBytes: number }> {
+async function look(path: string): Promise<{ readonly isNew: boolean; readonly walBytes: number }> {
   try {
     // RocksDB itself hangs if it cannot create the directory.
     await mkdir(path).catch((error: unknown) => {
@@ -241,14 +241,14 @@ async function look(path: string): Promise<{ readonly isNew: boolean; readonly j
     const isData = (name: string): boolean => /^(\d+\.(sst|log|blob)|MANIFEST-\d+|CURRENT)$/.test(name);
     if (!names.includes('CURRENT')) {
       const left = names.find(isData);
-      if (left === undefined) return { isNew: true, journalBytes: 0 };
+      if (left === undefined) return { isNew: true, walBytes: 0 };
       throw corruption(`the RocksDB database ${path}`, `it contains ${left}, but the file CURRENT is missing`);
     }
-    const journals = names.filter((name) => name.endsWith('.log'));
+    const walFiles = names.filter((name) => name.endsWith('.log'));
     const manifests = names.filter((name) => name.startsWith('MANIFEST-'));
-    for (const name of [...manifests, ...journals]) await checkRecordFraming(join(path, name));
-    const sizes = await Promise.all(journals.map(async (name) => (await stat(join(path, name))).size));
-    return { isNew: false, journalBytes: sizes.reduce((sum, size) => sum + size, 0) };
+    for (const name of [...manifests, ...walFiles]) await checkRecordFraming(join(path, name));
+    const sizes = await Promise.all(walFiles.map(async (name) => (await stat(join(path, name))).size));
+    return { isNew: false, walBytes: sizes.reduce((sum, size) => sum + size, 0) };
   } catch (error) {
     if (error instanceof StoreError) throw error;
     const reason = (error as Error).message;

@@ -451,9 +451,9 @@ export class EventState {
   }
 
   /**
-   * Reads back everything that the engine recovered from its journal, and one chunk beyond it,
-   * without gaps. This detects an engine that forgot a data file and with it writes older than the
-   * journal.
+   * Reads back everything that the engine recovered from its write-ahead log, and one chunk beyond
+   * it, without gaps. This detects an engine that forgot a data file and with it writes older than
+   * the write-ahead log.
    */
   async #verifyRecovered(): Promise<void> {
     let bytes = 0;

@@ -7,7 +7,7 @@
  * since their first comparison. Every record contains its position, so equal sums over the same
  * positions mean equal records, except for one chance in 2^32.
  *
- * Invariant: all marks start from the same position. Must not know who compares.
+ * Invariant: all samples start from the same position. Must not know who compares.
  */
 import { checksumOfFixedFrom } from '../../record/checksum.ts';
 import { GROUP_HEADER_BYTES } from '../../record/group.ts';
@@ -21,27 +21,27 @@ export interface HistorySum {
 }
 
 /**
- * Marks kept, one per group. Members that apply at the same pace are at most this many groups
+ * Samples kept, one per group. Members that apply at the same pace are at most this many groups
  * apart.
  */
-const MARKS_MAX = 4096;
+const SAMPLES_MAX = 4096;
 
 export class HistoryChecksum {
   #from: number;
   #end: number;
   #sum: number;
   /** The end positions and sums of the newest groups, in a ring buffer. */
-  readonly #ends = new Float64Array(MARKS_MAX);
-  readonly #sums = new Uint32Array(MARKS_MAX);
-  /** Number of marks since the sum last restarted. */
-  #marks = 0;
+  readonly #ends = new Float64Array(SAMPLES_MAX);
+  readonly #sums = new Uint32Array(SAMPLES_MAX);
+  /** Number of samples since the sum last restarted. */
+  #samples = 0;
 
   /** Continues from the checksum that an earlier process stored. */
   constructor({ from, end, sum }: HistorySum) {
     this.#from = from;
     this.#end = end;
     this.#sum = sum;
-    this.#mark();
+    this.#sample();
   }
 
   /** The checksum of everything added so far. */
@@ -56,7 +56,7 @@ export class HistoryChecksum {
   add(group: Uint8Array, end: number): void {
     this.#sum = (this.#sum + checksumOfFixedFrom(group, GROUP_HEADER_BYTES)) >>> 0;
     this.#end = end;
-    this.#mark();
+    this.#sample();
   }
 
   /** Starts again at `end`, because the records before it were not grouped as in the log. */
@@ -64,27 +64,27 @@ export class HistoryChecksum {
     this.#from = end;
     this.#end = end;
     this.#sum = 0;
-    this.#marks = 0;
-    this.#mark();
+    this.#samples = 0;
+    this.#sample();
   }
 
-  /** The checksum up to `end`. Null if no group ends there or its mark was overwritten. */
+  /** The checksum up to `end`. Null if no group ends there or its sample was overwritten. */
   at(end: number): HistorySum | null {
-    let low = Math.max(0, this.#marks - MARKS_MAX);
-    let high = this.#marks - 1;
+    let low = Math.max(0, this.#samples - SAMPLES_MAX);
+    let high = this.#samples - 1;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
-      if ((this.#ends[middle % MARKS_MAX] ?? 0) < end) low = middle + 1;
+      if ((this.#ends[middle % SAMPLES_MAX] ?? 0) < end) low = middle + 1;
       else high = middle;
     }
-    const slot = low % MARKS_MAX;
+    const slot = low % SAMPLES_MAX;
     return this.#ends[slot] === end ? { from: this.#from, end, sum: this.#sums[slot] ?? 0 } : null;
   }
 
-  #mark(): void {
-    const slot = this.#marks % MARKS_MAX;
+  #sample(): void {
+    const slot = this.#samples % SAMPLES_MAX;
     this.#ends[slot] = this.#end;
     this.#sums[slot] = this.#sum;
-    this.#marks += 1;
+    this.#samples += 1;
   }
 }

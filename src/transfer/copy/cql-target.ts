@@ -15,7 +15,7 @@ import { FencedLog } from '../../storage/cql/log/fenced-log.ts';
 import { rowsOf } from '../../storage/cql/log/group-rows.ts';
 import { LogPages } from '../../storage/cql/log/log-pages.ts';
 import { readProgress, writeProgress } from '../../storage/cql/progress.ts';
-import { Journal } from '../../storage/cql/removal/journal.ts';
+import { IntentLog } from '../../storage/cql/removal/intent-log.ts';
 import type { Ask, Retries } from '../../storage/cql/until-answered.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import { readAllForwards } from '../../storage/state/read/read-all.ts';
@@ -56,7 +56,7 @@ export async function openCqlTarget(
   const state = await EventState.open(keyValue, 'the event state', SHAPE, { clock: retries.clock });
   const unmarked = await Array.fromAsync(readAllForwards(storedView(reader, log.next), state.appliedEnd));
   if (unmarked.length > 0) await state.applyRecords(joinGroup(unmarked.flat()));
-  const journal = new Journal({ table: tables.state, ask, log });
+  const intentLog = new IntentLog({ table: tables.state, ask, log });
   const withMark = async (write: (mark: Uint8Array, signal: AbortSignal) => Promise<CommitOutcome>): Promise<void> => {
     const mark = keyValue.mark();
     if ((await within((signal) => write(mark.bytes, signal))) !== 'committed') throw displaced();
@@ -71,7 +71,7 @@ export async function openCqlTarget(
     tail: () => state.tail(),
     add: async (group) => {
       const rows = rowsOf(group, randomUUID());
-      if (!(await journal.allowsCommit(rows))) throw displaced();
+      if (!(await intentLog.allowsCommit(rows))) throw displaced();
       await withMark((mark, signal) => log.commit(rows, mark, signal));
       await state.applyRecords(group);
     },

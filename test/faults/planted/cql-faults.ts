@@ -79,14 +79,14 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
   },
   {
     name: 'cql-commit-not-in-journal',
-    mistake: 'the chunks of a commit are written without an entry in the journal',
+    mistake: 'the chunks of a commit are written without an entry in the intent log',
     find: 'return pages.length === 0 || this.#note(',
     replace: 'return pages.length >= 0 || this.#note(',
     caughtBy: STORE,
   },
   {
     name: 'cql-journal-unconfirmed',
-    mistake: 'a leader acts on its entry of the journal without checking that it still leads',
+    mistake: 'a leader acts on its entry of the intent log without checking that it still leads',
     find: 'return ask(() => log.holds());',
     replace: 'return log.epoch > 0;',
     caughtBy: { scenario: 'a deposed leader rewrites nothing' },
@@ -129,7 +129,7 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
   {
     name: 'cql-range-over-live-entries',
     mistake: 'a range tombstone does not end at the next live entry',
-    find: "end = defined(live[next], 'a live entry after a run');",
+    find: "end = defined(live[next], 'a live entry after a range');",
     replace: 'end = span.to;',
     caughtBy: STORE,
   },

@@ -49,8 +49,8 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
   {
     name: 'checkpoint-before-restore',
     mistake: 'a new leader writes checkpoints before it knows the open events of the last one',
-    find: 'await runner.#feed.restore(journal.checkpoint, journal.createdAt);',
-    replace: 'void runner.#feed.restore({ ...journal.checkpoint, open: [] }, 0);',
+    find: 'await runner.#feed.restore(checkpoints.checkpoint, checkpoints.createdAt);',
+    replace: 'void runner.#feed.restore({ ...checkpoints.checkpoint, open: [] }, 0);',
     caughtBy: { seeds: 60, nodes: 'whole' },
   },
 ];

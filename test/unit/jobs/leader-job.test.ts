@@ -9,7 +9,7 @@ import { proposed } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 
-/** A job on a follower. Its runs never finish draining. */
+/** A job on a follower. Its instances never finish draining. */
 function scene(starts: 'on-demand' | 'at-once') {
   const [clock, changes] = [new ManualClock(), new EventEmitter()];
   const state = { self: false, fails: false };
@@ -24,8 +24,8 @@ function scene(starts: 'on-demand' | 'at-once') {
     start: (signal) => {
       calls.push('start');
       const drain = (): Promise<void> => new Promise(() => calls.push('drain'));
-      const run = { signal, drain, end: () => void calls.push('end') };
-      return state.fails ? Promise.reject(new Error('unreadable')) : Promise.resolve(run);
+      const instance = { signal, drain, end: () => void calls.push('end') };
+      return state.fails ? Promise.reject(new Error('unreadable')) : Promise.resolve(instance);
     },
   });
   const lead = async (self: boolean): Promise<void> => {
@@ -51,7 +51,7 @@ it('runs on demand while this member leads', async () => {
   expect([calls, second.signal.aborted]).toEqual([['start', 'end', 'start'], false]);
 });
 
-it('starts by itself, and again after a failure or a discarded run', async () => {
+it('starts by itself, and again after a failure or a discarded instance', async () => {
   const { job, clock, state, calls, lead } = scene('at-once');
   state.fails = true;
   await lead(true);

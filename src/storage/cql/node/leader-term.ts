@@ -18,7 +18,7 @@ import { rowsOf } from '../log/group-rows.ts';
 import { readGroups } from '../log/log-groups.ts';
 import type { LogPages } from '../log/log-pages.ts';
 import { readProgress, writeProgress } from '../progress.ts';
-import { Journal } from '../removal/journal.ts';
+import { IntentLog } from '../removal/intent-log.ts';
 import type { RemovingTerm } from '../removal/removing-term.ts';
 import { askWithin, giveUpAfter } from '../until-answered.ts';
 import type { Ask, Retries } from '../until-answered.ts';
@@ -69,7 +69,7 @@ interface OpenedTerm {
 export class LeaderTerm implements RemovingTerm {
   readonly log: FencedLog;
   readonly ask: Ask;
-  readonly journal: Journal;
+  readonly intentLog: IntentLog;
   committing: string | null = null;
   markedEnd = 0;
   readonly #parts: TermParts;
@@ -88,7 +88,7 @@ export class LeaderTerm implements RemovingTerm {
     this.#tail = opened.state.tail();
     this.log = opened.log;
     this.ask = opened.ask;
-    this.journal = new Journal({ table: parts.tables.state, ask: opened.ask, log: opened.log });
+    this.intentLog = new IntentLog({ table: parts.tables.state, ask: opened.ask, log: opened.log });
   }
 
   /**
@@ -189,7 +189,7 @@ export class LeaderTerm implements RemovingTerm {
     await indexes.room();
     if (this.isOver) return 'lost-race';
     const rows = rowsOf(group, randomUUID());
-    if (!(await this.journal.allowsCommit(rows).catch(() => false))) return 'lost-race';
+    if (!(await this.intentLog.allowsCommit(rows).catch(() => false))) return 'lost-race';
     const mark = keyValue.mark();
     this.committing = rows.id;
     const rounds = 1 + Math.floor(rows.chunks.length / CHUNKS_AT_ONCE);

@@ -1,7 +1,7 @@
 /**
  * Deletes entries of the stream, type and tag indexes so that reads never wade through tombstones.
- * Each run of deleted entries gets one range tombstone that reaches to its live neighbours, and so
- * covers the earlier ones between them. A scan meets about one tombstone for each live entry.
+ * Each range of deleted entries gets one range tombstone that reaches to its live neighbours, and
+ * so covers the earlier ones between them. A scan meets about one tombstone for each live entry.
  */
 import { defined } from '../../../lib/assert.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
@@ -17,7 +17,7 @@ const NUMBER = 8;
 const SPAN = { revisions: 2 ** 10, positions: 2 ** 16 };
 /** The first revisions of a stream get a tombstone each, which saves two scans for most streams. */
 const SINGLE_REVISIONS = 64;
-/** A scan finds at least so many live entries, and with them all runs in a step of a pass. */
+/** A scan finds at least so many live entries, and with them all ranges in a step of a pass. */
 const LIVE_AT_ONCE = 64;
 const CALLS_AT_ONCE = 16;
 
@@ -39,12 +39,12 @@ export async function deleteEntries(
   await writer.delete(single, stamp);
   const spans = Map.groupBy(ranged, (key) => keyText(withNumber(key, spanOf(key).from)));
   const limit = new ConcurrencyLimit(CALLS_AT_ONCE);
-  const runs = await Promise.all(Array.from(spans.values(), (some) => limit.run(() => runsOf(reader, some))));
-  await Promise.all(runs.flat().map((range) => limit.run(() => writer.deleteRange(range, stamp))));
+  const ranges = await Promise.all(Array.from(spans.values(), (some) => limit.run(() => rangesOf(reader, some))));
+  await Promise.all(ranges.flat().map((range) => limit.run(() => writer.deleteRange(range, stamp))));
 }
 
 /** The ranges between live entries that have these keys, which are of one span. */
-async function runsOf(reader: KeyValueReader, keys: readonly Uint8Array[]): Promise<KeyRange[]> {
+async function rangesOf(reader: KeyValueReader, keys: readonly Uint8Array[]): Promise<KeyRange[]> {
   const key = defined(keys[0], 'a key in each span');
   const span = spanOf(key);
   const rangeOf = (from: number, to: number): KeyRange => ({ gte: withNumber(key, from), lt: withNumber(key, to) });
@@ -55,7 +55,7 @@ async function runsOf(reader: KeyValueReader, keys: readonly Uint8Array[]): Prom
   };
   const doomed = new Set(keys.map(positionOfKey));
   const limit = doomed.size + LIVE_AT_ONCE;
-  const runs: KeyRange[] = [];
+  const ranges: KeyRange[] = [];
   /** Live entries, or the edges of the span, with only doomed ones between neighbours. */
   let live: number[] = [];
   let end = span.from;
@@ -69,10 +69,10 @@ async function runsOf(reader: KeyValueReader, keys: readonly Uint8Array[]): Prom
       live = [before, ...after.filter((one) => !doomed.has(one)), ...(after.length < limit ? [span.to] : [])];
     }
     const next = live.findIndex((one) => one > number);
-    end = defined(live[next], 'a live entry after a run');
-    runs.push(rangeOf(defined(live[next - 1], 'a live entry before a run') + 1, end));
+    end = defined(live[next], 'a live entry after a range');
+    ranges.push(rangeOf(defined(live[next - 1], 'a live entry before a range') + 1, end));
   }
-  return runs;
+  return ranges;
 }
 
 function spanOf(key: Uint8Array): { readonly from: number; readonly to: number } {

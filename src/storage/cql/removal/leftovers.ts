@@ -10,7 +10,7 @@ import type { StateView } from '../../state/state-view.ts';
 import { decodePlace } from '../../state/values.ts';
 import { CHUNKS_AT_ONCE } from '../log/fenced-log.ts';
 import type { ChunkPlace } from '../log/log-table.ts';
-import type { JournalEntry } from './journal.ts';
+import type { Intent } from './intent-log.ts';
 import type { Removal } from './removing-term.ts';
 
 /** Empties the chunks to which no row refers. No write under way may make a row refer to them. */
@@ -22,7 +22,7 @@ export async function emptyUnused({ term, tables, pages }: Removal, chunks: read
 }
 
 /** The keys of the stream index that these records still have, although they are gone. */
-export async function danglingKeys(view: StateView, records: JournalEntry['records']): Promise<Uint8Array[]> {
+export async function danglingKeys(view: StateView, records: Intent['records']): Promise<Uint8Array[]> {
   const keys = records.map(([streamNumber, firstRevision]) => streamIndexKey(streamNumber, firstRevision));
   const values = await view.keyValue.getMany(keys);
   const dangling: Uint8Array[] = [];

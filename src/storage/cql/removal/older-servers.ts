@@ -3,8 +3,8 @@
  * damage. They run only on keyspaces of schema 2.
  *
  * Nothing is rewritten while one is listed. Before the first rewrite, the keyspace gets a version
- * with which they refuse to start. They kept no journal, so all chunks are then searched once for
- * those of their failed commits.
+ * with which they refuse to start. They kept no intent log, so all chunks are then searched once
+ * for those of their failed commits.
  */
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';

@@ -2,13 +2,13 @@
  * The key-value port of the reclaimer, over a CQL database. It turns the reclaimer's atomic write
  * into steps, after each of which reads are right and an erasure still finds its content:
  *
- * 1. the entry of the journal;
+ * 1. the entry of the intent log;
  * 2. type and tag entries, which no read needs for removed or erased events;
  * 3. the pages;
  * 4. their old chunks, and their entries in the stream index;
  * 5. the progress.
  *
- * A failure ends the term. The next leader does step 4 from the journal, and the rest anew.
+ * A failure ends the term. The next leader does step 4 from the intent log, and the rest anew.
  */
 import { notServing } from '../../../domain/errors.ts';
 import { defined } from '../../../lib/assert.ts';
@@ -100,7 +100,7 @@ export class RemovalKeyValue implements KeyValue {
     const entry = { buckets: [...rewrite.buckets.keys()], pages: [...rewrite.chunked], records };
     try {
       // This also proves that the reclaimer has not decided on heads that a later leader wrote.
-      if (!(await term.journal.allowsRewrite(entry))) throw deposed();
+      if (!(await term.intentLog.allowsRewrite(entry))) throw deposed();
       await this.deleteEntries(words);
       if (!(await writeRewrite(this.#parts, rewrite))) throw deposed();
       await emptyUnused(this.#parts, rewrite.chunked.flatMap(chunkPlaces));

@@ -23,7 +23,7 @@ import { withDatabaseAdvice } from '../database-damage.ts';
 import { chunkPlaces } from '../log/group-rows.ts';
 import { LogPages } from '../log/log-pages.ts';
 import type { Retries } from '../until-answered.ts';
-import type { JournalEntry } from './journal.ts';
+import type { Intent } from './intent-log.ts';
 import { danglingKeys, emptyUnused } from './leftovers.ts';
 import { OlderServers } from './older-servers.ts';
 import { deposed, RemovalKeyValue } from './removal-key-value.ts';
@@ -116,7 +116,7 @@ export class Remover {
       RETRY_CHECKS[isDamage(error) ? 'damage' : 'failure'] * this.#checkMillis;
     return keepTrying({ task: 'erase or reclaim', clock, logger, signal: term.over, pauseMillis }, async () => {
       try {
-        await term.journal.recover((entry) => this.#cleanUp(entry));
+        await term.intentLog.recover((entry) => this.#cleanUp(entry));
         await this.reclaimer.run(term.over);
       } catch (cause) {
         // A later leader deletes rows that this one looks for. That is not corruption.
@@ -130,7 +130,7 @@ export class Remover {
     return this.#parts.removal.checkMillis ?? CHECK_MILLIS;
   }
 
-  async #cleanUp({ buckets, pages, records }: JournalEntry): Promise<void> {
+  async #cleanUp({ buckets, pages, records }: Intent): Promise<void> {
     for (const bucket of buckets) if (!(await rewriteBucket(this.#removal, bucket, ONLY_FENCE))) throw deposed();
     await emptyUnused(this.#removal, pages.flatMap(chunkPlaces));
     const keys = await danglingKeys(this.#state.view(), records);

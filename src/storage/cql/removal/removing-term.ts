@@ -7,7 +7,7 @@ import type { CqlReader } from '../cql-reader.ts';
 import type { FencedLog } from '../log/fenced-log.ts';
 import type { LogPages } from '../log/log-pages.ts';
 import type { Ask } from '../until-answered.ts';
-import type { Journal } from './journal.ts';
+import type { IntentLog } from './intent-log.ts';
 
 export interface RemovingTerm {
   /** Aborted when the term is over. */
@@ -15,7 +15,7 @@ export interface RemovingTerm {
   /** Rejects when the term is over. */
   readonly ask: Ask;
   readonly log: Pick<FencedLog, 'epoch' | 'next' | 'holds'>;
-  readonly journal: Journal;
+  readonly intentLog: IntentLog;
   /** The id of the group that may still be committed; null: there is none. */
   readonly committing: string | null;
   /**

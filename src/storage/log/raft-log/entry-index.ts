@@ -1,6 +1,6 @@
 /**
  * Stores where each entry of the log lies, in typed arrays (12 bytes per entry), and the terms, as
- * runs of equal terms.
+ * ranges of equal terms.
  *
  * Invariant: covers exactly the entries (base, last]. `base` is the last index replaced by a
  * snapshot or compaction; its term is kept. An entry that is not durable yet has no place. Places
@@ -26,8 +26,8 @@ interface AdjacentPlaces {
 /** Adjacent entries are read together up to this many bytes. */
 const READ_BYTES_MAX = 1 << 20;
 
-/** Entries from index `first` up to the next run have this term. */
-interface TermRun {
+/** Entries from index `first` up to the next range have this term. */
+interface TermRange {
   readonly first: number;
   readonly term: number;
 }
@@ -39,7 +39,7 @@ const FIELDS = 3;
 export class EntryIndex {
   #base = 0;
   #last = 0;
-  #runs: TermRun[] = [{ first: 0, term: 0 }];
+  #ranges: TermRange[] = [{ first: 0, term: 0 }];
   /**
    * {@link FIELDS} numbers per entry: segment, offset, payload bytes. The entry after the base is
    * at `#head`.
@@ -60,7 +60,7 @@ export class EntryIndex {
   reset(base: number, term: number): void {
     this.#base = base;
     this.#last = base;
-    this.#runs = [{ first: base, term }];
+    this.#ranges = [{ first: base, term }];
     this.#head = 0;
     this.#fields = new Uint32Array(FIELDS * 1024);
   }
@@ -69,7 +69,7 @@ export class EntryIndex {
   append(term: number, payloadBytes: number): void {
     this.#reserve();
     this.#last++;
-    if (defined(this.#runs.at(-1), 'a term run').term !== term) this.#runs.push({ first: this.#last, term });
+    if (defined(this.#ranges.at(-1), 'a term range').term !== term) this.#ranges.push({ first: this.#last, term });
     const at = this.#at(this.#last);
     this.#fields[at] = NO_SEGMENT;
     this.#fields[at + 1] = 0;
@@ -118,13 +118,13 @@ export class EntryIndex {
   term(index: number): number {
     assert(index >= this.#base && index <= this.#last, `index ${index} is outside [${this.#base}, ${this.#last}]`);
     let low = 0;
-    let high = this.#runs.length - 1;
+    let high = this.#ranges.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
-      if (defined(this.#runs[middle], 'a term run').first <= index) low = middle;
+      if (defined(this.#ranges[middle], 'a term range').first <= index) low = middle;
       else high = middle - 1;
     }
-    return defined(this.#runs[low], 'a term run').term;
+    return defined(this.#ranges[low], 'a term range').term;
   }
 
   /** Removes the entries from `index` on. */
@@ -134,7 +134,7 @@ export class EntryIndex {
       `index ${index} is outside (${this.#base}, ${this.#last + 1}]`,
     );
     this.#last = index - 1;
-    while (this.#runs.length > 1 && defined(this.#runs.at(-1), 'a term run').first >= index) this.#runs.pop();
+    while (this.#ranges.length > 1 && defined(this.#ranges.at(-1), 'a term range').first >= index) this.#ranges.pop();
   }
 
   /**
@@ -144,8 +144,8 @@ export class EntryIndex {
   compact(index: number, term: number): void {
     this.#head += index - this.#base;
     this.#base = index;
-    const kept = this.#runs.filter((run) => run.first > index);
-    this.#runs = [{ first: index, term }, ...kept];
+    const kept = this.#ranges.filter((range) => range.first > index);
+    this.#ranges = [{ first: index, term }, ...kept];
   }
 
   #at(index: number): number {

@@ -138,9 +138,9 @@ export class RaftLogStore implements RaftStorage {
     };
     const cached = Math.max(this.#cache.first, base + 1);
     for (let at = lo; at < Math.min(end, cached);) {
-      const run = this.#readRun(at, Math.min(end, cached), bytesMax - bytes);
-      if (!take(run)) return found;
-      at += run.length;
+      const range = this.#readRange(at, Math.min(end, cached), bytesMax - bytes);
+      if (!take(range)) return found;
+      at += range.length;
     }
     for (let at = Math.max(lo, cached); at < end; at++) {
       if (!take([defined(this.#cache.get(at), `entry ${at} in memory`)])) break;
@@ -271,9 +271,9 @@ export class RaftLogStore implements RaftStorage {
    * Reads adjacent durable entries in [lo, hi): at least one, and not many more than `bytesMax`
    * bytes.
    */
-  #readRun(lo: number, hi: number, bytesMax: number): Entry[] {
+  #readRange(lo: number, hi: number, bytesMax: number): Entry[] {
     const { segment, offsets, lastPayloadBytes } = this.#replay.index.adjacent(lo, hi, bytesMax);
-    const payloads = this.#log.readRunSync(segment, offsets, lastPayloadBytes);
+    const payloads = this.#log.readRangeSync(segment, offsets, lastPayloadBytes);
     return payloads.map((payload, i) => {
       const decoded = decodePayload(payload);
       if (decoded?.kind === 'entry' && decoded.entry.index === lo + i) return decoded.entry;

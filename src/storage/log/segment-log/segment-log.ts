@@ -135,11 +135,11 @@ export class SegmentLog {
 
   /** The payload of a durable frame; see {@link OpenSegments.readSync}. */
   readSync({ segment, offset }: FrameLocation, payloadBytes: number): Uint8Array {
-    return defined(this.readRunSync(segment, [offset], payloadBytes)[0], 'a payload');
+    return defined(this.readRangeSync(segment, [offset], payloadBytes)[0], 'a payload');
   }
 
   /** See {@link OpenSegments.readSync}. */
-  readRunSync(segment: number, offsets: readonly number[], lastPayloadBytes: number): Uint8Array[] {
+  readRangeSync(segment: number, offsets: readonly number[], lastPayloadBytes: number): Uint8Array[] {
     return this.#segments.readSync(segment, offsets, lastPayloadBytes);
   }
 

@@ -22,19 +22,23 @@ export function mergeFiles(archive: Archive, fileBytes = FILE_BYTES): Promise<nu
   return archive.retrying(async () => {
     await assertOneHistory(archive);
     await removeCovered(archive);
-    for (let run = nextRun(archive, fileBytes); run !== null; run = nextRun(archive, fileBytes)) {
+    for (
+      let sequence = nextSequence(archive, fileBytes);
+      sequence !== null;
+      sequence = nextSequence(archive, fileBytes)
+    ) {
       const read = async ({ file, from, to }: Link): Promise<PageItem[]> =>
         itemsWithin(await archive.io.items(file), from, to);
       const parts: PageItem[][] = [];
-      for (let at = 0; at < run.length; at += READS_MAX) {
-        parts.push(...(await Promise.all(run.slice(at, at + READS_MAX).map(read))));
+      for (let at = 0; at < sequence.length; at += READS_MAX) {
+        parts.push(...(await Promise.all(sequence.slice(at, at + READS_MAX).map(read))));
       }
       await replace(
         archive,
         parts.flat(),
         provenanceOf(
           archive,
-          run.map(({ file }) => file),
+          sequence.map(({ file }) => file),
         ),
       );
       merges += 1;
@@ -43,30 +47,34 @@ export function mergeFiles(archive: Archive, fileBytes = FILE_BYTES): Promise<nu
   });
 }
 
-function nextRun(archive: Archive, fileBytes: number): readonly Link[] | null {
+function nextSequence(archive: Archive, fileBytes: number): readonly Link[] | null {
   return (
-    runOf(archive, fileBytes / TINY_FILES, (run) => run.length >= TINY_FILES) ??
-    runOf(archive, fileBytes / 2, (_, bytes) => bytes >= fileBytes)
+    sequenceOf(archive, fileBytes / TINY_FILES, (sequence) => sequence.length >= TINY_FILES) ??
+    sequenceOf(archive, fileBytes / 2, (_, bytes) => bytes >= fileBytes)
   );
 }
 
-/** The first run of files smaller than `bytesMax` that is full, or that can no longer grow. */
-function runOf(archive: Archive, bytesMax: number, isFull: (run: Link[], bytes: number) => boolean): Link[] | null {
+/** The first sequence of files smaller than `bytesMax` that is full, or that can no longer grow. */
+function sequenceOf(
+  archive: Archive,
+  bytesMax: number,
+  isFull: (sequence: Link[], bytes: number) => boolean,
+): Link[] | null {
   const { end } = archive;
-  let run: Link[] = [];
+  let sequence: Link[] = [];
   let bytes = 0;
   for (const link of archive.links) {
     if (link.to > end) break;
     const { rawBytes } = link.file;
     if (rawBytes >= bytesMax) {
-      if (run.length > 1) return run;
-      run = [];
+      if (sequence.length > 1) return sequence;
+      sequence = [];
       bytes = 0;
       continue;
     }
-    run.push(link);
+    sequence.push(link);
     bytes += rawBytes;
-    if (isFull(run, bytes)) return run;
+    if (isFull(sequence, bytes)) return sequence;
   }
   return null;
 }

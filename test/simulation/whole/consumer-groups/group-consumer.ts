@@ -109,7 +109,7 @@ export class SimulatedConsumer {
   ): void {
     const event = readEvent(content, 0, content.length);
     const now = (): number => process.clock.monotonicMillis();
-    const held = this.#record.deliver(event, consumer.run, dueAt, now());
+    const held = this.#record.deliver(event, consumer.instance, dueAt, now());
     all.add(held);
     const { trace } = this.#world;
     trace.note('consume', event.position, delivery, attempt);

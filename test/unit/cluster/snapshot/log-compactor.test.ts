@@ -125,6 +125,6 @@ describe('the log', () => {
     const { compactor, grow } = subject(voters);
     await grow(200);
     // One for each MiB that is kept, or that was added since the last cut.
-    expect(compactor.marks).toBeLessThanOrEqual(4 + 10 + 1);
+    expect(compactor.samples).toBeLessThanOrEqual(4 + 10 + 1);
   });
 });

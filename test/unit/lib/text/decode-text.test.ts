@@ -1,6 +1,6 @@
 // Text with and without a byte order mark.
 import { describe, expect, it } from 'vitest';
-import { decodeText, withoutMark } from '../../../../src/lib/text/decode-text.ts';
+import { decodeText, withoutByteOrderMark } from '../../../../src/lib/text/decode-text.ts';
 
 describe('text in a file', () => {
   it('has the encoding of its byte order mark, and is UTF-8 without one', () => {
@@ -15,7 +15,7 @@ describe('text in a file', () => {
   });
 
   it('loses its byte order mark, and other bytes stay as they are', () => {
-    expect(withoutMark(Buffer.from('\ufeffü', 'utf16le'))).toEqual(Buffer.from('ü'));
-    expect(withoutMark(Buffer.of(0x30, 0x82, 0xff))).toEqual(Buffer.of(0x30, 0x82, 0xff));
+    expect(withoutByteOrderMark(Buffer.from('\ufeffü', 'utf16le'))).toEqual(Buffer.from('ü'));
+    expect(withoutByteOrderMark(Buffer.of(0x30, 0x82, 0xff))).toEqual(Buffer.of(0x30, 0x82, 0xff));
   });
 });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import fc from 'fast-check';
 import { BatchBuilder, sharedBatches } from '../../../../src/pipeline/read/batch-builder.ts';
-import { extendRuns, selectRuns } from '../../../../src/pipeline/read/selection.ts';
+import { extendRanges, selectRanges } from '../../../../src/pipeline/read/selection.ts';
 import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { EventBatch } from '../../../../src/pipeline/event-pipeline.ts';
 import { encodeGroup } from '../../../../src/record/group.ts';
@@ -138,8 +138,8 @@ describe('BatchBuilder', () => {
   });
 });
 
-describe('selectRuns', () => {
-  it('returns the matching events in order, in the smallest number of runs', () => {
+describe('selectRanges', () => {
+  it('returns the matching events in order, in the smallest number of ranges', () => {
     const filters = [
       null,
       compileFilter({ kind: 'stream-prefix', prefix: 's-' }),
@@ -157,16 +157,16 @@ describe('selectRuns', () => {
         (filter, types, from, to) => {
           const append = nth(stored([types.map(() => 1)], types), 0);
           const end = Math.min(to, append.count);
-          const runs = selectRuns(append, from, end, filter);
+          const ranges = selectRanges(append, from, end, filter);
           const expected: number[] = [];
           for (let ordinal = from; ordinal < end; ordinal++) {
             if (filter === null || matchesFilter(filter, append.facts(ordinal))) expected.push(ordinal);
           }
           const got: number[] = [];
-          for (let pair = 0; pair < runs.length; pair += 2) {
-            expect(nth(runs, pair)).toBeLessThan(nth(runs, pair + 1));
-            if (pair > 0) expect(nth(runs, pair)).toBeGreaterThan(nth(runs, pair - 1));
-            for (let ordinal = nth(runs, pair); ordinal < nth(runs, pair + 1); ordinal++) got.push(ordinal);
+          for (let pair = 0; pair < ranges.length; pair += 2) {
+            expect(nth(ranges, pair)).toBeLessThan(nth(ranges, pair + 1));
+            if (pair > 0) expect(nth(ranges, pair)).toBeGreaterThan(nth(ranges, pair - 1));
+            for (let ordinal = nth(ranges, pair); ordinal < nth(ranges, pair + 1); ordinal++) got.push(ordinal);
           }
           expect(got).toEqual(expected);
         },
@@ -174,9 +174,9 @@ describe('selectRuns', () => {
     );
   });
 
-  it('extends the last run with adjacent events, and starts a new one after a gap', () => {
-    const runs: number[] = [];
-    for (const ordinal of [0, 1, 2, 5, 7, 8]) extendRuns(runs, ordinal);
-    expect(runs).toEqual([0, 3, 5, 6, 7, 9]);
+  it('extends the last range with adjacent events, and starts a new one after a gap', () => {
+    const ranges: number[] = [];
+    for (const ordinal of [0, 1, 2, 5, 7, 8]) extendRanges(ranges, ordinal);
+    expect(ranges).toEqual([0, 3, 5, 6, 7, 9]);
   });
 });

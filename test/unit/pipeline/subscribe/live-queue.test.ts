@@ -50,9 +50,9 @@ describe('LiveQueue', () => {
         for (const group of groups(counts)) {
           for (const append of group.appends) {
             while (choices.next().value === 0) take();
-            const runs = append.count > 2 ? [0, 1, 2, append.count] : [0, append.count];
+            const ranges = append.count > 2 ? [0, 1, 2, append.count] : [0, append.count];
             const before = { length: queue.length, bytes: queue.bytes };
-            if (queue.offer({ append, runs, age: 0 })) {
+            if (queue.offer({ append, ranges, age: 0 })) {
               const ordinals =
                 append.count > 2 ? [0, ...Array.from({ length: append.count - 2 }, (_, i) => i + 2)] : null;
               const wanted = ordinals ?? Array.from({ length: append.count }, (_, i) => i);
@@ -81,7 +81,7 @@ describe('LiveQueue', () => {
 
   it('accepts exactly the maximum number of appends', () => {
     const queue = new LiveQueue({ appends: 2, bytes: 1_000_000 });
-    const appends = nth(groups([[1, 1, 1]]), 0).appends.map((append) => ({ append, runs: [0, 1], age: 0 }));
+    const appends = nth(groups([[1, 1, 1]]), 0).appends.map((append) => ({ append, ranges: [0, 1], age: 0 }));
     expect(appends.map((events) => queue.offer(events))).toEqual([true, true, false]);
     expect(queue.length).toBe(2);
   });
@@ -89,7 +89,7 @@ describe('LiveQueue', () => {
   it('accepts exactly the maximum number of bytes that it keeps in memory, and one group of any size when it is empty', () => {
     const [first, second] = groups([[1], [1]]).map((group) => ({
       append: nth(group.appends, 0),
-      runs: [0, 1],
+      ranges: [0, 1],
       age: 0,
     }));
     if (first === undefined || second === undefined) throw new Error('two groups');
@@ -109,7 +109,7 @@ describe('LiveQueue', () => {
     const [group] = groups([[4, 3]]);
     if (group === undefined) throw new Error('one group');
     const queue = new LiveQueue({ appends: 10, bytes: 1_000_000 });
-    for (const append of group.appends) queue.offer({ append, runs: [0, append.count], age: 0 });
+    for (const append of group.appends) queue.offer({ append, ranges: [0, append.count], age: 0 });
     const builder = new BatchBuilder(1_000_000);
     queue.moveTo(builder, (append) => 5 - append.firstPosition);
     const batch = builder.take();

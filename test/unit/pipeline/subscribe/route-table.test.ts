@@ -27,8 +27,8 @@ class Recorder implements LiveConsumer {
 
   offer(events: LiveEvents): void {
     this.events.push(events);
-    for (let pair = 0; pair < events.runs.length; pair += 2) {
-      for (let n = nth(events.runs, pair); n < nth(events.runs, pair + 1); n++) {
+    for (let pair = 0; pair < events.ranges.length; pair += 2) {
+      for (let n = nth(events.ranges, pair); n < nth(events.ranges, pair + 1); n++) {
         this.positions.push(events.append.firstPosition + n);
       }
     }

@@ -27,6 +27,6 @@ it.each([0.01, 0.5, 0.9, 1])('deletes a share of %f of the entries on both sides
 
   const left = await reader.scan({ gte: keyAt(0), lt: keyAt(2 * SPAN) }, { limit: all.length });
   expect(left.map(({ key }) => positionOfKey(key))).toEqual(all.filter((position) => !doomed.has(position)));
-  const firstsOfRuns = [...doomed].filter((position) => position === SPAN || !doomed.has(position - 3));
-  expect(ranges).toHaveBeenCalledTimes(firstsOfRuns.length);
+  const firstsOfRanges = [...doomed].filter((position) => position === SPAN || !doomed.has(position - 3));
+  expect(ranges).toHaveBeenCalledTimes(firstsOfRanges.length);
 });

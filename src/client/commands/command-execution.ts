@@ -35,7 +35,7 @@ export interface CommandResult<State, E extends DomainEvent> {
 }
 
 /** What one command needs. */
-export interface CommandRun<State, Command, E extends DomainEvent> {
+export interface CommandExecution<State, Command, E extends DomainEvent> {
   readonly command: Command;
   readonly rules: Rules<State, Command, E>;
   readonly boundary: Boundary<State>;
@@ -55,14 +55,16 @@ export interface CommandRun<State, Command, E extends DomainEvent> {
 /** In milliseconds. Shorter than the client's pauses, which wait for an election. */
 const pauses = { first: 4, longest: 250 };
 
-/** Runs a command to its end. Rejects with the last conflict when attempts or time run out. */
+/**
+ * Runs a command to its end. Rejects with the last conflict when attempts or time execution out.
+ */
 export async function runCommand<State, Command, E extends DomainEvent>(
-  run: CommandRun<State, Command, E>,
+  execution: CommandExecution<State, Command, E>,
 ): Promise<CommandResult<State, E>> {
-  const { boundary, clock, nextCall } = run;
+  const { boundary, clock, nextCall } = execution;
   const backoff = new Backoff(pauses);
   const cached = boundary.cached();
-  let outcome = cached === null ? null : await attempt(run, cached, false);
+  let outcome = cached === null ? null : await attempt(execution, cached, false);
   // A stale cache is no contention: it costs neither an attempt nor a pause.
   for (let attempts = 0; outcome === null || outcome instanceof Error; attempts += 1) {
     let conflict = outcome ?? undefined;
@@ -74,8 +76,8 @@ export async function runCommand<State, Command, E extends DomainEvent>(
       // Its missed events are old by now.
       conflict = undefined;
     }
-    outcome = await attempt(run, await boundary.load(conflict), true);
-    if (outcome instanceof Error && attempts + 1 >= run.attemptsMax) throw outcome;
+    outcome = await attempt(execution, await boundary.load(conflict), true);
+    if (outcome instanceof Error && attempts + 1 >= execution.attemptsMax) throw outcome;
   }
   return outcome;
 }
@@ -91,23 +93,23 @@ export function loadedOf<State, E extends DomainEvent>(
 
 /** Resolves with the result, with a conflict, or with null if it needs a current state. */
 async function attempt<State, Command, E extends DomainEvent>(
-  run: CommandRun<State, Command, E>,
+  execution: CommandExecution<State, Command, E>,
   folded: Folded<State>,
   isCurrent: boolean,
 ): Promise<CommandResult<State, E> | Error | null> {
-  const { rules, boundary, trace } = run;
+  const { rules, boundary, trace } = execution;
   const { held, last } = folded;
   let decision;
   try {
-    if (run.checkOrigin !== null) await run.checkOrigin(folded);
-    checkVersion(boundary.streamId, run.expectedVersion, last?.revision ?? null);
-    const { events, encoded } = rules.decide(run.command, held, run.metadata);
+    if (execution.checkOrigin !== null) await execution.checkOrigin(folded);
+    checkVersion(boundary.streamId, execution.expectedVersion, last?.revision ?? null);
+    const { events, encoded } = rules.decide(execution.command, held, execution.metadata);
     // Before the append, so that no event is stored that `evolve` refuses.
     const included = encoded.filter((event) => boundary.includes(event));
     decision = { events: events.map((event) => rules.outputOf(event)), encoded, next: rules.afterNew(held, included) };
   } catch (rejection) {
     if (!isCurrent) return null;
-    const earlier = await appliedBefore(run);
+    const earlier = await appliedBefore(execution);
     if (earlier === null) throw rejection;
     return earlier;
   }
@@ -115,7 +117,9 @@ async function attempt<State, Command, E extends DomainEvent>(
   if (events.length === 0) {
     if (!isCurrent) return null;
     const position = last?.position ?? null;
-    return (await appliedBefore(run)) ?? { ...loadedOf(rules, boundary, folded), events, position, duplicate: false };
+    return (
+      (await appliedBefore(execution)) ?? { ...loadedOf(rules, boundary, folded), events, position, duplicate: false }
+    );
   }
   let revision;
   try {
@@ -132,7 +136,7 @@ async function attempt<State, Command, E extends DomainEvent>(
     revision = trace.revisionIn(error);
     if (revision === null) throw error;
   }
-  return appliedAt(run, revision);
+  return appliedAt(execution, revision);
 }
 
 /** Rejects a command whose caller has seen another state. */
@@ -147,14 +151,14 @@ function checkVersion(streamId: string, version: Expected, actualRevision: numbe
 
 /** A repeated command is often rejected because of its own events. */
 async function appliedBefore<State, Command, E extends DomainEvent>(
-  run: CommandRun<State, Command, E>,
+  execution: CommandExecution<State, Command, E>,
 ): Promise<CommandResult<State, E> | null> {
-  const revision = run.hasId ? await run.trace.find() : null;
-  return revision === null ? null : appliedAt(run, revision);
+  const revision = execution.hasId ? await execution.trace.find() : null;
+  return revision === null ? null : appliedAt(execution, revision);
 }
 
 async function appliedAt<State, Command, E extends DomainEvent>(
-  { rules, boundary, trace, hasId }: CommandRun<State, Command, E>,
+  { rules, boundary, trace, hasId }: CommandExecution<State, Command, E>,
   revision: number,
 ): Promise<CommandResult<State, E>> {
   const [stored, folded] = await Promise.all([trace.events(revision), boundary.load()]);

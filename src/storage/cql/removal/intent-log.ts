@@ -33,20 +33,20 @@ const ENTRY = z.object({
   records: z.array(z.tuple([WHOLE, WHOLE])),
 });
 
-export type JournalEntry = z.infer<typeof ENTRY>;
+export type Intent = z.infer<typeof ENTRY>;
 
-export interface JournalParts {
+export interface IntentLogParts {
   readonly table: StateTable;
   readonly ask: Ask;
   readonly log: Pick<FencedLog, 'epoch' | 'holds'>;
 }
 
 /** All calls reject like `ask`. */
-export class Journal {
-  readonly #parts: JournalParts;
+export class IntentLog {
+  readonly #parts: IntentLogParts;
   #stamp = 0;
 
-  constructor(parts: JournalParts) {
+  constructor(parts: IntentLogParts) {
     this.#parts = parts;
   }
 
@@ -57,24 +57,25 @@ export class Journal {
   }
 
   /** Whether the rewrite may be done. False: a later leader has begun. */
-  allowsRewrite(entry: JournalEntry): Promise<boolean> {
+  allowsRewrite(entry: Intent): Promise<boolean> {
     return this.#note('rewrite', entry);
   }
 
   /** Hands the entries of earlier leaders to `cleanUp`, and then deletes them. */
-  async recover(cleanUp: (entry: JournalEntry) => Promise<void>): Promise<void> {
+  async recover(cleanUp: (entry: Intent) => Promise<void>): Promise<void> {
     const { table, ask, log } = this.#parts;
     const earlier: PartRange = { part: PART, gte: rowOf(0, 0), lt: rowOf(log.epoch, 0) };
     const rows = await ask(() => table.scan(earlier, { limit: ROWS_MAX, reverse: false, keysOnly: false }));
     for (const { value } of rows) {
       const { data } = ENTRY.safeParse(parseObject(new TextDecoder().decode(value)));
-      if (data === undefined) throw corruption('journal of an earlier leader', `its ${value.length} bytes are invalid`);
+      if (data === undefined)
+        throw corruption('intent log of an earlier leader', `its ${value.length} bytes are invalid`);
       await cleanUp(data);
     }
     if (rows.length > 0) await ask(() => table.drop(earlier, CLEARED));
   }
 
-  async #note(lane: keyof typeof LANES, entry: JournalEntry): Promise<boolean> {
+  async #note(lane: keyof typeof LANES, entry: Intent): Promise<boolean> {
     const { table, ask, log } = this.#parts;
     const change = { part: PART, row: rowOf(log.epoch, LANES[lane]), value: Buffer.from(JSON.stringify(entry)) };
     this.#stamp += 1;

@@ -1,7 +1,7 @@
 /**
  * The archiving of one leader. Three loops run side by side: one appends to the archive, one keeps
- * it up, and one tells all members how far they are. No failure of the target ends the run: it goes
- * into the log and the checkpoint, and the work is tried again.
+ * it up, and one tells all members how far they are. No failure of the target ends the instance: it
+ * goes into the log and the checkpoint, and the work is tried again.
  *
  * Invariant: a checkpoint is written only if it says something new, so an idle store stays idle.
  */
@@ -18,7 +18,7 @@ import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage, isBackupError } from '../../transfer/backup/backup-error.ts';
 import { FencedCheckpoint } from '../fenced-checkpoint.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
-import type { JobRun } from '../leader-job.ts';
+import type { JobInstance } from '../leader-job.ts';
 import { ArchiveFeed } from './archive-feed.ts';
 import type { FeedParts } from './archive-feed.ts';
 import { ArchiveMoments } from './archive-moments.ts';
@@ -27,7 +27,7 @@ import { ArchiveUpkeep } from './archive-upkeep.ts';
 import type { UpkeepParts } from './archive-upkeep.ts';
 import { Trouble } from './trouble.ts';
 
-export interface RunParts extends FeedParts, UpkeepParts {
+export interface InstanceParts extends FeedParts, UpkeepParts {
   readonly own: ArchiveSettings;
   /** Opens the store's archive. Its target works until `signal` is aborted, and then closes. */
   readonly open: (mayCreate: boolean, signal: AbortSignal) => Promise<Archive>;
@@ -47,10 +47,10 @@ const STEP_MILLIS = 250;
 const APPEND_BACKOFF = { first: 500, longest: 4_000 };
 const UPKEEP_BACKOFF = { first: 1_000, longest: 60_000 };
 
-export class ArchiveRun implements JobRun {
-  /** Rejects when the run must be discarded, because its checkpoint was refused. */
+export class ArchiverInstance implements JobInstance {
+  /** Rejects when the instance must be discarded, because its checkpoint was refused. */
   readonly recording: Promise<void>;
-  readonly #parts: RunParts;
+  readonly #parts: InstanceParts;
   readonly #signal: AbortSignal;
   readonly #fence: FencedCheckpoint;
   readonly #draining = new AbortController();
@@ -66,7 +66,7 @@ export class ArchiveRun implements JobRun {
   #opened: Opened | null = null;
 
   /** Continues from `stored` as `first`, until `signal` is aborted. */
-  constructor(parts: RunParts, stored: StoredCheckpoint, first: ArchiveCheckpoint, signal: AbortSignal) {
+  constructor(parts: InstanceParts, stored: StoredCheckpoint, first: ArchiveCheckpoint, signal: AbortSignal) {
     this.#parts = parts;
     this.#signal = signal;
     this.#stored = stored;
@@ -127,7 +127,7 @@ export class ArchiveRun implements JobRun {
     return opened;
   }
 
-  /** Resolves after the last append of a drain, or when the run has ended. */
+  /** Resolves after the last append of a drain, or when the instance has ended. */
   async #feed(opened: Opened, backoff: Backoff): Promise<void> {
     // Not before the archive is known to be that of this store.
     await opened.feed.step(true);
@@ -190,7 +190,7 @@ export class ArchiveRun implements JobRun {
           });
     if (progress !== null) this.#moments.succeeded();
     this.#checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text ?? this.#moments.text };
-    // The run remembers the window, to tell after the repair which of its moments are lost.
+    // The instance remembers the window, to tell after the repair which of its moments are lost.
     const isSound = this.#damaged === null && !isBackupError(this.#upkeep.error, 'IDENTITY_CONFLICT');
     const checkpoint = isSound ? this.#checkpoint : { ...this.#checkpoint, restorable: null };
     for (const { from, to } of checkpoint.lost.filter((one) => !before.lost.some(({ from }) => from === one.from))) {
@@ -207,7 +207,7 @@ export class ArchiveRun implements JobRun {
     this.#stored = { checkpoint, revision: (revision ?? -1) + 1 };
   }
 
-  /** Resolves with false, at once, when the run drains or has ended. */
+  /** Resolves with false, at once, when the instance drains or has ended. */
   #pause(millis: number): Promise<boolean> {
     const signals = [this.#signal, this.#draining.signal];
     return withAnySignal(signals, (signal) => delay(this.#parts.clock, millis, signal)).then(

@@ -14,7 +14,7 @@ import { checkpointEvent, isStartEvent, readCheckpoint, startEvent } from './che
 import type { GroupDefinition } from './records.ts';
 import { lastEvent } from './stream-reads.ts';
 
-export class GroupJournal {
+export class CheckpointStream {
   readonly #fenced: FencedCheckpoint;
   readonly #definition: GroupDefinition;
   /** The checkpoint that {@link open} has read. */
@@ -34,12 +34,16 @@ export class GroupJournal {
   }
 
   /** Reads the last checkpoint. Rejects with GROUP_NOT_FOUND if the consumer group was deleted. */
-  static async open(parts: CheckpointParts, definition: GroupDefinition, signal: AbortSignal): Promise<GroupJournal> {
+  static async open(
+    parts: CheckpointParts,
+    definition: GroupDefinition,
+    signal: AbortSignal,
+  ): Promise<CheckpointStream> {
     const { name } = definition;
     const { checkpoint: streamId } = groupStreams(name);
     const last = await lastEvent(parts.pipeline, streamId, signal);
     if (last === null) throw groupNotFound(name);
-    return new GroupJournal(parts, definition, last);
+    return new CheckpointStream(parts, definition, last);
   }
 
   /** The append that lets the consumer group begin after another place. */

@@ -11,8 +11,8 @@ import { keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { EventPipeline } from '../event-pipeline.ts';
 
-/** What {@link markTime} works with. */
-export interface TimeMarkParts {
+/** What {@link appendTimeEvents} works with. */
+export interface TimeEventParts {
   readonly pipeline: Pick<EventPipeline, 'append'>;
   readonly store: Pick<Store, 'refuseAppend' | 'removals'>;
   readonly clock: Clock;
@@ -20,23 +20,26 @@ export interface TimeMarkParts {
   readonly leads: () => boolean;
 }
 
-/** Interval between marks. */
-export const MARK_MILLIS = 60_000;
+/** Interval between time events. */
+export const TIME_EVENT_MILLIS = 60_000;
 const NO_BYTES = new Uint8Array(0);
-const MARK = { type: '$time', data: NO_BYTES, contentType: '', metadata: NO_BYTES, tags: [] };
+const TIME_EVENT = { type: '$time', data: NO_BYTES, contentType: '', metadata: NO_BYTES, tags: [] };
 
-/** Appends marks to the stream `$time` when they are needed. Returns a function that stops this. */
-export function markTime({ pipeline, store, clock, logger, leads }: TimeMarkParts): () => void {
+/**
+ * Appends time events to the stream `$time` when they are needed. Returns a function that stops
+ * this.
+ */
+export function appendTimeEvents({ pipeline, store, clock, logger, leads }: TimeEventParts): () => void {
   const stopped = new AbortController();
   const { signal } = stopped;
-  const mark = async (): Promise<void> => {
+  const appendIfNeeded = async (): Promise<void> => {
     if (!leads() || store.removals === 0 || store.refuseAppend(0, 'events') === null) return;
-    const events = [{ ...MARK, id: randomUUID() }];
+    const events = [{ ...TIME_EVENT, id: randomUUID() }];
     const part = { streamId: '$time', events, expectedVersion: { kind: 'any' } } as const;
     await pipeline.append({ streams: [part], condition: null }, signal);
   };
-  const task = { task: 'advance the time of a full store', clock, logger, signal, pauseMillis: MARK_MILLIS };
-  const cancel = clock.setTimer(MARK_MILLIS, () => void keepRepeating(task, mark));
+  const task = { task: 'advance the time of a full store', clock, logger, signal, pauseMillis: TIME_EVENT_MILLIS };
+  const cancel = clock.setTimer(TIME_EVENT_MILLIS, () => void keepRepeating(task, appendIfNeeded));
   return () => {
     cancel();
     stopped.abort();

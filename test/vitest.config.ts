@@ -3,6 +3,7 @@
 // are shared and busy.
 import { defineConfig } from 'vitest/config';
 import type { TestProjectInlineConfiguration } from 'vitest/config';
+import { shareCompileCache } from './tooling/compile-cache.ts';
 
 /** These change nothing outside themselves, so they can share a worker. */
 const UNIT = ['test/unit/**', 'test/tidy/**'];
@@ -61,9 +62,7 @@ function project(name: string, own: string[], others: string[], options: Options
   return { extends: true, test: { name, include: globs(own), exclude: globs(others), ...forks, ...options } };
 }
 
-// The tests start the program hundreds of times. With this cache, a start takes less than half of
-// the processor time.
-process.env['NODE_COMPILE_CACHE'] ??= new URL('../node_modules/.cache/node', import.meta.url).pathname;
+shareCompileCache();
 
 export default defineConfig({
   root: new URL('..', import.meta.url).pathname,

@@ -10,7 +10,8 @@ import type { HuntResult } from './hunt.ts';
 
 const run = promisify(execFile);
 const ROOT = new URL('../../', import.meta.url).pathname;
-const TIMEOUT_MILLIS = 900_000;
+/** The longest hunts run thousands of seeds, and a seed of whole members takes about a second. */
+const TIMEOUT_MILLIS = 60 * 60_000;
 const PROCESSES = 2;
 
 export interface HuntRow {

@@ -4,6 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { givenSeed } from '../../support/runs.ts';
+import { shareCompileCache } from '../compile-cache.ts';
 import { installNativeLibraries } from '../native-libraries.ts';
 import { FOR_CASSANDRA, FOR_PODS, requirePrerequisites } from './prerequisites.ts';
 import type { Prerequisite } from './prerequisites.ts';
@@ -58,6 +59,7 @@ const parts = Object.entries(PARTS).flatMap(([name, part]) =>
 );
 requirePrerequisites(parts.flatMap(({ needs }) => needs));
 installNativeLibraries();
+shareCompileCache();
 console.log(`TEST_SEED=${seed}`);
 Object.assign(process.env, { TEST_SEED: String(seed), THOROUGH: '1', PLAN_RUNS: '2000' });
 const done: Step[] = [];

@@ -1,0 +1,9 @@
+/**
+ * The tests start the program hundreds of times. With Node's compile cache, a start takes less than
+ * half of the processor time.
+ */
+
+/** Lets all processes that this one starts from now on use one cache. */
+export function shareCompileCache(): void {
+  process.env['NODE_COMPILE_CACHE'] ??= new URL('../../node_modules/.cache/node', import.meta.url).pathname;
+}

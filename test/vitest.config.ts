@@ -11,6 +11,12 @@ const UNIT = ['test/unit/**', 'test/tidy/**'];
 const END_TO_END = ['test/e2e/**'];
 /** These take long to set up, and belong to `npm run test:long`. */
 const LONG = ['test/cql/**', 'test/kurrent/**'];
+/** So do these. They test the tests, or take minutes for what CI checks in a shorter form. */
+const EXTENDED = [
+  'test/abuse/abuse',
+  'test/operator/{life.api-server,security.api-server,members-label}',
+  'test/simulation/{reach,operator/plan-mistakes}',
+];
 /** These need more than Node: root, Java, Kubernetes, openssl, or outside data and packages. */
 const SYSTEM = [
   'test/{operator,chart,tooling,abuse,chaos,package,page}/**',
@@ -80,11 +86,12 @@ export default defineConfig({
       project('unit', UNIT, [], { pool: 'threads', isolate: false, globalSetup: [] }),
       project('e2e', END_TO_END, []),
       project('long', LONG, [], { fileParallelism: false }),
-      project('system', SYSTEM, UNIT),
+      project('extended', EXTENDED, []),
+      project('system', SYSTEM, [...UNIT, ...EXTENDED]),
       project('contract', CONTRACT, [...SYSTEM, ...WAITING, ...ISOLATED], { isolate: false }),
       project('quick', [...QUICK, ...ISOLATED], [...SYSTEM, ...WAITING]),
       project('waiting', WAITING, []),
-      project('slow', ['test/**'], [...UNIT, ...END_TO_END, ...LONG, ...SYSTEM, ...CONTRACT, ...QUICK]),
+      project('slow', ['test/**'], [...UNIT, ...END_TO_END, ...LONG, ...EXTENDED, ...SYSTEM, ...CONTRACT, ...QUICK]),
       project('workers', WITH_WORKER_THREADS, [], { env: { TEST_WORKERS: '1' } }),
     ],
   },

@@ -70,9 +70,11 @@ async function outside(): Promise<number> {
   const obstacle = machineObstacle();
   if (obstacle !== null) throw new Error(`real pods cannot be run here: ${obstacle}`);
   await prepareNode();
-  if (form === 'full') await loadCompatibleSdk();
+  if (form === 'full') {
+    await loadCompatibleSdk();
+    await condaPrograms('seaweedfs');
+  }
   if (form === 'cql') await cassandraJars();
-  else await condaPrograms('seaweedfs');
   const helm = await helmProgram();
   const { archive, bytes: imageBytes } = await buildImage(IMAGES[0].tag);
   const only = values.only ?? [];

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
+import { IS_LONG_TIER } from '../support/runs.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { makeSources, run, userShell, VERSIONS } from './sources.ts';
@@ -128,15 +129,20 @@ describe('installed from the tarball', () => {
   });
 });
 
-it.each([
-  ['git', 'local', MIDDLE],
+const OTHER_INSTALLS = [
   ['git', 'global', OLDEST],
+  ['git', 'local', MIDDLE],
   ['tarball', 'global', NEWEST],
-] as const)('installed from %s (%s), the command works on Node %s', async (source, place, version) => {
-  const env = shellWith(version);
-  const main = await install(`${source}-${place}`, sources[source], place, env);
-  await appendAndRead(main, env, await serve(main, env));
-});
+] as const;
+
+it.each(IS_LONG_TIER ? OTHER_INSTALLS : OTHER_INSTALLS.slice(0, 1))(
+  'installed from %s (%s), the command works on Node %s',
+  async (source, place, version) => {
+    const env = shellWith(version);
+    const main = await install(`${source}-${place}`, sources[source], place, env);
+    await appendAndRead(main, env, await serve(main, env));
+  },
+);
 
 it.each(['ci', 'install'])('npm %s in a checkout builds nothing', async (npmCommand) => {
   // Without npm on the PATH, a build would fail.

@@ -5,6 +5,7 @@ import { MiB } from '../../src/lib/sizes.ts';
 import { launchBrowser } from '../support/page/browser.ts';
 import { PASSWORD, startSite } from '../support/page/site.ts';
 import type { Site } from '../support/page/site.ts';
+import { IS_LONG_TIER } from '../support/runs.ts';
 import { ADMIN_TASKS } from './admin-tasks.ts';
 import { EVENT_TASKS } from './event-tasks.ts';
 import { Visitor } from './visitor.ts';
@@ -138,7 +139,7 @@ describe('one server without login', () => {
 
 describe('one server with login', () => {
   useSite(1, true);
-  doesAllTasks(false);
+  if (IS_LONG_TIER) doesAllTasks(false);
 
   it('offers only what roles and ACLs allow', async () => {
     const { page } = visitor;
@@ -189,7 +190,7 @@ describe('one server with an archive', () => {
 
 describe('three members without login', () => {
   useSite(3, false);
-  doesAllTasks(false);
+  if (IS_LONG_TIER) doesAllTasks(false);
 
   it('says that there is no leader while the majority is down', async () => {
     const others = site.cluster.nodes.filter((node) => !visitor.page.url().startsWith(site.urlOf(node)));

@@ -21,6 +21,8 @@ import { NAMESPACE, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluster.
 export interface Phase {
   readonly name: string;
   readonly run: (scene: Scene) => Promise<void>;
+  /** Whether the short form, which CI runs, has this phase too. */
+  readonly short?: true;
   /** How many of the first phases must run before it. Default: the three that create the store. */
   readonly needs?: number;
   /** The namespace of a store of its own, with its own client. Both end with the phase. */
@@ -32,35 +34,36 @@ const DEPLOYMENT = `/apis/apps/v1/namespaces/${OPERATOR_NAMESPACE}/deployments`;
 
 /** The phases of the long and of the short form, in order. */
 export function phases(form: 'short' | 'full'): readonly Phase[] {
-  const full = form === 'full';
+  const kills = form === 'full' ? 20 : 3;
   const application = new Application();
-  return [
-    ...(full ? [{ name: `upgrade from ${RELEASE}`, run: upgradeRelease, needs: 0, apart: RELEASED }] : []),
-    { name: 'install, one member', run: install },
-    { name: 'scale 1 to 3', run: (scene) => scale(scene, MEMBERS) },
-    { name: 'turn on TLS and users', run: turnOnSecurity },
-    { name: 'kubectl and graveyar report the same status', run: sameStatus },
+  const all: Phase[] = [
+    { name: `upgrade from ${RELEASE}`, run: upgradeRelease, needs: 0, apart: RELEASED },
+    { name: 'install, one member', run: install, short: true },
+    { name: 'scale 1 to 3', run: (scene) => scale(scene, MEMBERS), short: true },
+    { name: 'turn on TLS and users', run: turnOnSecurity, short: true },
+    { name: 'kubectl and graveyar report the same status', run: sameStatus, short: true },
     // The application cannot pause, as the phase above needs.
     { name: 'application: get access, delete the authority', run: application.start },
-    { name: 'helm test', run: helmTest },
+    { name: 'helm test', run: helmTest, short: true },
     { name: 'application: trust the new authority', run: application.trustNewAuthority },
-    { name: `kill the leader's pod ${full ? 20 : 3} times`, run: (scene) => killLeaders(scene, full ? 20 : 3) },
-    ...(full ? [{ name: 'connect with the SDK of KurrentDB', run: useCompatibleClient }] : []),
+    { name: `kill the leader's pod ${kills} times`, run: (scene) => killLeaders(scene, kills), short: true },
+    { name: 'connect with the SDK of KurrentDB', run: useCompatibleClient },
     { name: 'evict members', run: evictMembers },
-    { name: 'delete a volume', run: deleteVolume },
-    ...(full ? [{ name: 'scale 3 to 5', run: (scene: Scene) => scale(scene, 5) }] : []),
-    ...(full ? [{ name: 'scale 5 to 3', run: (scene: Scene) => scale(scene, MEMBERS) }] : []),
-    ...(full ? [{ name: 'start copies of all volumes', run: startCopies }] : []),
-    ...(full ? [{ name: 'delete the copies', run: deleteCopies }] : []),
-    ...(full ? [{ name: 'replace the certificate authority', run: replaceOwnAuthority }] : []),
-    ...(full ? [{ name: 'replace the certificate authority of another store', run: replaceAuthority }] : []),
-    { name: 'rolling upgrade', run: upgrade },
+    { name: 'delete a volume', run: deleteVolume, short: true },
+    { name: 'scale 3 to 5', run: (scene) => scale(scene, 5) },
+    { name: 'scale 5 to 3', run: (scene) => scale(scene, MEMBERS) },
+    { name: 'start copies of all volumes', run: startCopies },
+    { name: 'delete the copies', run: deleteCopies },
+    { name: 'replace the certificate authority', run: replaceOwnAuthority },
+    { name: 'replace the certificate authority of another store', run: replaceAuthority },
+    { name: 'rolling upgrade', run: upgrade, short: true },
     { name: 'application: no failure since; revoke', run: application.end },
     { name: 'lose the leader without an operator', run: withoutOperator },
-    { name: 'restart all pods', run: restartAll },
+    { name: 'restart all pods', run: restartAll, short: true },
     { name: 'uninstall, install on kept volumes', run: reinstall },
     { name: 'restore a backup after a mistake', run: restoreBackup, needs: 1 },
   ];
+  return form === 'full' ? all : all.filter(({ short }) => short);
 }
 
 async function install({ cluster, images, beginToAppend }: Scene): Promise<void> {

@@ -47,7 +47,13 @@ export async function upgradeRelease(scene: Scene): Promise<void> {
   };
 
   await upgrade(OPERATOR, 'charts/graveyar-db-operator', OPERATOR_NAMESPACE);
-  // Only the new operator writes this condition.
+  await cluster.until('the old operator to be gone', async () => {
+    const operators = await cluster.node.plane.api.list(`/api/v1/namespaces/${OPERATOR_NAMESPACE}/pods`);
+    return operators.length === 1 ? null : `${operators.length} pods exist`;
+  });
+  // When the conditions are back, the new operator has seen the store and has nothing left to do.
+  const noConditions = ['--subresource=status', '--type=merge', '--patch={"status":{"conditions":null}}'];
+  await cluster.kubectl('patch', '--namespace', RELEASED, `gyc/${STORE}`, ...noConditions);
   await cluster.kubectl('wait', '--namespace', RELEASED, '--for=condition=Ready', `gyc/${STORE}`, '--timeout=4m');
   assert.deepEqual(await pods(), podsBefore, 'the new operator restarted members');
   await upgrade(STORE, 'charts/graveyar-db', RELEASED);

@@ -6,7 +6,7 @@ import { randomInt } from 'node:crypto';
 import { givenSeed } from '../../support/runs.ts';
 import { shareCompileCache } from '../compile-cache.ts';
 import { installNativeLibraries } from '../native-libraries.ts';
-import { FOR_CASSANDRA, FOR_PODS, requirePrerequisites } from './prerequisites.ts';
+import { FOR_CASSANDRA, FOR_PODS, FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
 import type { Prerequisite } from './prerequisites.ts';
 import { check, finish, test } from './steps.ts';
 import type { Step } from './steps.ts';
@@ -45,7 +45,11 @@ const PARTS: Readonly<Record<string, Part>> = {
   'chaos-cql': { needs: FOR_CASSANDRA, steps: [script('chaos', 'cql', '--minutes=5', `--seed=${seed}`)] },
   cql: { needs: [...FOR_CASSANDRA, 'history'], steps: [tests('test/cql/')] },
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
-  upgrade: { needs: FOR_PODS, steps: [script('e2e:kubernetes', '--only', 'upgrade from')] },
+  system: {
+    needs: FOR_SYSTEM,
+    steps: [() => test(['extended']), () => test(['system'], ['test/page/page', 'test/package/install'])],
+  },
+  pods: { needs: FOR_PODS, steps: [script('e2e:kubernetes')] },
 };
 
 const names = process.argv.slice(2);
@@ -61,7 +65,7 @@ requirePrerequisites(parts.flatMap(({ needs }) => needs));
 installNativeLibraries();
 shareCompileCache();
 console.log(`TEST_SEED=${seed}`);
-Object.assign(process.env, { TEST_SEED: String(seed), THOROUGH: '1', PLAN_RUNS: '2000' });
+Object.assign(process.env, { TEST_SEED: String(seed), THOROUGH: '1', LONG_TIER: '1', PLAN_RUNS: '2000' });
 const done: Step[] = [];
 for (const run of parts.flatMap(({ steps }) => steps)) done.push(await run());
 finish(done);

@@ -138,7 +138,7 @@ function settingOf(key: Key): Setting<unknown> {
   return operatorSettings[key] as Setting<unknown>;
 }
 
-/** The `OPERATOR_` variables. The caller logs the warnings. */
+/** Returns the `OPERATOR_` variables. The caller logs the warnings. */
 export function operatorVariables(environment: Environment): Variables {
   return readVariables(environment, PREFIX, KEYS.map(variableOf));
 }

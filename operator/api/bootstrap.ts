@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { fromBackup } from './backup.ts';
 import { rules } from './member-settings.ts';
 
-/** A majority of the largest cluster. */
+/** This many volumes are a majority of the largest cluster. */
 export const SOURCE_VOLUMES_MAX = 3;
 
 const fromVolumes = z

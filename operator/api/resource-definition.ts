@@ -17,11 +17,11 @@ export interface ResourceKind {
   readonly nameLengthMax: number;
   readonly spec: z.ZodType;
   readonly status: z.ZodType;
-  /** Of `kubectl get`. */
+  /** The columns that `kubectl get` prints. */
   readonly columns: readonly object[];
-  /** For the whole object. */
+  /** The validation rules for the whole object. */
   readonly rules?: readonly object[];
-  /** Besides the status. */
+  /** The subresources besides the status. */
   readonly subresources?: Schema;
 }
 

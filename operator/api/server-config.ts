@@ -96,7 +96,10 @@ export const config = z
     'Any setting of the server, by its key in the configuration file, such as jwtIssuer, userAppendRate, audit or web. It overrides the same setting in settings. Those that the operator sets are refused. A change restarts members one at a time.',
   );
 
-/** For the name of a variable. Settings in variables would escape the checks of `config`. */
+/**
+ * This rule checks the name of a variable. Settings in variables would escape the checks of
+ * `config`.
+ */
 export const VARIABLE_RULE: Rule = {
   rule: ["!self.startsWith('GRAVEYAR_')", ...SECRET_KEYS.map((key) => `self == '${variableOf(key)}'`)].join(' || '),
   message: 'must not begin with GRAVEYAR_: put settings of the server into spec.config',

@@ -13,7 +13,10 @@ interface Spec {
   readonly updateStrategy?: { readonly rollingUpdate?: unknown };
 }
 
-/** A merge patch for the spec that sets our fields and removes the others; empty: none conflict. */
+/**
+ * Returns a merge patch for the spec that sets our fields and removes the others. The patch is
+ * empty if no fields conflict.
+ */
 export function withoutExclusive(existing: KubernetesObject, wanted: KubernetesObject): object {
   const theirs = (existing.spec ?? {}) as Spec;
   const ours = (wanted.spec ?? {}) as Spec;

@@ -40,8 +40,8 @@ export interface KubernetesTarget {
 export type Action<K extends (Step | Upkeep)['kind']> = Extract<Step | Upkeep, { readonly kind: K }>;
 
 /**
- * `apply-shared-objects`, which includes the mutable fields of claims. Applies every object, even
- * if some fail; then rejects with all failures.
+ * Carries out `apply-shared-objects`, which includes the mutable fields of claims. Applies every
+ * object, even if some fail; then rejects with all failures.
  */
 export async function applySharedObjects({
   api,
@@ -135,7 +135,7 @@ export function deleteExtraClaim(
   return remove(target, claimKind, claim, uid);
 }
 
-/** `inspect-volume`. */
+/** Carries out the action `inspect-volume`, which creates the inspector of a claim. */
 export async function inspectVolume(
   { api, cluster, limits, updateCache }: KubernetesTarget,
   { claim }: Action<'inspect-volume'>,
@@ -144,7 +144,7 @@ export async function inspectVolume(
   updateCache({ statefulSets: [await writeObject<StatefulSet>(api, statefulSetKind, cluster, set, limits)] });
 }
 
-/** `end-inspection`. */
+/** Carries out the action `end-inspection`, which deletes an inspector. */
 export function endInspection(target: KubernetesTarget, { name, uid }: Action<'end-inspection'>): Promise<void> {
   return remove(target, statefulSetKind, name, uid);
 }

@@ -51,9 +51,9 @@ export interface ReconcileObserver {
 
 /** How far the store follows the GraveyarUsers of its cluster. */
 export interface AppliedAccess {
-  /** `status.accessHash`; null: not set. */
+  /** The value of `status.accessHash`, or null if it is not set. */
   readonly hash: string | null;
-  /** Why a change that may take access away is overdue; null: none is. */
+  /** Why a change that may take access away is overdue, or null if no such change is overdue. */
   readonly overdue: string | null;
 }
 

@@ -8,14 +8,14 @@
  */
 import type { FieldSet, KubernetesObject, ManagedFields } from './object.ts';
 
-/** The entry for what `manager` has applied, if there is one. */
+/** Returns the entry for what `manager` has applied, if there is one. */
 export function appliedBy({ metadata }: KubernetesObject, manager: string): ManagedFields[] {
   return (metadata?.managedFields ?? []).filter((entry) => entry.manager === manager && entry.operation === 'Apply');
 }
 
 /**
- * Whether `manager` still owns every field of `wanted`. True for an object without `managedFields`,
- * which shows no edit.
+ * Returns whether `manager` still owns every field of `wanted`. Returns true for an object without
+ * `managedFields`, which shows no edit.
  */
 export function ownsAll(object: KubernetesObject, manager: string, wanted: KubernetesObject): boolean {
   if (object.metadata?.managedFields === undefined) return true;
@@ -42,7 +42,7 @@ function hasParts(set: FieldSet, value: unknown): boolean {
   return Object.entries(value).every(([name, part]) => covers(set[`f:${name}`], part));
 }
 
-/** Nothing in it could have a manager. */
+/** Returns true if nothing in the value could have a manager. */
 function isEmpty(value: unknown): boolean {
   return typeof value === 'object' && value !== null ? Object.values(value).every(isEmpty) : value === undefined;
 }

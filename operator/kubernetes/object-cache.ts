@@ -30,8 +30,9 @@ export class ObjectCache<T extends KubernetesObject> {
   readonly #fieldsOf: (object: T) => readonly ManagedFields[] | undefined;
 
   /**
-   * `groupOf`: the group of an object; null: none. `fieldsOf`: the part of `metadata.managedFields`
-   * to keep, by default nothing, as it is often the largest part of an object.
+   * `groupOf` returns the group of an object, or null if it has none. `fieldsOf` returns the part
+   * of `metadata.managedFields` to keep. By default nothing is kept, because it is often the
+   * largest part of an object.
    */
   constructor(
     groupOf: (object: T) => string | null,

@@ -30,14 +30,14 @@ interface FoundSecrets {
 
 interface Known {
   readonly secrets: ObservedSecrets;
-  /** Of the spec that they were compared with. */
+  /** The generation of the spec that the Secrets were compared with. */
   readonly generation: number;
   readonly rereadAt: number;
 }
 
 /** How long the contents of Secrets count as current. */
 export const REREAD_MILLIS = 60_000;
-/** While somebody is expected to correct one. */
+/** Secrets are read this often while somebody is expected to correct one of them. */
 export const CORRECTION_MILLIS = 5_000;
 /** The number of clusters whose Secrets are remembered. */
 export const REMEMBERED_MAX = 1000;
@@ -69,7 +69,7 @@ export class ClusterSecrets {
       limits.signal.throwIfAborted();
       if (!(error instanceof SecretUnreadable)) throw error;
       const isPassing = error.cause instanceof ApiError && error.cause.retryable;
-      // They may not follow a new spec, so the cluster is not settled before they were read.
+      // The Secrets may not follow a new spec, so the cluster is not settled before they were read.
       const followPolicy = known?.generation === cluster.metadata.generation && known.secrets.followPolicy;
       return isPassing && known !== undefined
         ? { secrets: { ...known.secrets, followPolicy }, error: null }
@@ -135,7 +135,10 @@ export function observeSecrets(cluster: GraveyarCluster, objects: SecretObjects)
   };
 }
 
-/** Those that the operator made for a cluster of this name. It changes no other ones. */
+/**
+ * Returns the Secrets that the operator made for a cluster of this name. The operator changes no
+ * other Secrets.
+ */
 export function madeSecrets(cluster: GraveyarCluster, objects: SecretObjects): Secret[] {
   return Object.values(objects).flatMap((secret) => (secret !== null && isMadeFor(cluster, secret) ? [secret] : []));
 }

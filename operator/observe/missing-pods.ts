@@ -31,7 +31,7 @@ const EVENTS_MAX = 500;
 export class MissingPods {
   readonly #api: KubernetesApi;
   readonly #clock: Clock;
-  /** By cluster key, then by the uid of the object. */
+  /** The waiting objects, by cluster key, then by the uid of the object. */
   readonly #clusters = new Map<string, ReadonlyMap<string, Missing>>();
 
   constructor(api: KubernetesApi, clock: Clock) {
@@ -39,7 +39,7 @@ export class MissingPods {
     this.#clock = clock;
   }
 
-  /** By the name of the object: why it waits. Rejects only with the signal's reason. */
+  /** Returns why each object waits, by the object's name. Rejects only with the signal's reason. */
   async errors(
     clusterKey: string,
     cluster: GraveyarCluster,
@@ -73,7 +73,7 @@ export class MissingPods {
     this.#clusters.delete(clusterKey);
   }
 
-  /** The Events of the object, the newest first. */
+  /** Returns the Events of the object, the newest first. */
   async #events({ metadata = {} }: KubernetesObject, signal: AbortSignal): Promise<readonly EventObject[]> {
     const { namespace = '', uid = '' } = metadata;
     const fieldSelector = `involvedObject.uid=${uid}`;

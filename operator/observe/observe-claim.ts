@@ -18,7 +18,10 @@ const FAILED_CONDITIONS = new Set(['ControllerResizeError', 'NodeResizeError']);
 const GIVEN_UP = /(?:Infeasible|Failed)$/;
 const ERROR_LENGTH_MAX = 500;
 
-/** `pod`: the one that uses the claim. `now`: RFC 3339. `cause`: why it is pending, if known. */
+/**
+ * Translates a claim for the plan. `pod` is the pod that uses the claim, `now` is an RFC 3339 time,
+ * and `cause` says why the claim is pending, if that is known.
+ */
 export function observeClaim(
   cluster: GraveyarCluster,
   claim: Claim,

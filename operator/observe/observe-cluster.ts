@@ -26,7 +26,7 @@ export interface Circumstances extends ReadSecrets, Pick<Observed, 'unusableSecr
   readonly answers: ReadonlyMap<string, Answer>;
   readonly secretError: string | null;
   readonly specError?: string | null;
-  /** By the name of a StatefulSet, pod or claim: why it does not get ahead. */
+  /** Why each StatefulSet, pod or claim makes no progress, by its name. */
   readonly podErrors: ReadonlyMap<string, string>;
   readonly unlabelled: readonly ObservedUnlabelled[];
   readonly strayClaims: readonly string[];

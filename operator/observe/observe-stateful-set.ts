@@ -74,7 +74,7 @@ function claimSizeOf({ spec }: StatefulSet): string | undefined {
   return spec?.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.storage;
 }
 
-/** Whether somebody has changed or removed a field of the operator. */
+/** Returns whether somebody has changed or removed a field of the operator. */
 function isDrifted(cluster: GraveyarCluster, set: StatefulSet): boolean {
   // The content of an older template is unknown.
   if (hashOf(set) !== templateHash(cluster)) return false;

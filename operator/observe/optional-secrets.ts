@@ -17,10 +17,13 @@ import { certificatesIn, CORRECTION_MILLIS, REMEMBERED_MAX, REREAD_MILLIS } from
 import type { Secret } from './kinds.ts';
 import { findSecret, SecretUnreadable, textIn } from './read-secret.ts';
 
-/** Linux starts no process with a longer `NAME=value` (MAX_ARG_STRLEN), less room for the name. */
+/**
+ * Linux starts no process with a `NAME=value` above 128 KiB (MAX_ARG_STRLEN). This limit leaves
+ * room for the name.
+ */
 export const VARIABLE_BYTES_MAX = 127 * 1024;
 
-/** Why a Secret does not serve a use. `unknown`: the API server has failed. */
+/** Why a Secret does not serve a use. `unknown` means that the API server has failed. */
 interface Finding {
   readonly use: SecretUse;
   readonly kind: 'unusable' | 'stops-containers' | 'unknown';
@@ -45,7 +48,7 @@ export interface CheckedSecrets {
 export class OptionalSecrets {
   readonly #api: KubernetesApi;
   readonly #clock: Clock;
-  /** By the uid of the cluster. */
+  /** What is known of each cluster's Secrets, by the uid of the cluster. */
   readonly #known = new Map<string, Known>();
 
   constructor(api: KubernetesApi, clock: Clock) {
@@ -108,7 +111,9 @@ function check(use: SecretUse, secret: Secret | null): Finding | null {
   return { use, kind: 'unusable', text: 'has no certificate in ca.crt' };
 }
 
-/** A file that was saved as UTF-16 does not. */
+/**
+ * Returns whether the value can be an environment variable. A file that was saved as UTF-16 cannot.
+ */
 function fitsVariable(base64: string): boolean {
   const bytes = Buffer.from(base64, 'base64');
   return isUtf8(bytes) && !bytes.includes(0) && bytes.length <= VARIABLE_BYTES_MAX;

@@ -13,7 +13,7 @@ import type { ClusterObjects } from './cluster-objects.ts';
 import type { Claim } from './kinds.ts';
 import { memberClaims, memberOf, ownStatefulSets } from './members/member-objects.ts';
 
-/** Whether there is nothing to apply. */
+/** Returns whether there is nothing to apply. */
 export function areCurrent(cluster: GraveyarCluster, objects: ClusterObjects): boolean {
   const exists = (wanted: KubernetesObject): boolean =>
     objects.shared.some(
@@ -23,8 +23,8 @@ export function areCurrent(cluster: GraveyarCluster, objects: ClusterObjects): b
 }
 
 /**
- * Only bound claims of the cluster's StatefulSets: Kubernetes refuses changes of others, and a copy
- * is never changed. A claim is left alone until the spec says something about claims.
+ * Considers only bound claims of the cluster's StatefulSets: Kubernetes refuses changes of others,
+ * and a copy is never changed. A claim is left alone until the spec says something about claims.
  */
 export function outdatedClaims(cluster: GraveyarCluster, { claims, statefulSets }: ClusterObjects): Claim[] {
   const { storage, inheritedMetadata } = cluster.spec;

@@ -13,9 +13,9 @@ export const START_MILLIS = 30_000;
 
 /** What a pod does not say itself. */
 export interface PodContext {
-  /** RFC 3339. */
+  /** The current time, in RFC 3339. */
   readonly now: string;
-  /** By the name of a StatefulSet, pod or claim: why it does not get ahead, from its Events. */
+  /** Why each StatefulSet, pod or claim makes no progress according to its Events, by its name. */
   readonly podErrors: ReadonlyMap<string, string>;
 }
 
@@ -59,12 +59,14 @@ function ownStateOf({ spec, status = {} }: Pod): State {
   return { state: 'failing', error: describe(waiting.reason, waiting.message) };
 }
 
-/** Whether it is one of the operator's. Admission webhooks may add others. */
+/**
+ * Returns whether this is one of the operator's init containers. Admission webhooks may add others.
+ */
 export function isInitContainer({ name }: { readonly name?: string }): boolean {
   return Object.values(INIT_CONTAINER).some((own) => own === name);
 }
 
-/** The state of a pod that is still creating a cluster from `spec.bootstrap`, or cannot. */
+/** Returns the state of a pod that is still creating a cluster from `spec.bootstrap`, or cannot. */
 function forkStateOf({ name, state = {}, lastState = {} }: ContainerStatus): State {
   const ended = state.terminated ?? lastState.terminated;
   if (ended !== undefined) {

@@ -41,7 +41,10 @@ export async function findSecret(api: KubernetesApi, ref: ObjectRef, limits: Cal
   }
 }
 
-/** The value of a key, decoded as members decode their files; empty: there is none. */
+/**
+ * Returns the value of a key, decoded as members decode their files. The text is empty if there is
+ * no value.
+ */
 export function textIn(secret: Secret | null, key: string): string {
   return pemOf(Buffer.from(secret?.data?.[key] ?? '', 'base64'))
     .toString()

@@ -152,6 +152,8 @@ export interface Problem {
   /** CamelCase reason of the condition. */
   readonly reason: string;
   readonly message: string;
-  /** It is unlikely to pass unless a person acts, so the cluster soon counts as stalled. */
+  /**
+   * The problem is unlikely to go away unless a person acts, so the cluster soon counts as stalled.
+   */
   readonly lasts?: boolean;
 }

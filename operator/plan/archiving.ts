@@ -26,7 +26,10 @@ export function backupStatus({ now, resource }: Looked, leader: Answer | undefin
   return { backup: isRecent ? before : window };
 }
 
-/** None without `spec.backup`. `available`: the condition that says why no leader answers. */
+/**
+ * Returns no verdicts without `spec.backup`. `available` is the condition that says why no leader
+ * answers.
+ */
 export function archivingVerdicts(looked: Looked, leader: Answer | undefined, available: Verdict): Verdicts {
   if (!looked.resource.archives) return [];
   const verdict = leader?.kind === 'member' ? verdictOf(leader.archive) : withoutLeader(available);

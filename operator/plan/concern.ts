@@ -36,7 +36,7 @@ export interface Intent {
   readonly holds: boolean;
   /** Recorded for the step. */
   readonly event: PlannedEvent | null;
-  /** Why it waits, if that degrades the cluster. */
+  /** Why the operator waits, if that degrades the cluster. */
   readonly problem?: Problem;
 }
 
@@ -54,7 +54,7 @@ export interface LedSituation extends Situation {
 
 export type Concern = (situation: LedSituation) => Intent | null;
 
-/** Whether this step failed in the last plan. */
+/** Returns whether this step failed in the last plan. */
 export function hasFailed({ observed }: Situation, { kind, member }: Step): boolean {
   return observed.lastFailures.some((failure) => failure.action === kind && failure.member === member);
 }

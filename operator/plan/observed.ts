@@ -41,7 +41,10 @@ export interface ObservedResource {
   readonly whenDeleted: Retention;
   /** `spec.storage.whenQuarantined`. */
   readonly whenQuarantined: 'Replace' | 'Keep';
-  /** The source in `spec.bootstrap`. Not set: the cluster starts without the events of another. */
+  /**
+   * The source in `spec.bootstrap`. If it is not set, the cluster starts without the events of
+   * another.
+   */
   readonly bootstrap?: BootstrapSource;
   /** Whether `spec.backup` is set. */
   readonly archives: boolean;
@@ -156,9 +159,15 @@ export interface ObservedClaim {
    * cluster.
    */
   readonly kept: boolean;
-  /** Set if it is Pending, is no copy, and a claim template with another storage class made it. */
+  /**
+   * Set if the claim is Pending, is not a copy, and a claim template with another storage class
+   * made it.
+   */
   readonly otherClass?: true;
-  /** Why it gets no volume, for the status only. Not set: it has one, or may still get it. */
+  /**
+   * Why the claim gets no volume, for the status only. It is not set if the claim has a volume, or
+   * may still get one.
+   */
   readonly pendingError?: { readonly message: string; readonly lasts: boolean };
 }
 
@@ -196,11 +205,11 @@ export interface Quarantine {
 /** The continuous archive, as a member reports it. */
 export interface ObservedArchive {
   readonly target: string;
-  /** Why archiving fails; null: it does not. */
+  /** Why archiving fails, or null if it works. */
   readonly error: string | null;
-  /** 0: all events are archived. */
+  /** The age is 0 if all events are archived. */
   readonly oldestUnarchivedMillis: number;
-  /** Null: nothing can be restored yet. */
+  /** Null means that nothing can be restored yet. */
   readonly window: NonNullable<ClusterStatus['backup']> | null;
   /** The periods that cannot be restored, for messages only. */
   readonly lost: readonly string[];
@@ -223,7 +232,7 @@ export interface MemberAnswer {
   /** Null: it may serve. */
   readonly quarantine: Quarantine | null;
   readonly members: readonly ConfiguredMember[];
-  /** Not set: it knows of no archive. */
+  /** This is not set if the member knows of no archive. */
   readonly archive?: ObservedArchive;
 }
 
@@ -290,7 +299,7 @@ export interface Observed {
   readonly statefulSets: readonly ObservedStatefulSet[];
   readonly pods: readonly ObservedPod[];
   readonly claims: readonly ObservedClaim[];
-  /** Not set: nothing is of the first release. */
+  /** This is not set if no object is from the first release. */
   readonly firstRelease?: ObservedFirstRelease;
   readonly unlabelled: readonly ObservedUnlabelled[];
   /**
@@ -298,7 +307,7 @@ export interface Observed {
    * listed until the cluster is formed.
    */
   readonly strayClaims: readonly string[];
-  /** Not set: there are none. */
+  /** This is not set if there are no inspections. */
   readonly inspections?: readonly ObservedInspection[];
   readonly extraClaims: readonly ObservedExtraClaim[];
   /** By member name, for every StatefulSet and pod. A missing one counts as unreachable. */
@@ -307,13 +316,19 @@ export interface Observed {
   readonly secretTasks: readonly SecretTask[];
   /** No pod may start, because one of these Secrets is missing or must not be used. */
   readonly lacksSecrets: boolean;
-  /** What the user must correct in a Secret; null: nothing. */
+  /** What the user must correct in a Secret, or null if nothing is wrong. */
   readonly secretProblem: Problem | null;
-  /** Not set: there are none. */
+  /** This is not set if no Secret is unusable. */
   readonly unusableSecrets?: readonly UnusableSecret[];
-  /** Why a change of GraveyarUsers has not reached the store in time. Null or not set: all have. */
+  /**
+   * Why a change of GraveyarUsers has not reached the store in time. It is null or absent if no
+   * change is overdue.
+   */
   readonly overdueRevocation?: string | null;
-  /** The next `status.tls`, and what is left to do for `spec.tls`. Null: members use no TLS. */
+  /**
+   * The next `status.tls`, and what is left to do for `spec.tls`. Null means that members use no
+   * TLS.
+   */
   readonly certificates: { readonly status: TlsStatus; readonly pending: string | null } | null;
   /**
    * Why a Secret that is needed to query members cannot be read; null: no problem. No member was

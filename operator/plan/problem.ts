@@ -52,13 +52,16 @@ export function problemsOf(
   return found.filter((problem) => problem !== null);
 }
 
-/** Null: the operator works with the current spec. */
+/** Returns null if the operator works with the current spec. */
 export function invalidSpec({ resource: { specError } }: Pick<Situation['observed'], 'resource'>): Problem | null {
   if (specError === undefined) return null;
   return { reason: 'InvalidObject', message: `${specError}. The cluster keeps its last valid spec`, lasts: true };
 }
 
-/** What is wrong although the store may serve. The condition Archiving reports `spec.backup`. */
+/**
+ * Returns what is wrong although the store may serve. The condition Archiving reports
+ * `spec.backup`.
+ */
 export function featureProblems({
   overdueRevocation = null,
   unusableSecrets = [],
@@ -251,7 +254,10 @@ function failingPods({ slots }: Situation, but: ReadonlySet<string>): Problem | 
   return { reason: 'PodsNotRunning', message: isCopy ? message + advice : message, lasts: failing.some(isFailing) };
 }
 
-/** Members without a vote that have had the time to start, for example with a bad certificate. */
+/**
+ * Reports members without a vote that have had the time to start, for example with a bad
+ * certificate.
+ */
 function mutePods({ slots, observed }: Situation, but: ReadonlySet<string>): Problem | null {
   const mute = [...slots.values()].filter(({ name, pod, answer }) => {
     if (but.has(name) || pod === null || pod.deleting || answer.kind !== 'unreachable') return false;

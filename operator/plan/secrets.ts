@@ -35,21 +35,28 @@ export interface ObservedSecrets {
   /** The authorities that members and clients trust. */
   readonly trusted: readonly ObservedAuthority[];
   readonly hasPassword: boolean;
-  /** Why members refuse the password, as the end of a sentence; null: no problem. */
+  /** Why members refuse the password, as the end of a sentence. It is null if they accept it. */
   readonly passwordError: string | null;
   readonly hasToken: boolean;
-  /** Those that the operator neither made nor was given. An authority is given by its name. */
+  /**
+   * The Secrets that the operator neither made nor was given. An authority is given by its name.
+   */
   readonly foreign: readonly ('certificate' | 'admin' | 'operator')[];
-  /** Whether the owners of those that the operator made enforce `spec.storage.whenDeleted`. */
+  /**
+   * Whether the owners of the Secrets that the operator made enforce `spec.storage.whenDeleted`.
+   */
   readonly followPolicy: boolean;
-  /** Whether they have their labels and annotations. */
+  /** Whether these Secrets have their labels and annotations. */
   readonly haveMetadata: boolean;
 }
 
 /**
- * `create-authority`: with a new key. `renew-authority`: with its key, so that it stays valid for
- * everybody who trusts it. `issue-certificate`: writes the bundle, too. `write-bundle`: keeps the
- * certificate. `set-owners` and `set-metadata` keep the contents.
+ * What the operator can do to its Secrets:
+ * - `create-authority` makes an authority with a new key.
+ * - `renew-authority` keeps the key, so that the authority stays valid for everybody who trusts it.
+ * - `issue-certificate` writes the bundle too.
+ * - `write-bundle` keeps the certificate.
+ * - `set-owners` and `set-metadata` keep the contents.
  */
 export type SecretTask =
   | 'create-authority'

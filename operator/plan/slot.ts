@@ -75,7 +75,10 @@ export function losesVolumeWithPod({ claim, pod }: Slot): boolean {
   return claim?.deleting === true && pod !== null;
 }
 
-/** Its image or storage class is missing, its process ends, or the API server refuses its pod. */
+/**
+ * A member is failing if its image or storage class is missing, its process ends, or the API server
+ * refuses its pod.
+ */
 export function isFailing(slot: Slot | undefined): boolean {
   if (slot === undefined) return false;
   const { pod, statefulSet, claim } = slot;

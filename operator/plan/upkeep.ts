@@ -53,8 +53,8 @@ export function awaitSecurity({
 }
 
 /**
- * Blocks all steps while a Secret that pods mount is missing or must not be used. Null: they are
- * all there.
+ * Blocks all steps while a Secret that pods mount is missing or must not be used. Returns null if
+ * all these Secrets are usable.
  */
 export function awaitSecrets({ observed }: Situation): Intent | null {
   if (!observed.lacksSecrets) return null;

@@ -14,14 +14,14 @@ export const CREDENTIAL_KEYS = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
 export interface ArchiveAccess {
   /** The target as the server and the command line take it. */
   readonly url: string;
-  /** Null: the archive is not encrypted. */
+  /** Null means that the archive is not encrypted. */
   readonly keyFile: string | null;
   readonly env: readonly Plain<V1EnvVar>[];
   readonly mounts: readonly Plain<V1VolumeMount>[];
   readonly volumes: readonly Plain<V1Volume>[];
 }
 
-/** Null without a place. */
+/** Returns what a container needs to reach the archive at `place`, or null if there is no place. */
 export function archiveAccess(use: 'backup' | 'restore', place: ArchivePlace | undefined): ArchiveAccess | null {
   if (place === undefined) return null;
   const key = secretFile(`${use}-encryption`, place.encryptionSecretName, 'key');

@@ -97,7 +97,8 @@ function flags(cluster: GraveyarCluster, cql: CqlStorage): Flag[] {
   return [
     ['--name', '$(POD_NAME)'],
     ['--storage', 'cql'],
-    // Holds no data, but `graveyar users reset-admin` needs a directory that can be written.
+    // This directory holds no data, but `graveyar users reset-admin` needs a directory that can be
+    // written.
     ['--data-directory', MOUNT.scratch],
     ['--cql-contact-points', cql.contactPoints.join(',')],
     ['--cql-datacenter', cql.datacenter],

@@ -15,21 +15,24 @@ const COPIES = '/copies';
 
 type Task = Pick<Plain<V1Container>, 'name' | 'args' | 'env' | 'volumeMounts'>;
 
-/** Whether the cluster is being created from copied volumes or from an archive. */
+/** Returns whether the cluster is being created from copied volumes or from an archive. */
 export function isForking({ status }: GraveyarCluster): boolean {
   return status?.forkMember !== undefined && status.clusterId === undefined;
 }
 
 /**
- * The cluster for the template of this member. Only one member forks: a second one would become
- * another cluster. The template without a member, for the hash, is like that of the first.
+ * Returns the cluster for the template of this member. Only one member forks: a second one would
+ * become another cluster. The template without a member, for the hash, is like that of the first.
  */
 export function seenBy(cluster: GraveyarCluster, member: string): GraveyarCluster {
   const { forkMember, ...status } = cluster.status ?? {};
   return member === '' || member === forkMember ? cluster : { ...cluster, status };
 }
 
-/** The init containers of this member. They keep the cluster that the volume may have already. */
+/**
+ * Returns the init containers of this member. They keep the cluster that the volume may have
+ * already.
+ */
 export function forkContainers(cluster: GraveyarCluster, member: string): Plain<V1Container>[] {
   const { image, resources } = cluster.spec;
   const into = [`--into=${MOUNT.data}`, `--name=${member}`, `--owner=${ownerOf(cluster)}`];
@@ -50,7 +53,9 @@ export function forkContainers(cluster: GraveyarCluster, member: string): Plain<
   return [container];
 }
 
-/** The volumes that only the init containers need; none once the cluster exists. */
+/**
+ * Returns the volumes that only the init containers need. There are none once the cluster exists.
+ */
 export function forkVolumes(cluster: GraveyarCluster): readonly Plain<V1Volume>[] {
   if (!isForking(cluster)) return [];
   return archiveAccess('restore', cluster.spec.bootstrap?.fromBackup)?.volumes ?? copiedVolumes(cluster);

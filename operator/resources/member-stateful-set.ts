@@ -20,7 +20,7 @@ import { podTemplate, templateHash } from './pod-template.ts';
 /** On a claim that a StatefulSet has made: the result of {@link classNameOf} at that time. */
 export const CLASS_ANNOTATION = 'graveyar.dev/storage-class';
 
-/** The storage class that the spec asks for. */
+/** Returns the storage class that the spec asks for. */
 export function classNameOf({ spec }: GraveyarCluster): string {
   return spec.storage.storageClassName ?? '(default)';
 }
@@ -32,9 +32,12 @@ export type ClaimTemplate = Plain<V1PersistentVolumeClaim>;
 export interface KnownMember {
   /** Its id, once known. */
   readonly memberId?: number;
-  /** Those of its StatefulSet. They are immutable, and a policy may have changed them. */
+  /**
+   * The claim templates of the member's existing StatefulSet. They are immutable, and a policy may
+   * have changed them.
+   */
   readonly claimTemplates?: readonly ClaimTemplate[];
-  /** Size in a new claim template. Default: the size in the spec. */
+  /** The size in a new claim template. The default is the size in the spec. */
   readonly claimSize?: string;
 }
 

@@ -140,7 +140,9 @@ export function clusterLabels(cluster: string): Record<string, string> {
   return { ...clusterSelector(cluster), ...recommendedLabels(cluster) };
 }
 
-/** Those that Kubernetes recommends. They do not make an object a part of the cluster. */
+/**
+ * Returns the labels that Kubernetes recommends. They do not make an object a part of the cluster.
+ */
 export function recommendedLabels(cluster: string): Record<string, string> {
   return {
     'app.kubernetes.io/name': APPLICATION,

@@ -44,8 +44,8 @@ export function templateHash(cluster: GraveyarCluster): string {
 }
 
 /**
- * The part of the template that the hash covers. The labels that {@link inherit} derives are not
- * worth a restart, so members of earlier operators get them with their next template.
+ * Returns the part of the template that the hash covers. The labels that {@link inherit} derives
+ * are not worth a restart, so members of earlier operators get them with their next template.
  */
 export function unhashedTemplate(cluster: GraveyarCluster, member: string): PodTemplate {
   return {
@@ -54,7 +54,7 @@ export function unhashedTemplate(cluster: GraveyarCluster, member: string): PodT
   };
 }
 
-/** The metadata of the pods of both engines. */
+/** Returns the metadata of the pods of both engines. */
 export function podMetadata(cluster: GraveyarCluster, own: Record<string, string> = {}): PodTemplate['metadata'] {
   const { metadata, spec } = cluster;
   const labels = { ...clusterLabels(metadata.name), ...own };

@@ -47,7 +47,10 @@ export function certificateSecret(
   return secret(cluster, 'certificate', 'kubernetes.io/tls', data);
 }
 
-/** The leader keeps the administrator's password equal to it. */
+/**
+ * Returns the Secret with the administrator's password. The leader keeps the password in the store
+ * equal to it.
+ */
 export function adminSecret(cluster: GraveyarCluster, password: string): Built<V1Secret> {
   return secret(cluster, 'admin', 'kubernetes.io/basic-auth', { username: ADMINISTRATOR, password });
 }

@@ -44,7 +44,7 @@ export function issuesCertificates(cluster: GraveyarCluster): boolean {
   return isSecured(cluster) && (tls?.client === undefined || (tls.peers === undefined && storage.cql === undefined));
 }
 
-/** The Secrets that the spec asks for. A missing part: members use no TLS there. */
+/** Returns the Secrets that the spec asks for. Where a part is missing, members use no TLS. */
 export function wantedSecrets(cluster: GraveyarCluster): TlsSecrets {
   const { tls: { client, peers } = {}, storage } = cluster.spec;
   const own = isSecured(cluster) ? secretNames(cluster.metadata.name).certificate : undefined;
@@ -57,12 +57,12 @@ export function wantedSecrets(cluster: GraveyarCluster): TlsSecrets {
   });
 }
 
-/** Whether both use TLS on the same ports. */
+/** Returns whether both sets of Secrets use TLS on the same ports. */
 export function hasSamePorts(a: TlsSecrets, b: TlsSecrets): boolean {
   return (['client', 'peers'] as const).every((port) => port in a === port in b);
 }
 
-/** The Secrets that members get now: `status.tls` leads them to those of the spec. */
+/** Returns the Secrets that members get now: `status.tls` leads them to those of the spec. */
 export function tlsOf(cluster: GraveyarCluster): Tls {
   const { client, peers, clientAuthority, operator } = usedSecrets(cluster);
   const mutual = present({ clientAuthoritySecretName: clientAuthority, operatorSecretName: operator });
@@ -72,12 +72,12 @@ export function tlsOf(cluster: GraveyarCluster): Tls {
   });
 }
 
-/** The authorities that members trust during a move instead of `ca.crt`, in PEM. */
+/** Returns the authorities that members trust during a move instead of `ca.crt`, in PEM. */
 export function bundlesOf(cluster: GraveyarCluster): Partial<Record<TrustedPart, string>> {
   return recordedTls(cluster)?.move?.authorities ?? {};
 }
 
-/** Undefined also when TLS is turned on or off, which `security.mode` governs. */
+/** Also returns undefined when TLS is turned on or off, which `security.mode` governs. */
 function recordedTls(cluster: GraveyarCluster): NonNullable<GraveyarCluster['status']>['tls'] {
   const recorded = cluster.status?.tls;
   return recorded !== undefined && hasSamePorts(recorded.secrets, wantedSecrets(cluster)) ? recorded : undefined;
@@ -109,7 +109,7 @@ export function certificateHosts({ metadata: { name, namespace }, spec }: Gravey
   const { security, clusterDomain = 'cluster.local' } = spec;
   const services = [readWriteServiceName(name), readServiceName(name), peersServiceName(name)];
   return [
-    // For port forwarding.
+    // These names make the certificate valid through port forwarding.
     ...['localhost', '127.0.0.1', '::1'],
     `*.${peersServiceName(name)}.${namespace}.svc`,
     `*.${peersServiceName(name)}.${namespace}.svc.${clusterDomain}`,

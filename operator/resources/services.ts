@@ -89,8 +89,8 @@ function clientService(
 }
 
 /**
- * The fields that a Service of this type can have. An empty list is left out: the operator would
- * own it, and empty it whenever the platform fills it.
+ * Returns the fields that a Service of this type can have. An empty list is left out: the operator
+ * would own it, and empty it whenever the platform fills it.
  */
 function accepted(type: string, fields: Readonly<Record<string, unknown>>): Plain<V1ServiceSpec> {
   const isGiven = (value: unknown): boolean => (Array.isArray(value) ? value.length > 0 : value !== undefined);

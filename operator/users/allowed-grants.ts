@@ -8,15 +8,18 @@ import type { AccessRule } from '../api/users/grants.ts';
 /** What `metadata` can give to any user through an ACL, besides itself. */
 const ACL_ACTIONS = ['read', 'append', 'delete'];
 
-/** The most that users of the namespace get; null: it may not ask for a user. */
+/**
+ * Returns the maximum grants for users of the namespace, or null if the namespace may not ask for a
+ * user.
+ */
 export function limitOf(rules: readonly AccessRule[], namespace: string): readonly Grant[] | null {
   const own = rules.filter(({ namespaces }) => namespaces.some((pattern) => matches(pattern, namespace)));
   return own.length === 0 ? null : own.flatMap(({ grants }) => grants);
 }
 
 /**
- * Splits grants by their actions. One is allowed if a grant of `limit` covers all its streams, and
- * the same holds for every action that it can hand out.
+ * Splits grants by their actions. A grant is allowed if a grant of `limit` covers all its streams,
+ * and the same holds for every action that it can hand out.
  */
 export function splitGrants(
   asked: readonly Grant[],
@@ -30,12 +33,12 @@ export function splitGrants(
   return { allowed: part(true), refused: part(false) };
 }
 
-/** As `graveyar roles set` takes them. */
+/** Formats grants as `graveyar roles set` takes them. */
 export function printGrants(grants: readonly Grant[]): string {
   return grants.map(({ actions, streams }) => `"${actions.join()} on ${streams}"`).join(', ') || 'nothing';
 }
 
-/** Why `limit` does not allow these grants. It follows the name of the policy. */
+/** Explains why `limit` does not allow these grants. The text follows the name of the policy. */
 export function explainRefusal(refused: readonly Grant[], limit: readonly Grant[]): string {
   const most = `allows at most ${printGrants(limit)}`;
   if (!refused.some(({ actions }) => actions.includes('metadata'))) return most;

@@ -10,7 +10,10 @@ import type { UserObject } from './user-caches.ts';
 import { tokenIn } from './user-secret.ts';
 import type { UserResult } from './user-status.ts';
 
-/** For each user that was given a token, the id of the token in its Secret; null: none is known. */
+/**
+ * For each user that was given a token, the id of the token in its Secret, or null if that id is
+ * not known.
+ */
 export type TokenIds = ReadonlyMap<UserObject, string | null>;
 
 /** Reads the Secret of each user that has a token, one at a time. */
@@ -34,7 +37,10 @@ export async function readTokenIds(
   return ids;
 }
 
-/** The ids as a sync has left them. Reading them again could hide a deletion that came after it. */
+/**
+ * Returns the ids as a sync has left them. Reading them again could hide a deletion that came after
+ * it.
+ */
 export function afterSync(before: TokenIds, results: ReadonlyMap<UserObject, UserResult>): TokenIds {
   const ids = new Map(before);
   for (const [user, { issued, tokenId }] of results) {
@@ -44,7 +50,7 @@ export function afterSync(before: TokenIds, results: ReadonlyMap<UserObject, Use
   return ids;
 }
 
-/** Null: no user has a token. */
+/** Returns null if no user has a token. */
 export function accessHash({ spec }: GraveyarCluster, ids: TokenIds): string | null {
   const users = [...ids].map(([{ metadata }, id]) => [metadata?.uid, metadata?.generation, id].join());
   return users.length === 0 ? null : hashOf([spec.access, users.sort()]);

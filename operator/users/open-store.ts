@@ -20,7 +20,7 @@ export interface StoreAccess {
   readonly changeMillis: number;
 }
 
-/** The pods that serve clients, the leader's first. */
+/** Returns the pods that serve clients, the leader's first. */
 export function readyPods(pods: readonly Pod[]): readonly Pod[] {
   const rank = ({ metadata }: Pod): number => Number(metadata?.labels?.[LABEL.role] !== LEADER_ROLE);
   return pods
@@ -29,7 +29,9 @@ export function readyPods(pods: readonly Pod[]): readonly Pod[] {
     .sort((a, b) => rank(a) - rank(b));
 }
 
-/** A client, which the caller must close. Rejects if no member or no password is available. */
+/**
+ * Returns a client, which the caller must close. Rejects if no member or no password is available.
+ */
 export async function openStore(
   { api, addressOf, changeMillis }: StoreAccess,
   cluster: GraveyarCluster,

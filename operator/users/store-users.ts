@@ -4,7 +4,7 @@
  *
  * Invariant: a user is the operator's only if it holds the role that is named after it. Several
  * clusters can share a CQL keyspace. There, a user also holds an empty role that names its cluster,
- * and no other one removes it.
+ * and no other cluster removes it.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AccessClient, Grant, Role, Token, User } from '../../src/client/access-client.ts';
@@ -24,11 +24,11 @@ const HELD_TOKENS_MAX = 8;
 /** A token for the Secret. */
 export interface IssuedToken extends HeldToken {
   readonly expiresAt: Date;
-  /** In milliseconds since the epoch. */
+  /** When to renew the token, in milliseconds since the epoch. */
   readonly renewAt: number;
 }
 
-/** The name in the store. It is unique, because namespaces have no dots. */
+/** Returns the name in the store. It is unique, because namespaces have no dots. */
 export function userName({ metadata: { namespace, name } }: GraveyarUser): string {
   return `${USER_PREFIX}${namespace}.${name}`;
 }
@@ -37,7 +37,9 @@ export function userName({ metadata: { namespace, name } }: GraveyarUser): strin
 export class StoreUsers {
   readonly #access: AccessClient;
   readonly #call: () => CallOptions;
-  /** The role that marks the users of this cluster; null: no other cluster has its store. */
+  /**
+   * The role that marks the users of this cluster, or null if no other cluster can share its store.
+   */
   readonly #ownerRole: string | null;
   readonly #users: ReadonlyMap<string, User>;
   readonly #roles: ReadonlyMap<string, Role>;
@@ -45,7 +47,7 @@ export class StoreUsers {
 
   /** `call` returns the options of each call, and throws if the operator may no longer act. */
   static async list(access: AccessClient, cluster: GraveyarCluster, call: () => CallOptions): Promise<StoreUsers> {
-    // One after the other, so that a wrong password is tried once.
+    // The calls run one after the other, so that a wrong password is tried once.
     const listed = [await access.users(call()), await access.roles(call()), await access.tokens(call())] as const;
     return new StoreUsers(access, cluster, call, listed);
   }
@@ -64,12 +66,12 @@ export class StoreUsers {
     this.#tokens = Map.groupBy(tokens, ({ user }) => user);
   }
 
-  /** Whether the user existed when it was listed. */
+  /** Returns whether the user existed when it was listed. */
   has(name: string): boolean {
     return this.#users.has(name);
   }
 
-  /** Whether somebody else has made a user of this name. */
+  /** Returns whether somebody else has made a user of this name. */
   isTaken(name: string): boolean {
     return this.#users.has(name) && !this.#isOwn(name);
   }
@@ -91,7 +93,7 @@ export class StoreUsers {
     for (const role of [...this.#roles.keys()].filter(isUnused)) await this.#access.removeRole(role, this.#call());
   }
 
-  /** What the user's role granted when it was listed. */
+  /** Returns what the user's role granted when it was listed. */
   grantsOf(name: string): readonly Grant[] {
     return this.#roles.get(roleOf(name))?.grants ?? [];
   }
@@ -114,7 +116,10 @@ export class StoreUsers {
     await this.#revoke(userName(user), (token) => !kept.includes(token));
   }
 
-  /** `held`, or a new token if that is unknown to the store or due. `now`: in milliseconds. */
+  /**
+   * Returns `held`, or a new token if `held` is unknown to the store or due for renewal. `now` is
+   * in milliseconds.
+   */
   async tokenFor(user: GraveyarUser, held: HeldToken | null, now: number): Promise<IssuedToken> {
     const validMillis = user.spec.tokenLifetimeSeconds * 1000;
     const description = `${issuedTo(user)}, for ${user.spec.tokenLifetimeSeconds} s`;
@@ -131,7 +136,7 @@ export class StoreUsers {
     return { secret: token.secret, ids, ...times(token) };
   }
 
-  /** The newest first. */
+  /** Returns the user's valid tokens, the newest first. */
   #validOf(user: GraveyarUser, held: HeldToken | null): readonly Token[] {
     const all = this.#tokens.get(userName(user)) ?? [];
     const own = all.filter(({ description }) => description.startsWith(issuedTo(user)));

@@ -19,15 +19,14 @@ import type { UserObject } from './user-caches.ts';
 import { isSecretOf, secretRef, tokenIn, writeUserSecret } from './user-secret.ts';
 import type { UserResult } from './user-status.ts';
 
-/** What one reconciliation works with. */
 export interface Sync {
   readonly api: KubernetesApi;
   readonly cluster: GraveyarCluster;
-  /** What clients must trust, in PEM; null: members have no TLS. */
+  /** What clients must trust, in PEM. Null means that members have no TLS. */
   readonly authority: string | null;
-  /** Null: members have no users. */
+  /** Null means that members have no users. */
   readonly store: StoreUsers | null;
-  /** In milliseconds since the epoch. */
+  /** The current time, in milliseconds since the epoch. */
   readonly now: number;
   /** Returns the limits of each call, and throws if the operator may no longer act. */
   readonly limits: () => CallLimits;
@@ -110,7 +109,7 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
   return { reason: 'GrantsNotAllowed', message, ...facts };
 }
 
-/** The result of an error that concerns one resource. Throws every other. */
+/** Returns the result of an error that concerns one resource. Throws every other error. */
 function failed({ now }: Sync, error: unknown): UserResult {
   const isRefusal = error instanceof GraveyarError && error.code === 'INVALID_ARGUMENT';
   const cause = error instanceof SecretUnreadable ? error.cause : error;

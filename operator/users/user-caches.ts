@@ -21,7 +21,7 @@ export const userKind = namespacedKind<UserObject>(API_GROUP_VERSION, USER_KIND,
 
 /** The caches of all namespaces. */
 export class UserCaches {
-  /** By namespace; null for all namespaces. */
+  /** The caches by namespace. The key null stands for all namespaces. */
   readonly #caches = new Map<string | null, ObjectCache<UserObject>>();
   readonly #listWatches: readonly ListWatch<UserObject>[];
 
@@ -47,12 +47,12 @@ export class UserCaches {
     return this.#listWatches.every(({ isSynced }) => isSynced);
   }
 
-  /** Keys of the clusters that users name. They need not exist. */
+  /** Returns the keys of the clusters that users name. These clusters need not exist. */
   clusterKeys(): readonly string[] {
     return [...this.#caches.values()].flatMap((cache) => cache.all().map(clusterKeyOf));
   }
 
-  /** The users of a cluster, without those that are being deleted. */
+  /** Returns the users of a cluster, without those that are being deleted. */
   usersOf(cluster: string): readonly UserObject[] {
     const all = [...this.#caches.values()].flatMap((cache) => cache.ofGroup(cluster));
     return all.filter(({ metadata }) => metadata?.deletionTimestamp === undefined);

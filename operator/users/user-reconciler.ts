@@ -45,7 +45,10 @@ interface Progress {
   readonly clusterUid: string;
   /** The access hash of the last sync that has succeeded. */
   readonly hash: string | null;
-  /** Since when another hash is wanted, in milliseconds since the epoch; null: none is. */
+  /**
+   * Since when another hash is wanted, in milliseconds since the epoch. It is null if no other hash
+   * is wanted.
+   */
   pendingSince: number | null;
   /** Why the last sync has failed. */
   error: string | null;
@@ -55,7 +58,7 @@ interface Progress {
 export class UserReconciler {
   readonly #options: UserReconcilerOptions;
   readonly #users: UserCaches;
-  /** By cluster. `dueAt` is in milliseconds since the epoch. */
+  /** The last sync, by cluster. `dueAt` is in milliseconds since the epoch. */
   readonly #synced = new Map<string, { readonly inputs: string; readonly dueAt: number }>();
   /** By cluster. */
   readonly #progress = new Map<string, Progress>();
@@ -65,7 +68,7 @@ export class UserReconciler {
     this.#options = options;
   }
 
-  /** What the status of the cluster says about its users. */
+  /** Returns what the status of the cluster says about its users. */
   accessOf(key: string, cluster: GraveyarCluster): AppliedAccess {
     const { hash, pendingSince, error } = this.#progressOf(key, cluster);
     const isOverdue = pendingSince !== null && this.#options.clock.nowMicros() / 1000 - pendingSince >= OVERDUE_MILLIS;

@@ -23,32 +23,35 @@ const TOKEN_IDS = 'graveyar.dev/token-ids';
 /** Reveals a token that was edited. */
 const TOKEN_HASH = 'graveyar.dev/token-hash';
 
-/** The token in a Secret. `ids`: its own, and then those of its predecessors. */
+/** The token in a Secret. `ids` has its own id, and then the ids of its predecessors. */
 export interface HeldToken {
   readonly secret: string;
   readonly ids: readonly string[];
 }
 
-/** What an application needs. Null: the cluster has no TLS, or no users. */
+/** What an application needs. Null means that the cluster has no TLS, or no users. */
 export interface SecretContents {
   readonly address: string;
   readonly authority: string | null;
   readonly token: HeldToken | null;
 }
 
-/** Where the user's Secret is. */
+/** Returns where the user's Secret is. */
 export function secretRef({ metadata, spec }: GraveyarUser): ObjectRef {
   return { namespace: metadata.namespace, name: spec.secretName ?? metadata.name };
 }
 
-/** Whether the operator made the Secret for a GraveyarUser of this name, and nobody else has it. */
+/**
+ * Returns whether the operator made the Secret for a GraveyarUser of this name, and nobody else has
+ * it.
+ */
 export function isSecretOf({ metadata: { name } }: GraveyarUser, { metadata }: Secret): boolean {
   const owners = metadata?.ownerReferences ?? [];
   if (owners.length === 0) return metadata?.labels?.[USER_LABEL] === name;
   return owners.every((owner) => owner.kind === USER_KIND && owner.name === name);
 }
 
-/** Null: the Secret has no token as the operator wrote it. */
+/** Returns null if the Secret has no token as the operator wrote it. */
 export function tokenIn(found: Secret | null): HeldToken | null {
   const { [TOKEN_IDS]: ids, [TOKEN_HASH]: expected } = found?.metadata?.annotations ?? {};
   const secret = textIn(found, 'token');
@@ -95,7 +98,7 @@ export async function writeUserSecret(
   if (!isDeepStrictEqual(metadata.ownerReferences, ownerReferences)) await patch(written, { ownerReferences });
 }
 
-/** Null: the key must not exist, as in a merge patch. */
+/** Null means that the key must not exist, as in a merge patch. */
 type Wanted = Readonly<Record<string, string | null>>;
 
 function has(actual: Wanted | undefined, wanted: Wanted): boolean {

@@ -32,7 +32,7 @@ export interface UserResult {
   readonly dueAt?: number;
 }
 
-/** The complete status. `now`: RFC 3339. */
+/** Returns the complete status. `now` is an RFC 3339 time. */
 export function userStatusOf({ metadata, status = {} }: UserObject, result: UserResult, now: string): UserStatus {
   const { reason, message, issued = status } = result;
   const observedGeneration = metadata?.generation ?? 0;

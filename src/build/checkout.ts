@@ -7,7 +7,7 @@ import { join } from 'node:path';
 /** The root of the checkout, without a slash at its end. */
 export const ROOT = join(import.meta.dirname, '../..');
 
-/** The text of a file, by its path in the checkout. */
+/** Returns the text of a file, by its path in the checkout. */
 export function readText(...path: string[]): string {
   return readFileSync(join(ROOT, ...path), 'utf8');
 }
@@ -21,7 +21,9 @@ export interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
-/** The `package.json` of a folder of the checkout. Our version comes from that of the root. */
+/**
+ * Returns the `package.json` of a folder of the checkout. Our version comes from that of the root.
+ */
 export function manifestIn(folder: string): Manifest {
   return JSON.parse(readText(folder, 'package.json')) as Manifest;
 }

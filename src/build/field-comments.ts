@@ -6,7 +6,9 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { DescriptorProtoSchema, FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import type { DescriptorProto, FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 
-/** The comments by `Message.jsonName`, from a serialized FileDescriptorSet with source info. */
+/**
+ * Returns the comments by `Message.jsonName`, from a serialized FileDescriptorSet with source info.
+ */
 export function fieldComments(descriptors: Uint8Array): Record<string, string> {
   const files = fromBinary(FileDescriptorSetSchema, descriptors).file.filter((file) => file.package === 'graveyar.v1');
   return Object.fromEntries(files.flatMap(commentsOf));

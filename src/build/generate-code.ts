@@ -22,7 +22,7 @@ function buf(...args: string[]): Buffer {
   return execFileSync(join(root, 'node_modules/.bin/buf'), args, { cwd: root, maxBuffer: 16 * 1024 * 1024 });
 }
 
-/** The descriptors as a module, because the build of the package only contains modules. */
+/** Returns the descriptors as a module, because the build of the package only contains modules. */
 function descriptorModule(): string {
   const text = buf('build', 'proto', '-o', '-#format=binpb', '--exclude-source-info').toString('base64');
   const lines: string[] = [];

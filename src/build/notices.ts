@@ -5,7 +5,10 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { manifestIn, readText, ROOT } from './checkout.ts';
 
-/** The version and the license of each library among `inputs`, the paths of the bundled files. */
+/**
+ * Returns the version and the license of each library among `inputs`, the paths of the bundled
+ * files.
+ */
 export function notices(inputs: readonly string[]): string {
   const folders = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
   const sections = [...folders].sort().map((folder) => {

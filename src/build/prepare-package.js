@@ -1,6 +1,6 @@
 // The script `prepare`: builds `dist` whenever npm makes a package of this folder, which it also
-// does to install from a git URL. JavaScript, because it runs on the user's Node, before any
-// dependency is installed.
+// does to install from a git URL. It is written in JavaScript, because it runs on the user's Node,
+// before any dependency is installed.
 import { execFileSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
 import { join, sep } from 'node:path';

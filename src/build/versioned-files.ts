@@ -9,7 +9,7 @@ const VERSION = String.raw`\d+\.\d+\.\d+(-[a-z]+\.\d+)?`;
 const IN_CHART = new RegExp(`(?<=^(version|appVersion): )${VERSION}`, 'gm');
 const IN_NAME = new RegExp(`(?<=graveyar[_-](db|client)[-:])${VERSION}`, 'g');
 
-/** The content of each file that names the version, by its path in the repository. */
+/** Returns the content of each file that names the version, by its path in the repository. */
 export function versionedFiles(): [path: string, text: string][] {
   return [...withVersion('charts/*/Chart.yaml', IN_CHART), ...withVersion('docs/**/*.{md,yaml}', IN_NAME)];
 }

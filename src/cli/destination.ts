@@ -10,7 +10,7 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import type { Terminal } from './terminal.ts';
 
-/** As commander passes them. */
+/** The flags, as commander passes them. */
 export interface DestinationFlags {
   readonly address?: string;
   readonly connectionDirectory?: string;

@@ -12,19 +12,21 @@ type Output = Terminal['stdout'];
 
 const originals = new WeakMap<object, object>();
 
-/** The terminal with both output streams guarded. */
+/** Returns the terminal with both output streams guarded. */
 export function withGuardedOutput(terminal: Terminal): Terminal {
   const { stdout, stderr } = terminal;
   const isData = (text: string): boolean => stdout.isTTY !== true && text.startsWith('{"');
   return { ...terminal, stdout: guarded(stdout, isData), stderr: guarded(stderr, () => false) };
 }
 
-/** The stream behind a guarded one, to move the cursor. The caller escapes all text itself. */
+/**
+ * Returns the stream behind a guarded one, to move the cursor. The caller escapes all text itself.
+ */
 export function unguarded<Stream extends object>(stream: Stream): Stream {
   return (originals.get(stream) as Stream | undefined) ?? stream;
 }
 
-/** A proxy, because a second stream would have its own buffer, errors and back-pressure. */
+/** Returns a proxy, because a second stream would have its own buffer, errors and back-pressure. */
 function guarded(stream: Output, isData: (text: string) => boolean): Output {
   const write = (chunk: unknown, ...rest: []): boolean =>
     stream.write(typeof chunk === 'string' && !isData(chunk) ? printableLines(chunk) : chunk, ...rest);

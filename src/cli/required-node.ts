@@ -14,12 +14,15 @@ const MAJOR = 24;
 const MINOR = 12;
 const REQUIRED = `${MAJOR}.${MINOR}`;
 
-/** Holds the id of the process that waits for this one. Not a setting, hence the underscore. */
+/**
+ * Holds the id of the process that waits for this one. It is not a setting, so its name begins with
+ * an underscore.
+ */
 const PARENT_VARIABLE = '_GRAVEYAR_PARENT';
 const PARENT_POLL_MILLIS = 100;
 const FORWARDED_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 
-/** Whether the command runs on this version of Node, such as `24.12.0`. */
+/** Returns whether the command runs on this version of Node, such as `24.12.0`. */
 export function isRecentNode(version: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major > MAJOR || (major === MAJOR && minor >= MINOR);
@@ -55,9 +58,13 @@ export async function ensureRecentNode(): Promise<void> {
   }
 }
 
-/** For a Node without `process.execve` (before 22.15). Rejects if the child cannot start. */
+/**
+ * Runs the command in a child process, on a Node without `process.execve` (before 22.15). Rejects
+ * if the child cannot start.
+ */
 function runAsChild(node: string, args: readonly string[]): Promise<never> {
-  // Detached, or Ctrl-C would reach the child twice, and a second signal skips the shutdown.
+  // The child is detached. Otherwise Ctrl-C would reach the child twice, and a second signal skips
+  // the shutdown.
   const env = { ...process.env, [PARENT_VARIABLE]: String(process.pid) };
   const child = spawn(node, args, { stdio: 'inherit', detached: true, env });
   for (const signal of FORWARDED_SIGNALS) process.on(signal, () => child.kill(signal));

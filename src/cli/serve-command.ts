@@ -67,7 +67,8 @@ async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
     return;
   }
   restartWithSettings(settings.memoryLimit);
-  // Before anything is logged: a machine that cannot run the server says so in the first line.
+  // This check runs before anything is logged, so that a machine that cannot run the server says so
+  // in the first line.
   if (settings.storage !== 'cql') await (await import('../storage/files/directory/platform.ts')).requirePlatform();
   const logger = createLogger(settings, terminal);
   for (const warning of warnings) logger.warn(warning);

@@ -19,7 +19,10 @@ import type { Terminal } from './terminal.ts';
 /** The flags of {@link addServerFlags}, as commander passes them. */
 export interface ServerFlags extends DestinationFlags, TlsFlags, CredentialFlags {
   readonly timeout?: number;
-  /** No flag: the one member to connect to, with the TLS and the credentials of `address`. */
+  /**
+   * This is not a flag. It names the one member to connect to, with the TLS and the credentials of
+   * `address`.
+   */
   readonly onlyAt?: string;
 }
 

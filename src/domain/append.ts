@@ -26,11 +26,14 @@ export interface StreamAppend {
   readonly createdAt?: number | undefined;
   /** Whether the caller asks that a conflict bring the events after the expected version. */
   readonly missedEvents?: boolean;
-  /** The store that the expected version was read from. Default: any. */
+  /** The store that the expected version was read from. By default, any store is accepted. */
   readonly store?: StoreIdentity | undefined;
   /** Set for a metadata stream (`$$<stream>`): what its single event does. */
   readonly change?: MetadataChange;
-  /** For `set`: the caller's API shows a deletion in the document, so it may be an outdated one. */
+  /**
+   * This applies to `set`. It says that the caller's API shows a deletion inside the metadata
+   * document, so the document may carry an outdated deletion.
+   */
   readonly mayBeWrittenBack?: boolean;
   /**
    * Set for the stream `$erasures`: what its single event erases. The leader fills in the event's
@@ -77,7 +80,10 @@ export interface Append {
   readonly condition: AppendCondition | null;
   /** Default: none. */
   readonly checks?: readonly StreamCheck[];
-  /** The store that all expected versions and the condition were read from. Default: any. */
+  /**
+   * The store that all expected versions and the condition were read from. By default, any store is
+   * accepted.
+   */
   readonly store?: StoreIdentity | undefined;
 }
 

@@ -54,7 +54,10 @@ export interface GroupNumbers {
 /** The settings of a consumer group. */
 export interface GroupSettings extends GroupNumbers {
   readonly strategy: GroupStrategy;
-  /** For `by-tag`: the first tag that begins with this decides. See {@link CORRELATION_ID}. */
+  /**
+   * With the strategy `by-tag`, an event is routed by its first tag that begins with this prefix.
+   * See {@link CORRELATION_ID}.
+   */
   readonly tagPrefix: string;
   readonly parkedPolicy: ParkedPolicy;
 }
@@ -88,11 +91,14 @@ export interface GroupStats {
   readonly redeliveries: number;
   /** Events that the consumer group still has to handle. */
   readonly lagEvents: number;
-  /** Whether there was no time to count them all, so that there may be fewer. */
+  /**
+   * Whether there was no time to count all events, so that the true lag may be less than
+   * `lagEvents`.
+   */
   readonly lagIsUpperBound: boolean;
   /** Age of the oldest event that is not known to be settled. 0: there is none. */
   readonly lagMillis: number;
-  /** Null: the consumer group can go on. */
+  /** Null means that the consumer group can go on. */
   readonly stall: GroupStall | null;
 }
 
@@ -206,7 +212,7 @@ export function isKeyed({ strategy }: GroupSettings): boolean {
 /** With this tag prefix, the member of that name in an event's metadata counts as its tag. */
 export const CORRELATION_ID = '$correlationId';
 
-/** Whether events are ordered by their {@link CORRELATION_ID}. */
+/** Returns whether events are ordered by their {@link CORRELATION_ID}. */
 export function isByCorrelation({ strategy, tagPrefix }: Pick<GroupSettings, 'strategy' | 'tagPrefix'>): boolean {
   return strategy === 'by-tag' && tagPrefix === CORRELATION_ID;
 }

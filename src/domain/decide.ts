@@ -122,7 +122,8 @@ function checkPart(part: StreamAppend, stream: StreamView | undefined, view: Dec
   const retention = view.retention(subject);
   // Tombstoning a stream again changes nothing, so any expected version holds.
   if (retention.state === 'tombstoned') return null;
-  // Who asks for missed events keeps a folded state, which a deletion voids without a new revision.
+  // A caller that asks for missed events keeps a folded state. A deletion makes that state invalid
+  // without adding a revision.
   if (part.missedEvents === true && part.expectedVersion.kind === 'revision') {
     const deleted = checkVersion({ kind: 'stream-exists' }, subject, lastRevision, retention);
     if (deleted !== null) return deleted;

@@ -36,17 +36,19 @@ export function checkVersion(
 }
 
 /**
- * Whether the expected version holds for a stream of which only the last readable revision is known
- * (null: none). That decides an append without events, which never reaches the log.
+ * Returns whether the expected version holds for a stream of which only the last readable revision
+ * is known (null if it has none). That decides an append without events, which never reaches the
+ * log.
  */
 export function holdsForReadable(expected: ExpectedVersion, lastRevision: number | null): boolean {
   return versionHolds(expected, lastRevision, lastRevision !== null);
 }
 
 /**
- * Whether an append whose events are stored already, from `firstRevision` on, is a strict retry: it
- * expects the version that the stream had before them. `if-first`: only if the stream has no
- * readable event before them, because a deleted stream continues its revisions.
+ * Returns whether an append whose events are stored already, from `firstRevision` on, is a strict
+ * retry: it expects the version that the stream had before them. The result `if-first` means that
+ * it is one only if the stream has no readable event before them, because a deleted stream
+ * continues its revisions.
  */
 export function isStrictRetry(expected: ExpectedVersion, firstRevision: number): boolean | 'if-first' {
   if (expected.kind === 'revision') return firstRevision === expected.revision + 1;

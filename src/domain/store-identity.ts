@@ -23,7 +23,7 @@ export interface StoreIdentity {
   readonly lineage: string;
 }
 
-/** Whether both identify the same history. */
+/** Returns whether both identify the same history. */
 export function isSameStore(one: StoreIdentity, other: StoreIdentity): boolean {
   return one.clusterId === other.clusterId && one.lineage === other.lineage;
 }
@@ -34,7 +34,7 @@ export const LINEAGE_EVENT_TYPE = '$lineage';
 /** The point at which a lineage left its parent. */
 export interface ForkPoint {
   readonly parent: StoreIdentity;
-  /** Both have the same events below this position. */
+  /** The lineage and its parent have the same events below this position. */
   readonly position: number;
   /** When the lineage was made, in microseconds since the epoch. */
   readonly at: number;
@@ -45,7 +45,10 @@ export function encodeFork({ parent: { clusterId, lineage }, position, at }: For
   return new TextEncoder().encode(JSON.stringify({ parent: { clusterId, lineage }, position, at }));
 }
 
-/** Decodes an event of the lineage stream. Null: it is not one that this version understands. */
+/**
+ * Decodes an event of the lineage stream. Returns null if this version does not understand the
+ * event.
+ */
 function decodeFork({ type, data }: Pick<RecordedEvent, 'type' | 'data'>): ForkPoint | null {
   const { parent, position, at } = parseObject(new TextDecoder().decode(data)) ?? {};
   const { clusterId, lineage } = (parent ?? {}) as Readonly<Record<string, unknown>>;
@@ -55,7 +58,7 @@ function decodeFork({ type, data }: Pick<RecordedEvent, 'type' | 'data'>): ForkP
 
 type Records = readonly { readonly count: number; event(ordinal: number): RecordedEvent }[];
 
-/** The forks in records of the lineage stream, in their order. */
+/** Returns the forks in records of the lineage stream, in their order. */
 export async function forksIn(chunks: AsyncIterable<Records> | Iterable<Records>): Promise<readonly ForkPoint[]> {
   const forks: (ForkPoint | null)[] = [];
   for await (const records of chunks) {
@@ -65,8 +68,8 @@ export async function forksIn(chunks: AsyncIterable<Records> | Iterable<Records>
 }
 
 /**
- * The position below which a store with these forks, oldest first, has the events of `other`. Null:
- * it does not descend from it.
+ * Returns the position below which a store has the events of `other`, or null if the store does not
+ * descend from `other`. `forks` are the store's forks, oldest first.
  */
 export function sharedWith(forks: readonly ForkPoint[], other: StoreIdentity): number | null {
   const first = forks.findIndex(({ parent }) => isSameStore(parent, other));
@@ -76,11 +79,14 @@ export function sharedWith(forks: readonly ForkPoint[], other: StoreIdentity): n
 /** A lineage that a store descends from. */
 export interface Ancestor {
   readonly lineage: string;
-  /** Both have the same events below this position. */
+  /** The store and this ancestor have the same events below this position. */
   readonly position: number;
 }
 
-/** The ancestors of a store with these forks, oldest first. Its parent comes first. */
+/**
+ * Returns the ancestors of a store, beginning with its parent. `forks` are the store's forks,
+ * oldest first.
+ */
 export function ancestorsOf(forks: readonly ForkPoint[]): readonly Ancestor[] {
   return forks.map(({ parent }) => ({ lineage: parent.lineage, position: sharedWith(forks, parent) ?? 0 })).reverse();
 }

@@ -22,7 +22,7 @@ const TYPE_PREFIXES = new Map([
 const RETENTION = new TextEncoder().encode('{"retention":');
 const AUTHOR = new TextEncoder().encode('{"by":');
 
-/** Whether the store itself wrote the event, as its stream, type and metadata show. */
+/** Returns whether the store itself wrote the event, as its stream, type and metadata show. */
 export function isSystemEvent(event: Pick<RecordedEvent, 'streamId' | 'type' | 'metadata' | 'erased'>): boolean {
   const { streamId, type, metadata } = event;
   if (!isSystemStream(streamId) || !type.startsWith(SYSTEM_PREFIX)) return false;

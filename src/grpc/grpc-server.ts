@@ -64,7 +64,7 @@ export interface GrpcServerOptions {
     readonly forwardTls: TlsSource | null;
     /** See `ClusterState.risks`. Default: none. */
     readonly risks?: readonly string[];
-    /** Default: the server sends no records, and has no archive. */
+    /** Without this, the server sends no records, and has no archive. */
     readonly backups?: Backups;
   };
   /** Users and their rights. Without it, there is no Access service, and everybody may call. */

@@ -40,7 +40,7 @@ export class Health {
     throw new ProtocolError(Code.NOT_FOUND, `there is no service "${service}"`);
   }
 
-  /** The HealthListResponse message, with the status of every service. */
+  /** Returns the HealthListResponse message, with the status of every service. */
   list(): Uint8Array {
     const statuses = Object.fromEntries([...this.#services].map((name) => [name, { status: this.#status }]));
     return HealthListResponse.encode({ statuses }).finish();

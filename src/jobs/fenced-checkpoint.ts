@@ -38,14 +38,20 @@ export class FencedCheckpoint {
   readonly #streamId: string;
   #revision: number | null;
 
-  /** `revision`: of the checkpoint from which the job continues; null: the stream has none. */
+  /**
+   * `revision` is that of the checkpoint from which the job continues, or null if the stream has no
+   * checkpoint.
+   */
   constructor(parts: CheckpointParts, streamId: string, revision: number | null) {
     this.#parts = parts;
     this.#streamId = streamId;
     this.#revision = revision;
   }
 
-  /** The next checkpoint as a part of another append. Once that is made, {@link write} fails. */
+  /**
+   * Returns the next checkpoint as a part of another append. Once that append is made,
+   * {@link write} fails.
+   */
   part(checkpoint: ProposedEvent): StreamAppend {
     const revision = this.#revision;
     const expectedVersion =
@@ -55,8 +61,9 @@ export class FencedCheckpoint {
 
   /**
    * Writes a checkpoint with `others`, atomically. Retries while the cause may be temporary; event
-   * ids make that safe. One call at a time. Rejects with the signal's reason, and when this member
-   * cannot write the next checkpoint: with a retryable error, because the next instance may.
+   * ids make that safe. Calls must not overlap. Rejects with the signal's reason, and when this
+   * member cannot write the next checkpoint. That error is retryable, because the job's next
+   * instance may succeed.
    */
   async write(checkpoint: ProposedEvent, others: readonly StreamAppend[], signal: AbortSignal): Promise<void> {
     const append: Append = { streams: [this.part(checkpoint), ...others], condition: null };

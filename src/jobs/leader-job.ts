@@ -28,7 +28,10 @@ export interface JobInstance {
 export interface LeaderJobOptions<Instance extends JobInstance> {
   /** Reads the job's state from the store. `signal` is aborted when the instance must end. */
   readonly start: (signal: AbortSignal) => Promise<Instance>;
-  /** `on-demand`: with the first {@link LeaderJob.current}. `at-once`: when this member leads. */
+  /**
+   * An `on-demand` job starts with the first {@link LeaderJob.current}. An `at-once` job starts
+   * when this member begins to lead.
+   */
   readonly starts: 'on-demand' | 'at-once';
   readonly leadership: Leadership;
   readonly clock: Clock;
@@ -39,7 +42,9 @@ interface Started<Instance> {
   readonly over: AbortController;
 }
 
-/** Without a quorum, an instance cannot write its last checkpoint. */
+/**
+ * Draining has a time limit, because without a quorum an instance cannot write its last checkpoint.
+ */
 const DRAIN_MILLIS = 2_000;
 /** The pause before a job that starts at once replaces an instance that has failed. */
 const RESTART_MILLIS = 1_000;
@@ -61,8 +66,8 @@ export class LeaderJob<Instance extends JobInstance> {
   }
 
   /**
-   * The instance; starts one if there is none. Rejects with NOT_LEADER on other members, with
-   * NOT_SERVING after {@link stop}, and as `start` does.
+   * Returns the current instance, and starts one if there is none. Rejects with NOT_LEADER on other
+   * members, with NOT_SERVING after {@link stop}, and as `start` does.
    */
   async current(): Promise<Instance> {
     this.stopped.throwIfAborted();

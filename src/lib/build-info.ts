@@ -19,7 +19,7 @@ export interface BuildInfo {
   readonly commit: string;
 }
 
-/** The build whose `src` lies in `folder`: a checkout, or the `dist` of a package. */
+/** Returns the build whose `src` lies in `folder`: a checkout, or the `dist` of a package. */
 export function readBuildInfo(folder: string): BuildInfo {
   const stamped = textOf(join(folder, COMMIT_FILE));
   const version = versionIn(folder) ?? versionIn(join(folder, '..')) ?? UNKNOWN;
@@ -49,7 +49,7 @@ function headOf(checkout: string): string | null {
   return textOf(join(common, branch)) ?? packed?.split(' ')[0] ?? null;
 }
 
-/** Null: it cannot be read. Not knowing the build must never stop the program. */
+/** Returns null if the file cannot be read. Not knowing the build must never stop the program. */
 function textOf(path: string): string | null {
   try {
     return readFileSync(path, 'utf8').trim();

@@ -2,7 +2,7 @@
  * The text of whatever was thrown.
  */
 
-/** The message of an error; anything else as a string. */
+/** Returns the message of an error. Any other value is converted to a string. */
 export function errorMessage(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

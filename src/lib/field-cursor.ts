@@ -1,7 +1,7 @@
 /**
- * Iterates over the fields of one protobuf message without decoding their values. For the messages
- * of this project, whose tags have one byte and whose fields are varints or length-delimited.
- * Throws a RangeError at anything else.
+ * Iterates over the fields of one protobuf message without decoding their values. It handles the
+ * messages of this project, whose tags have one byte and whose fields are varints or
+ * length-delimited. Throws a RangeError at anything else.
  */
 import { takeVarint } from './varint.ts';
 

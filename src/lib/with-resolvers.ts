@@ -2,7 +2,7 @@
  * `Promise.withResolvers` for the code of the SDK, which also runs on Node 20.
  */
 
-/** A pending promise, and the functions that settle it. */
+/** Returns a pending promise, and the functions that settle it. */
 export function withResolvers<T>(): {
   readonly promise: Promise<T>;
   readonly resolve: (value: T) => void;

@@ -1,6 +1,6 @@
 /**
- * Rejects requests whose positions belong to another store. Those of an ancestor are valid up to
- * the fork.
+ * Rejects requests whose positions belong to another store. The positions of an ancestor are valid
+ * up to the fork.
  */
 import type { Append, StreamAppend } from '../domain/append.ts';
 import { StoreError } from '../domain/errors.ts';
@@ -19,7 +19,7 @@ interface SeenPlace {
   readonly place: number;
 }
 
-/** What the caller of a read has seen; null: its start says nothing about that. */
+/** Returns what the caller of a read has seen, or null if the start of the read does not tell. */
 export function seenByRead(read: StreamRead | AllRead): SeenPlace | null {
   const before = read.direction === 'forwards' ? 1 : 0;
   if (!('streamId' in read))
@@ -41,7 +41,10 @@ export interface Origin {
   readonly seen: SeenPlace | null;
 }
 
-/** What an append relies on from other stores than `actual`. Nearly always nothing. */
+/**
+ * Returns what an append relies on from stores other than `actual`. The list is nearly always
+ * empty.
+ */
 export function foreignOrigins({ streams, condition, store }: Append, actual: StoreIdentity): Origin[] {
   const origins: Origin[] = [];
   for (const part of streams) {
@@ -54,7 +57,10 @@ export function foreignOrigins({ streams, condition, store }: Append, actual: St
   return [...origins, ...places.map((seen) => ({ expected: store, seen }))];
 }
 
-/** The expected revision, and the last one that the part erases or truncates. -1: none. */
+/**
+ * Returns the expected revision, and the last one that the part erases or truncates. The value -1
+ * stands for no revision.
+ */
 function seenByPart(part: StreamAppend): SeenPlace[] {
   const { expectedVersion, erasure, change, events } = part;
   const streamId = subjectOfPart(part);
@@ -88,8 +94,8 @@ export async function checkOrigin(
 }
 
 /**
- * STORE_CHANGED, or null if this store has kept what was seen in the other one. The store must have
- * caught up; `actual` and `forks` are its own.
+ * Returns STORE_CHANGED, or null if this store has kept what was seen in the other one. The store
+ * must have caught up; `actual` and `forks` are its own.
  */
 export async function refusalOfOrigin(
   store: StoreReads,
@@ -110,12 +116,12 @@ export async function refusalOfOrigin(
   return new StoreError('STORE_CHANGED', message, { expected, actual });
 }
 
-/** The forks in the applied state, oldest first. */
+/** Returns the forks in the applied state, oldest first. */
 export function readForks(store: Pick<StoreReads, 'readStream'>): Promise<readonly ForkPoint[]> {
   return forksIn(store.readStream(LINEAGE_STREAM, 0, 'forwards'));
 }
 
-/** The position of the seen event, or a later one if it is forgotten. */
+/** Returns the position of the seen event, or a later position if the event is forgotten. */
 async function positionOf(store: StoreReads, seen: SeenPlace | null): Promise<number> {
   if (seen === null || seen.place < 0) return -1;
   const { streamId, place } = seen;

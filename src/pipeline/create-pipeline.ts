@@ -28,7 +28,10 @@ export interface PipelineOptions extends Pick<FoldReports, 'logger' | 'onFatal'>
   readonly clock?: Clock;
   /** Whether this member is in contact with its cluster. Default: always. */
   readonly contact?: Contact;
-  /** The store's reads within a memory budget. Default: the store's own, without one. */
+  /**
+   * The store's reads within a memory budget. By default, the pipeline reads the store directly,
+   * without a budget.
+   */
   readonly storeReads?: StoreReads;
   readonly append?: Partial<AppendOptions>;
   readonly read?: Partial<ReadSettings>;

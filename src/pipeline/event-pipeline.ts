@@ -34,7 +34,7 @@ export interface StreamRead {
   readonly limit: number | null;
   readonly consistency: ReadConsistency;
   /**
-   * The store that `fromRevision` belongs to. See `checkOrigin` for other stores. Absent:
+   * The store that `fromRevision` belongs to. See `checkOrigin` for other stores. If it is absent,
    * any store will do.
    */
   readonly store?: StoreIdentity | undefined;
@@ -60,8 +60,8 @@ export interface AllRead {
   readonly visibility?: Visibility;
   readonly consistency: ReadConsistency;
   /**
-   * The store that the position belongs to. See `checkOrigin` for other stores. Absent: any
-   * store will do.
+   * The store that the position belongs to. See `checkOrigin` for other stores. If it is absent,
+   * any store will do.
    */
   readonly store?: StoreIdentity | undefined;
 }
@@ -81,7 +81,7 @@ export interface EventBatch {
 
 /** The whole answer to a short read. */
 export interface Loaded {
-  /** Null: the read has no events. */
+  /** Null means that the read has no events. */
   readonly batch: EventBatch | null;
 }
 
@@ -111,13 +111,14 @@ export type SubscriptionTarget = (
       readonly visibility?: Visibility;
       /**
        * Each time this many more positions were examined, counted from the start, a message reports
-       * at least the last of them at once. Default: only the checkpoints of the settings.
+       * at least the last of them at once. By default, only the settings decide when checkpoints
+       * are sent.
        */
       readonly checkpointEvery?: number | undefined;
     }
 ) & {
   /**
-   * The store that the start belongs to. See `checkOrigin` for other stores. Absent: any
+   * The store that the start belongs to. See `checkOrigin` for other stores. If it is absent, any
    * store will do.
    */
   readonly store?: StoreIdentity | undefined;
@@ -126,7 +127,9 @@ export type SubscriptionTarget = (
    * leader. By default, it follows those that this member has applied.
    */
   readonly linearizable?: boolean;
-  /** The most events in a batch that is read from the store. Default: only bytes limit it. */
+  /**
+   * The most events in a batch that is read from the store. By default, only bytes limit a batch.
+   */
   readonly catchUpEvents?: number | undefined;
 };
 
@@ -154,7 +157,7 @@ export type SubscriptionMessage =
 
 export interface StreamPage {
   readonly streams: readonly StreamSummary[];
-  /** The id after which the next page begins; null: none follows. Any page may be empty. */
+  /** The id after which the next page begins, or null if no page follows. Any page may be empty. */
   readonly next: string | null;
 }
 
@@ -166,8 +169,9 @@ export interface EventPipeline {
   readonly identity: StoreIdentity | null;
 
   /**
-   * The forks that led to this store, oldest first. Waits, and rejects like a read, until this
-   * member has caught up. `signal` null: it has just committed an append, so it need not wait.
+   * Returns the forks that led to this store, oldest first. Waits, and rejects like a read, until
+   * this member has caught up. Pass null as `signal` if the member has just committed an append,
+   * and so need not wait.
    */
   forks(signal: AbortSignal | null): Promise<readonly ForkPoint[]>;
 
@@ -194,7 +198,8 @@ export interface EventPipeline {
 
   /**
    * Answers {@link readStream} in one piece, with the same errors. Loads that wait at the same time
-   * share their work. Null: the read does not fit into one piece, so stream it.
+   * share their work. Returns null if the read does not fit into one piece. The caller must then
+   * stream it.
    */
   loadStream(read: StreamRead, signal: AbortSignal): Promise<LoadedStream | null>;
 

@@ -18,7 +18,7 @@ export interface Gap {
   readonly removals: number;
 }
 
-/** In one generation. */
+/** Each generation holds at most this many gaps. */
 const GAPS_MAX = 2048;
 const KEY_CHARACTERS_MAX = 256;
 
@@ -41,7 +41,7 @@ export class QueryGaps {
     this.#young.set(key, gap);
   }
 
-  /** The first position from `from` on whose event may match. */
+  /** Returns the first position from `from` on whose event may match. */
   skip(query: Query, from: number): number {
     if (this.#young.size === 0 || !isShortQuery(query)) return from;
     const key = canonicalQuery(query);

@@ -20,8 +20,8 @@ export interface StoreTimeParts {
 }
 
 /**
- * A recent time in microseconds, up to which all events are applied here. 0: the store is empty, or
- * this member cannot confirm that it leads. Rejects like a read of the disk.
+ * Returns a recent time in microseconds, up to which all events are applied here. Returns 0 if the
+ * store is empty, or this member cannot confirm that it leads. Rejects like a read of the disk.
  */
 export async function storeTime(
   { store, pipeline, leadership, clock }: StoreTimeParts,

@@ -8,21 +8,27 @@ import type { PageItem } from '../record/removed-records.ts';
 
 /** Which records to read. */
 export interface RecordRead {
-  /** Null: none; only the identity and the end are wanted. */
+  /**
+   * The position at which to begin. Null asks for no records, but only for the identity and the
+   * end.
+   */
   readonly from: number | null;
-  /** The end of a transaction. Null: the end of everything that was acknowledged. */
+  /**
+   * The position at which to stop, which must end a transaction. Null stands for the end of
+   * everything that was acknowledged.
+   */
   readonly end: number | null;
-  /** Any other store rejects with STORE_CHANGED. Absent: any store will do. */
+  /** Any other store rejects with STORE_CHANGED. If this is absent, any store will do. */
   readonly store?: StoreIdentity | undefined;
 }
 
-/** A part of a {@link RecordRead}. The first one has no items. */
+/** A part of a {@link RecordRead}. The first batch has no items. */
 export interface RecordBatch {
   readonly store: StoreIdentity;
-  /** Only in the first one. */
+  /** Only the first batch has this field. */
   readonly ancestors?: readonly Ancestor[];
   readonly end: number;
-  /** Only in the first one. See `current_at` in cluster.proto. */
+  /** Only the first batch has this field. See `current_at` in cluster.proto. */
   readonly currentAt?: number | undefined;
   readonly items: readonly PageItem[];
   /** See `LiveRecordSource`. Never decreases. */
@@ -36,7 +42,7 @@ export interface ArchiveStatus {
   readonly oldestUnarchivedMillis: number;
   readonly restorable: Moments | null;
   readonly lost: readonly Moments[];
-  /** Null: archiving works. */
+  /** Null means that archiving works. */
   readonly error: string | null;
 }
 
@@ -54,14 +60,14 @@ export interface Backups {
    * streams. Checks no rights.
    */
   records(read: RecordRead, signal: AbortSignal): AsyncIterable<RecordBatch>;
-  /** Null: the store is not archived, and this member has no target. Contacts nobody. */
+  /** Returns null if the store is not archived, and this member has no target. Contacts nobody. */
   archive(): ArchiveStatus | null;
-  /** For every erasure up to this position. Null: the store has no archive. */
+  /** Reports on all erasures up to this position. Returns null if the store has no archive. */
   erasure(position: number): Promise<ArchiveErasure | null>;
 }
 
 /** The moments that cannot be archived from this member, because its disk was full. */
 export interface Overrun extends Moments {
-  /** Of the first record that was reclaimed before it was archived. */
+  /** The position of the first record that was reclaimed before it was archived. */
   readonly position: number;
 }

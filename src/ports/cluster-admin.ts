@@ -52,7 +52,7 @@ export interface MemberStatus extends MemberInfo {
   readonly reclaimRemaining?: number;
   /** The free space of its disk, as it reports. Null: it has not reported it yet. */
   readonly disk: Pick<DiskReport, 'level' | 'freeBytes' | 'reserveBytes'> | null;
-  /** The version and commit that it runs, as it reports. */
+  /** The version and commit that the member reports. */
   readonly version?: string | undefined;
 }
 
@@ -96,7 +96,7 @@ export interface ErasureStatus {
   readonly position: number;
   /** All members are done. */
   readonly done: boolean;
-  /** What may keep the content although the erasure is done. Absent: nothing does. */
+  /** What may keep the content although the erasure is done. It is absent if nothing does. */
   readonly caveat?: string;
   /** All members of the configuration, sorted by name. */
   readonly members: readonly {

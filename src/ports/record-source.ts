@@ -13,7 +13,7 @@ export interface RecordSource {
   /** The end of a transaction. All events below it are committed. */
   readonly end: number;
   /**
-   * The items from the one that contains `from` to `end`, without gaps, in bounded chunks. A
+   * Yields the items from the one that contains `from` to `end`, without gaps, in bounded chunks. A
    * removed range is cut to these bounds. Throws STORAGE_CORRUPT if a position is missing.
    */
   records(from: number): AsyncIterable<readonly PageItem[]>;
@@ -23,7 +23,8 @@ export interface RecordSource {
 export interface LiveRecordSource extends RecordSource {
   /**
    * The items yielded so far reproduce the store only from this number of events on, because later
-   * events explain why some of them are reclaimed. 0: none are. It may be above `end`.
+   * events explain why some of them are reclaimed. The number is 0 if none is reclaimed. It may be
+   * above `end`.
    */
   readonly consistentFrom: number;
 }
@@ -42,7 +43,7 @@ export function endOf({ firstPosition, count }: PageItem): number {
   return firstPosition + count;
 }
 
-/** A source over an engine's forward read, which may go beyond `end`. */
+/** Returns a source over an engine's forward read, which may go beyond `end`. */
 export function recordSource(read: (from: number) => AsyncIterable<readonly PageItem[]>, end: number): RecordSource {
   return {
     end,
@@ -68,8 +69,8 @@ export function recordSource(read: (from: number) => AsyncIterable<readonly Page
 }
 
 /**
- * The items from `from` on, in batches. A batch ends with the source, or where `isFull` says so; it
- * gets the batch's last item and its size.
+ * Yields the items from `from` on, in batches. A batch ends with the source, or where `isFull` says
+ * so; it gets the batch's last item and its size.
  */
 export async function* batchesOf(
   source: RecordSource,

@@ -21,7 +21,10 @@ export interface ReplicatedNode {
    * is space, or the member was closed. The process should then close it and open it again.
    */
   readonly writable?: Promise<void>;
-  /** What it has reclaimed before it was archived. Absent if it never reclaims. */
+  /**
+   * What the member has reclaimed before it was archived. The field is absent if the member never
+   * reclaims.
+   */
   readonly overrun?: Overrun | null;
   /** Resolves when this member was removed from its cluster. The process should then end. */
   readonly removed: Promise<void>;

@@ -35,14 +35,17 @@ export interface StreamDocument {
 export const LOAD_EVENTS_MAX = 128;
 export const LOAD_BYTES_MAX = 128 * 1024;
 
-/** Whether a load may return these appends. */
+/** Returns whether a load may return these appends. */
 export function fitsIntoLoad(appends: readonly StoredAppend[]): boolean {
   return (
     appends.length <= LOAD_EVENTS_MAX && appends.reduce((sum, { bytes }) => sum + bytes.length, 0) <= LOAD_BYTES_MAX
   );
 }
 
-/** Whether a load may have this query. It does not pause between its types and tags. */
+/**
+ * Returns whether a load may have this query. Only short queries qualify, because a load does not
+ * pause between its types and tags.
+ */
 export function isShortQuery({ items }: Query): boolean {
   return items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0) <= 16;
 }
@@ -56,10 +59,11 @@ export interface StreamLoad {
 }
 
 export interface StreamPart {
-  /** -1: the stream does not exist. */
+  /** The revision is -1 if the stream does not exist. */
   readonly lastRevision: number;
   /**
-   * In the direction of the load. The first and the last may have more events than it asked for.
+   * The appends, in the direction of the load. The first and the last may have more events than the
+   * load asked for.
    */
   readonly appends: readonly StoredAppend[];
 }
@@ -159,19 +163,20 @@ export interface StoreReads {
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
 
   /**
-   * What the store has for each position, from the item that contains `from` on, without gaps, in
-   * bounded chunks: also removed events, and what is left of reclaimed ones. Only erased content is
-   * left out. A removed range may begin before `from`, and end beyond `appliedEnd`.
+   * Yields what the store has for each position, from the item that contains `from` on, without
+   * gaps, in bounded chunks: also removed events, and what is left of reclaimed ones. Only erased
+   * content is left out. A removed range may begin before `from`, and end beyond `appliedEnd`.
    */
   records(from: number): AsyncIterable<readonly PageItem[]>;
 
   /**
-   * {@link stream} and {@link readStream} in one piece. Concurrent loads share their reads of the
-   * engine. Null: the events do not fit into a load, or only {@link readStream} can find them.
+   * Answers {@link stream} and {@link readStream} in one piece. Concurrent loads share their reads
+   * of the engine. Returns null if the events do not fit into a load, or only {@link readStream}
+   * can find them.
    */
   loadStream(load: StreamLoad): Promise<StreamPart | null>;
 
-  /** {@link readQuery} in one piece, like {@link loadStream}. */
+  /** Answers {@link readQuery} in one piece, like {@link loadStream}. */
   loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null>;
 
   /**

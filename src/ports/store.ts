@@ -68,8 +68,8 @@ export interface Store extends StoreReads {
   refuseAppend(bytes: number, kind: 'events' | 'upkeep'): StoreError<'DISK_FULL'> | null;
 
   /**
-   * Why another erasure must not be committed now: too many are not carried out yet. Null: it may
-   * be committed.
+   * Returns why another erasure must not be committed now: too many are not carried out yet.
+   * Returns null if it may be committed.
    */
   refuseErasure(): StoreError<'OVERLOADED'> | null;
 

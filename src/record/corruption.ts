@@ -20,8 +20,8 @@ export function corruption(place: string, reason: string, cause?: unknown): Stor
 }
 
 /**
- * Whether the error is evidence that stored bytes are wrong or lost. Any other error, such as a
- * failed system call, says nothing about the data.
+ * Returns whether the error is evidence that stored bytes are wrong or lost. Any other error, such
+ * as a failed system call, says nothing about the data.
  */
 export function isDamage(error: unknown): error is StoreError<'STORAGE_CORRUPT'> {
   return isStoreError(error) && error.is('STORAGE_CORRUPT');

@@ -101,7 +101,7 @@ export function joinGroup(items: readonly (PageItem | StoredAppend)[]): ItemGrou
   return { bytes, appends };
 }
 
-/** Only the bytes of {@link joinGroup}. */
+/** Returns only the bytes of the group that {@link joinGroup} would build. */
 export function groupBytesOf(items: readonly (PageItem | StoredAppend)[]): Uint8Array {
   assert(items.length > 0, 'a group has at least one append');
   const length = items.reduce((sum, item) => sum + RECORD_LENGTH_SIZE + item.bytes.length, GROUP_HEADER_BYTES);

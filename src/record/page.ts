@@ -1,9 +1,9 @@
 /**
- * Pages: the unit in which the event state stores records. A page is a run of a group's records.
- * Its boundaries depend only on the group, so they are the same on every replica, except for
- * records that came in a snapshot, which are grouped again. Reading the store in order takes one
- * entry for a page of small records instead of one for each record, and the type and tag indexes
- * refer to pages. Layout: docs/internals/FORMAT.md, "Keys". Knows nothing of engines.
+ * Pages: the unit in which the event state stores records. A page is a sequence of a group's
+ * records. Its boundaries depend only on the group, so they are the same on every replica, except
+ * for records that came in a snapshot, which are grouped again. Reading the store in order takes
+ * one entry for a page of small records instead of one for each record, and the type and tag
+ * indexes refer to pages. Layout: docs/internals/FORMAT.md, "Keys". Knows nothing of engines.
  */
 import { readU32, readU64 } from '../lib/big-endian.ts';
 import type { EncodedGroup, ItemGroup } from './group.ts';
@@ -63,8 +63,8 @@ export function itemsOfPage(bytes: Uint8Array): PageItem[] {
 }
 
 /**
- * The item of a page that begins at this position, without decoding the others. Null if there is
- * none. Throws STORAGE_CORRUPT.
+ * Returns the item of a page that begins at this position, without decoding the others. Returns
+ * null if there is none. Throws STORAGE_CORRUPT.
  */
 export function itemOfPage(bytes: Uint8Array, position: number): PageItem | null {
   for (let start = RECORD_LENGTH_SIZE; start < bytes.length;) {

@@ -120,8 +120,9 @@ export function readEvent(bytes: Uint8Array, start: number, end: number): Record
 }
 
 /**
- * Whether the message is event `ordinal` of the record, whose stream id begins at `streamIdAt` in
- * `bytes`. Decodes no text. Throws a RangeError where {@link readEventId} or {@link readEvent} do.
+ * Returns whether the message is event `ordinal` of the record, whose stream id begins at
+ * `streamIdAt` in `bytes`. Decodes no text. Throws a RangeError where {@link readEventId} or
+ * {@link readEvent} do.
  */
 export function isEventOf(
   bytes: Uint8Array,

@@ -228,7 +228,7 @@ export class StoredRecord implements StoredAppend {
     return this.#decode(ordinal, readEvent);
   }
 
-  /** Whether the event has the stream, place and time that the header gives it. */
+  /** Returns whether the event has the stream, place and time that the header gives it. */
   matchesHeader(ordinal: number): boolean {
     return this.#decode(ordinal, (bytes, start, end) => isEventOf(bytes, start, end, this, STREAM_ID, ordinal));
   }

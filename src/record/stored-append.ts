@@ -15,7 +15,10 @@ export interface StoredAppend {
   /** The whole record. */
   readonly bytes: Uint8Array;
   readonly streamId: string;
-  /** Whether the store itself wrote it, to a system stream. Cheaper than {@link streamId}. */
+  /**
+   * Whether the store itself wrote the append to a system stream. This is cheaper than decoding
+   * {@link streamId}.
+   */
   readonly isSystem: boolean;
   readonly streamNumber: number;
   readonly firstRevision: number;

@@ -26,15 +26,18 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 chooses a free port. */
   readonly port: number;
-  /** The response of /metrics. Null: the port has only the probes and the other paths. */
+  /** The response of /metrics. Null means that the port has only the probes and the other paths. */
   readonly metrics: { readonly contentType: string; readonly print: () => Promise<string> } | null;
   /** Returns null when the store serves, else a short reason why it does not. */
   readonly notReady: () => string | null;
   /** A short remark for the answer of a store that serves, such as a full disk. Default: none. */
   readonly limitation?: () => string | null;
-  /** Answers requests for all other paths, and limits their time. Default: there are none. */
+  /**
+   * Answers requests for all other paths, and limits their time. By default, there are no other
+   * paths.
+   */
   readonly others?: (request: IncomingMessage, response: ServerResponse) => Promise<void>;
-  /** Default: no connection has TLS. */
+  /** By default, no connection has TLS. */
   readonly upgrade?: Upgrade;
   readonly logger: Logger;
   /** The maximum number of connections at once, default {@link DEFAULT_CONNECTIONS}. */
@@ -54,7 +57,7 @@ export interface HttpServer {
 interface HttpConnection {
   /** The socket below TLS, if there is any. */
   readonly accepted: Socket;
-  /** Null: a request is being answered. */
+  /** Null means that a request is being answered. */
   stopWaiting: CancelTimer | null;
 }
 

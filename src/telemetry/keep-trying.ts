@@ -23,18 +23,23 @@ export interface BackgroundTask {
   readonly signal: AbortSignal;
   /** The pause after a failure. */
   readonly pauseMillis: number | ((error: unknown) => number);
-  /** Whether to retry after this error. Default: after any error that is not a bug. */
+  /**
+   * Whether to retry after this error. By default, the task retries after any error that is not a
+   * bug.
+   */
   readonly isExpected?: (error: unknown) => boolean;
 }
 
 const failuresByTask = new Map<string, number>();
 
-/** The failed attempts of each task that has run in this process. */
+/** Returns the failed attempts of each task that has run in this process. */
 export function taskFailures(): ReadonlyMap<string, number> {
   return failuresByTask;
 }
 
-/** Whether the error is a broken invariant, or one that JavaScript throws at faulty code. */
+/**
+ * Returns whether the error is a broken invariant, or one that JavaScript throws at faulty code.
+ */
 export function isBug(error: unknown): boolean {
   // Node and fetch use the same classes for bad input and lost connections, with a code or a cause.
   return BUGS.some((kind) => error instanceof kind && !('code' in error) && error.cause === undefined);

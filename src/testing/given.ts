@@ -12,9 +12,12 @@ import type { Held } from '../client/commands/state/held-state.ts';
 
 /** What a command is expected to do. */
 export interface Outcome<E extends DomainEvent> {
-  /** It causes exactly these events, with these tags and metadata, and `evolve` accepts them. */
+  /**
+   * Expects that the command causes exactly these events, with these tags and metadata, and
+   * `evolve` accepts them.
+   */
   readonly thenEvents: (expected: readonly NewTypedEvent<E>[]) => void;
-  /** It is rejected with an error of this class, or whose text matches. */
+  /** Expects that the command is rejected with an error of this class, or whose text matches. */
   readonly thenThrows: (expected: RegExp | (new (...all: never) => Error)) => void;
 }
 

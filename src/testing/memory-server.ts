@@ -85,7 +85,7 @@ function openMemoryMember(): Promise<ReplicatedNode> {
   );
 }
 
-/** Test runners report an uncaught error, and fail the run. */
+/** Test runners report an uncaught error, and fail the test run. */
 function onFatal(error: unknown): void {
   process.nextTick(() => {
     throw error;

@@ -14,7 +14,10 @@ import type { RecordSink } from '../ports/record-source.ts';
 import { encodeGroup } from '../record/group.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 
-/** Leaves 60 million positions to the parent. More would distort which lineage is the newest. */
+/**
+ * This margin leaves 60 million positions to the parent. A larger margin would distort which
+ * lineage is the newest.
+ */
 const MARGIN_MICROS = 60_000_000;
 
 /** A store that is being written, with its state for reading. */
@@ -22,12 +25,12 @@ export interface OpenStore extends Pick<RecordSink, 'add'> {
   readonly state: EventState;
 }
 
-/** An event with JSON as its data, and no metadata. */
+/** Returns an event with JSON as its data, and no metadata. */
 export function ownEvent(type: string, data: Uint8Array): ProposedEvent {
   return { id: randomUUID(), type, data, contentType: 'application/json', metadata: new Uint8Array(0), tags: [] };
 }
 
-/** The end of a stream, even if it is deleted. */
+/** Returns the end of a stream, even if it is deleted. */
 export async function headOf(state: EventState, streamId: string): Promise<StreamHead | undefined> {
   return (await state.loadForDecision({ streams: new Map([[streamId, []]]) })).heads.get(streamId);
 }
@@ -67,7 +70,10 @@ async function forkTime(state: EventState, earlier: readonly ForkPoint[]): Promi
   return now >= known ? now : known + MARGIN_MICROS + (now % MARGIN_MICROS);
 }
 
-/** The position at which an earlier run has forked the state from `parent`; null: none has. */
+/**
+ * Returns the position at which an earlier attempt has forked the state from `parent`, or null if
+ * none has.
+ */
 export async function forkedAt(state: EventState, parent: StoreIdentity): Promise<number | null> {
   const fork = (await forksIn(state.reads.readStream(LINEAGE_STREAM, 0, 'forwards'))).at(-1);
   return fork !== undefined && isSameStore(fork.parent, parent) ? fork.position : null;

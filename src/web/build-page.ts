@@ -7,10 +7,10 @@ import { basename, join } from 'node:path';
 import { build, stop } from 'esbuild';
 
 const SOURCES = join(import.meta.dirname, 'page');
-/** Their licenses ask for a copy in the bundle. */
+/** The licenses of these libraries must be included in the bundle. */
 export const PAGE_LIBRARIES = ['preact', 'uplot'];
 
-/** The files of the page, by name. */
+/** Returns the files of the page, by name. */
 export async function buildPage(): Promise<Map<string, Uint8Array>> {
   const licenses = await Promise.all(
     PAGE_LIBRARIES.map((name) => readFile(new URL('LICENSE', import.meta.resolve(`${name}/package.json`)), 'utf8')),

@@ -31,12 +31,12 @@ export const ERROR_CODES = [
   'RESOURCE_EXHAUSTED',
 ];
 
-/** `time` is in seconds since the epoch. Null: the member has no such value. */
+/** `time` is in seconds since the epoch. Null means that the member has no such value. */
 type Sample = Readonly<Record<'time' | (typeof SERIES)[number], number | null>>;
 
 interface Totals {
   readonly millis: number;
-  /** In the order of {@link RATES}. */
+  /** The counts are in the order of {@link RATES}. */
   readonly counts: readonly number[];
   readonly appendBuckets: readonly number[];
 }
@@ -58,7 +58,7 @@ export class History {
     this.#cancel = clock.setTimer(STEP_SECONDS * 1000, this.#sample);
   }
 
-  /** The samples later than `after`, oldest first, with an array for each series. */
+  /** Returns the samples later than `after`, oldest first, with an array for each series. */
   columns(after: number): Record<string, (number | null)[]> {
     const samples = this.#samples.filter(({ time }) => (time ?? 0) > after);
     return Object.fromEntries((['time', ...SERIES] as const).map((name) => [name, samples.map((one) => one[name])]));
@@ -110,13 +110,16 @@ export class History {
   }
 }
 
-/** On the leader, what the slowest member lacks; elsewhere, what this one has yet to apply. */
+/**
+ * On the leader, returns what the slowest member lacks. On other members, returns what this member
+ * has yet to apply.
+ */
 function lagOf({ role, members, lastIndex, commitIndex, appliedIndex }: ClusterStatus): number {
   if (role !== 'leader') return Math.max(0, commitIndex - appliedIndex);
   return Math.max(0, ...members.map(({ matchIndex }) => lastIndex - (matchIndex ?? lastIndex)));
 }
 
-/** Interpolates within a bucket, as Prometheus does. Null: there were no appends. */
+/** Interpolates within a bucket, as Prometheus does. Returns null if there were no appends. */
 function quantileMillis(buckets: readonly number[], share: number): number | null {
   let rank = share * buckets.reduce((sum, count) => sum + count, 0);
   for (const [at, count] of buckets.entries()) {

@@ -10,7 +10,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 
-/** An HTTP response. */
 export interface PageFile {
   readonly status: 200 | 304;
   readonly headers: Record<string, string>;
@@ -34,8 +33,8 @@ const ACCEPTS_GZIP = /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i;
 let loading: Promise<ReadonlyMap<string, Loaded>> | null = null;
 
 /**
- * The response to a GET of `path`; null if the page has no such file. Rejects if the page cannot be
- * read or built; the next call tries again.
+ * Returns the response to a GET of `path`; null if the page has no such file. Rejects if the page
+ * cannot be read or built; the next call tries again.
  */
 export async function pageFile(path: string, request: IncomingHttpHeaders): Promise<PageFile | null> {
   const known = FILES.get(path);

@@ -25,7 +25,7 @@ export interface Refusal {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** The body for a refusal. */
+/** Returns the body for a refusal. */
 function refusalJson({ code, message, retryable = false, details }: Refusal): string {
   return JSON.stringify({ error: { code, message, retryable, details } });
 }

@@ -12,9 +12,11 @@ import type { Refusal } from './refusal.ts';
 
 /** Who may use the page and the API. */
 export interface WebPolicy {
-  /** Why other machines may not, and what to do. Null: they may. */
+  /**
+   * Why other machines may not use the page and the API, and what to do. It is null if they may.
+   */
   readonly whyOnlyLoopback: string | null;
-  /** The address on which gRPC listens. Other machines are served on no other. */
+  /** The address on which gRPC listens. Other machines are served on no other address. */
   readonly grpcHost: string;
   readonly needsTls: boolean;
   /** Whether callers must authenticate. A name that is not ours gains nothing then. */
@@ -32,7 +34,7 @@ interface Arrival {
 
 const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'];
 
-/** Why other machines are not served at this address of the server. Null: they are. */
+/** Returns why other machines are not served at this address of the server, or null if they are. */
 export function whyClosedAt(address: string, { whyOnlyLoopback, grpcHost }: WebPolicy): string | null {
   const hasGrpc = isEverywhere(grpcHost) ? !isIPv4(grpcHost) || isIPv4(address) : address === grpcHost;
   return (
@@ -40,7 +42,7 @@ export function whyClosedAt(address: string, { whyOnlyLoopback, grpcHost }: WebP
   );
 }
 
-/** Null: the request may pass. */
+/** Returns null if the request may pass. */
 export function guardRequest({ socket, headers }: Arrival, isApi: boolean, policy: WebPolicy): Refusal | null {
   const { host = '' } = headers;
   const forbidden = (message: string): Refusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
@@ -81,7 +83,10 @@ export function guardRequest({ socket, headers }: Arrival, isApi: boolean, polic
     : null;
 }
 
-/** Whether the caller is our own page, or no page at all. `name`: that of the header Host. */
+/**
+ * Returns whether the caller is our own page, or no page at all. `name` is the name in the header
+ * Host.
+ */
 function isOwnOrigin(headers: IncomingHttpHeaders, name: string, { webHosts, authentication }: WebPolicy): boolean {
   const { host = '', origin, 'sec-fetch-site': site } = headers;
   if (origin === undefined) return site === undefined || site === 'none' || site === 'same-origin';

@@ -2,7 +2,8 @@
  * Answers the requests for the page and the API: guards them, sets the security headers, and bounds
  * their number. The API is loaded at its first request, so a server without any pays nothing.
  *
- * Invariant: they take at most half of the port's connections, so probes are always answered.
+ * Invariant: these requests take at most half of the port's connections, so probes are always
+ * answered.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from '../lib/clock.ts';
@@ -31,7 +32,7 @@ const SECURITY_HEADERS = new Map([
   ['referrer-policy', 'same-origin'],
   ['x-content-type-options', 'nosniff'],
 ]);
-/** A client that takes nothing for this long is disconnected. Longer than any deadline. */
+/** A client that takes nothing for this long is disconnected. This is longer than any deadline. */
 const STALLED_MILLIS = 75_000;
 /** How long a stop waits for clients to take the end of their live events. */
 const LINGER_MILLIS = 1000;
@@ -41,7 +42,7 @@ export class WebHandler {
   policy: WebPolicy;
   readonly #options: WebOptions;
   readonly #open = new Map<ServerResponse, { readonly isLive: boolean; readonly closed: Promise<unknown> }>();
-  /** Or why the API is not available. */
+  /** The parts of the API, or the reason why the API is not available. */
   #parts: ApiParts | string = 'the server is starting';
   #api: Promise<HttpApi> | null = null;
 

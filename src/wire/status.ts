@@ -93,8 +93,8 @@ export function callStatus(failure: EncodedFailure): CallStatus {
 }
 
 /**
- * The status as it may be sent: its message fits the headers, and the google.rpc.Status in its
- * trailers has the same code and message. Python's grpcio-status raises ValueError otherwise.
+ * Returns the status as it may be sent: its message fits the headers, and the google.rpc.Status in
+ * its trailers has the same code and message. Python's grpcio-status raises ValueError otherwise.
  */
 export function sendable({ code, details, metadata }: CallStatus): CallStatus {
   const message = clip(details);
@@ -121,7 +121,7 @@ export function readErrorInfo(status: Uint8Array | null): ErrorInfo | null {
   }
 }
 
-/** None when the status is invalid: the canonical code is still available. */
+/** Returns no details if the status is invalid. The canonical code is still available then. */
 function detailsOf(status: Uint8Array): Status['details'] {
   try {
     return Status.decode(status).details;

@@ -38,7 +38,6 @@ const grant = z.object({
     .describe('A stream id, or the beginning of ids followed by *. cluster-read and full-backup ignore it.'),
 });
 
-/** A list of grants. */
 export const grants = z.array(grant).max(GRANTS_MAX);
 
 /** `spec.access` of a GraveyarCluster. */

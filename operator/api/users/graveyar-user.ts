@@ -11,7 +11,10 @@ export const USER_KIND = 'GraveyarUser';
 export const USER_PLURAL = 'graveyarusers';
 
 const DAY_SECONDS = 24 * 3600;
-/** Half of it is left at a renewal, and a kubelet needs up to 90 s to update a mounted Secret. */
+/**
+ * Half of a token's lifetime is left at a renewal, and a kubelet needs up to 90 s to update a
+ * mounted Secret.
+ */
 const LIFETIME_SECONDS_MIN = 300;
 
 const label = z

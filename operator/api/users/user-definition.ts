@@ -6,7 +6,9 @@ import { resourceDefinition } from '../resource-definition.ts';
 import type { Schema } from '../resource-definition.ts';
 import { USER_KIND, USER_PLURAL, userSpec, userStatus } from './graveyar-user.ts';
 
-/** With a prefix and the namespace, it must fit the 128 characters of a role's name. */
+/**
+ * With a prefix and the namespace, the user's name must fit the 128 characters of a role's name.
+ */
 export const USER_NAME_MAX = 55;
 
 const READY = '.status.conditions[?(@.type=="Ready")]';

@@ -31,14 +31,14 @@ const REPORT = z.union([
   }),
 ]);
 
-/** The inspectors that this GraveyarCluster controls. */
+/** Returns the inspectors that this GraveyarCluster controls. */
 export function ownInspectors(cluster: GraveyarCluster, sets: readonly StatefulSet[]): readonly StatefulSet[] {
   return sets.filter(
     (set) => controllerUid(set) === cluster.metadata.uid && set.metadata?.labels?.[INSPECTOR_LABEL] !== undefined,
   );
 }
 
-/** One for each inspector. */
+/** Returns one inspection for each inspector. */
 export function observeInspections(
   cluster: GraveyarCluster,
   { statefulSets, pods }: ClusterObjects,

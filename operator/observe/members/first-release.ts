@@ -9,7 +9,10 @@ import { CONTAINER } from '../../resources/names.ts';
 import type { Pod, StatefulSet } from '../kinds.ts';
 import { memberOf } from './member-objects.ts';
 
-/** Empty if no template and no pod is of that release. Pods that are being deleted do not count. */
+/**
+ * The result is empty if no template and no pod is of that release. Pods that are being deleted do
+ * not count.
+ */
 export function observeFirstRelease(
   { metadata, spec }: GraveyarCluster,
   sets: readonly StatefulSet[],

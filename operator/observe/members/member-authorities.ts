@@ -15,7 +15,10 @@ import { wantedSecrets } from '../../resources/security.ts';
 import { certificatesIn } from '../cluster-secrets.ts';
 import { readSecret, SecretUnreadable, textIn } from '../read-secret.ts';
 
-/** By the name of the Secret. Rejects if the API server fails, or with the signal's reason. */
+/**
+ * Returns the authorities by the name of the Secret. Rejects if the API server fails, or with the
+ * signal's reason.
+ */
 export async function readAuthorities(
   api: KubernetesApi,
   cluster: GraveyarCluster,
@@ -33,7 +36,10 @@ export async function readAuthorities(
   return new Map(await Promise.all(found));
 }
 
-/** `isPresented`: members need its certificate and key too, and would not start without them. */
+/**
+ * `isPresented` says that members need the Secret's certificate and key too, and would not start
+ * without them.
+ */
 async function read(
   api: KubernetesApi,
   ref: ObjectRef,

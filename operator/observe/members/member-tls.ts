@@ -39,7 +39,7 @@ interface Remembered {
   readonly token: string | null;
   /** Names of the Secrets that they come from. */
   readonly names: SecretsToRead;
-  /** The authorities of a move to other certificates; undefined: there is none. */
+  /** The authorities of a move to other certificates, or undefined if no move is under way. */
   readonly bundle: string | undefined;
   readonly rereadAt: number;
   /**

@@ -27,13 +27,13 @@ import { memberPods, ownStatefulSets } from './member-objects.ts';
 export interface ReadSecrets {
   /** The Secrets that the operator makes. Null: there are none, or they cannot be read. */
   readonly secrets: ObservedSecrets | null;
-  /** See `readAuthorities`. Default: none were needed. */
+  /** See `readAuthorities`. It is absent if no authorities were needed. */
   readonly authorities?: ReadonlyMap<string, FoundAuthorities>;
   /** RFC 3339, whole seconds. */
   readonly now: string;
 }
 
-/** The part of the plan's input that depends on Secrets. */
+/** Returns the part of the plan's input that depends on Secrets. */
 export function observeSecurity(
   cluster: GraveyarCluster,
   objects: ClusterObjects,
@@ -60,7 +60,7 @@ export function observeSecurity(
   };
 }
 
-/** Why no pod may start with the Secrets; null: no reason. */
+/** Returns why no pod may start with the Secrets, or null if pods may start. */
 function refusalOf(cluster: GraveyarCluster, objects: ClusterObjects, secrets: ObservedSecrets): Problem | null {
   const { name } = cluster.metadata;
   const names = secretNames(name);

@@ -12,7 +12,10 @@ import { memberClaims, memberOf, ownStatefulSets } from './member-objects.ts';
 
 export interface Waiting {
   readonly object: KubernetesObject;
-  /** `events`: the newest first. `millis`: how long it has waited. Null: that is normal. */
+  /**
+   * Returns why the object waits, or null if the wait is normal. `events` has the newest Event
+   * first, and `millis` is how long the object has waited.
+   */
   readonly explain: (events: readonly EventObject[], millis: number) => string | null;
 }
 
@@ -20,7 +23,10 @@ export interface Waiting {
 export const PROVISION_MILLIS = 60_000;
 const MESSAGE_LENGTH_MAX = 500;
 
-/** StatefulSets without a pod, claims without a volume, and pods on a node that do not start. */
+/**
+ * Returns statefulSets without a pod, claims without a volume, and pods on a node that do not
+ * start.
+ */
 export function waiting(cluster: GraveyarCluster, { statefulSets, pods, claims }: ClusterObjects): Waiting[] {
   // A claim that is being deleted delays the new pod, which is reported elsewhere.
   const going = memberClaims(claims).filter((claim) => !stays(claim));

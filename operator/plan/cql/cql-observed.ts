@@ -38,7 +38,10 @@ export function isServing({ deleting, state }: ObservedServer): boolean {
   return !deleting && state === 'ready';
 }
 
-/** The answer of the leader, which may run outside of this cluster, or else of any ready server. */
+/**
+ * Returns the answer of the leader, which may run outside of this cluster, or else of any ready
+ * server.
+ */
 export function bestAnswer(servers: readonly ObservedServer[]): Answer | undefined {
   return (leaderOf(servers) ?? servers.find((one) => isServing(one) && one.answer.kind === 'member'))?.answer;
 }

@@ -9,7 +9,7 @@ import { unreported } from './inspection.ts';
 import type { Obstacle, VolumeContent, VolumeData } from './inspection.ts';
 
 export interface Choice {
-  /** Null: the first member mounts all volumes, and chooses. */
+  /** Null means that the first member mounts all volumes, and chooses. */
   readonly claim: string | null;
   /** The claims that could not be read. */
   readonly passedOver: readonly string[];
@@ -19,7 +19,10 @@ type Copy = VolumeData & { readonly claim: string };
 
 const REMOVE = 'remove it from spec.bootstrap.fromVolumes';
 
-/** `sources`: by claim. */
+/**
+ * Chooses the volume to fork, or returns the obstacles. `sources` has the content of each volume,
+ * by its claim.
+ */
 export function chooseSource(sources: ReadonlyMap<string, VolumeContent>): Choice | Obstacle[] {
   const all = [...sources];
   if (all.some(([, { kind }]) => kind === 'unsupported')) return { claim: null, passedOver: [] };
@@ -45,7 +48,7 @@ export function chooseSource(sources: ReadonlyMap<string, VolumeContent>): Choic
   return { claim: newest.claim, passedOver };
 }
 
-/** `copies`: the most up-to-date first. */
+/** `copies` must be sorted with the most up-to-date copy first. */
 function isMajority(copies: readonly Copy[]): boolean {
   const voters = copies[0]?.voters ?? [];
   const intact = copies.filter(({ quarantined, defect }) => !quarantined && defect === null);

@@ -8,13 +8,13 @@ export interface VolumeData {
   readonly kind: 'data';
   readonly clusterId: string;
   readonly memberId: number;
-  /** Of the last entry of its log. */
+  /** The term of the last entry in the member's log. */
   readonly term: number;
   readonly lastIndex: number;
-  /** The ids of the voters of its cluster; empty: they were changing. */
+  /** The ids of the voters of its cluster. The list is empty if the voters were changing. */
   readonly voters: readonly number[];
   readonly quarantined: boolean;
-  /** Why it cannot be forked; null: it can. */
+  /** Why the data cannot be forked, or null if it can. */
   readonly defect: string | null;
 }
 
@@ -24,7 +24,10 @@ export type VolumeContent =
   /** The image is of a release that cannot report. */
   | { readonly kind: 'unsupported' }
   | { readonly kind: 'failed'; readonly error: string }
-  /** `error`: why its pod does not run, if known. `unplaced`: no node has taken it for a while. */
+  /**
+   * `error` says why the inspector's pod does not run, if that is known. `unplaced` says that the
+   * pod could not be scheduled for a while.
+   */
   | { readonly kind: 'awaited'; readonly error: string | null; readonly unplaced: boolean };
 
 export interface ObservedInspection {
@@ -32,7 +35,7 @@ export interface ObservedInspection {
   readonly name: string;
   readonly uid: string;
   readonly claim: string;
-  /** It was built from the current spec. */
+  /** Whether the inspector was built from the current spec. */
   readonly current: boolean;
   readonly content: VolumeContent;
 }
@@ -46,7 +49,9 @@ export interface Obstacle {
 /** The content of a volume that no pod has reported yet. */
 export const AWAITED: VolumeContent = { kind: 'awaited', error: null, unplaced: false };
 
-/** The obstacle of a volume without a report. `remedy`: how to go on without it. */
+/**
+ * Returns the obstacle of a volume without a report. `remedy` says how to go on without the volume.
+ */
 export function unreported(
   claim: string,
   content: Extract<VolumeContent, { kind: 'failed' | 'awaited' }>,

@@ -19,12 +19,12 @@ import { chooseSource } from './choose-source.ts';
 import { AWAITED, unreported } from './inspection.ts';
 import type { Obstacle, VolumeContent } from './inspection.ts';
 
-/** Whether `spec.bootstrap` is set, and the operator has not begun with it. */
+/** Returns whether `spec.bootstrap` is set, and the operator has not begun with it. */
 export function isPreparingFork({ resource: { bootstrap, status } }: Observed): boolean {
   return bootstrap !== undefined && status.forkMember === undefined && status.clusterId === undefined;
 }
 
-/** The next action while {@link isPreparingFork}. */
+/** Returns the next action while {@link isPreparingFork}. */
 export function prepareFork(situation: Situation): BootstrapDecision {
   const { observed, slots } = situation;
   const { name, bootstrap, copies } = observed.resource;
@@ -72,7 +72,7 @@ export function inspectionUpkeep({ observed, slots }: Situation): Upkeep[] {
   ];
 }
 
-/** They may still acknowledge appends. */
+/** Pods of an earlier cluster may still acknowledge appends. */
 function earlierPods({ pods, statefulSets }: Observed): string[] {
   return pods.flatMap(({ member }) => (statefulSets.some((set) => set.member === member) ? [] : [podName(member)]));
 }
@@ -88,7 +88,10 @@ function contentOf({ inspections = [] }: Observed, claim: string): VolumeContent
   return inspections.find((one) => one.claim === claim && one.current)?.content ?? AWAITED;
 }
 
-/** Null: the slot has no data. Earlier versions of the operator started members at this stage. */
+/**
+ * Returns null if the slot has no data. Earlier versions of the operator started members at this
+ * stage.
+ */
 function obstacleIn(observed: Observed, slot: Slot): Obstacle | null {
   const claim = claimName(slot.name);
   const remedy = 'delete the claim';

@@ -17,7 +17,7 @@ export const RESTORE =
 /** Quarantines whose data cannot be forked. */
 const UNUSABLE: ReadonlySet<string> = new Set(['damaged', 'unreadable', 'diverged-state']);
 
-/** The state of every member, and how to recover if waiting may not help. */
+/** Describes the state of every member, and how to recover if waiting may not help. */
 export function quorumLost(situation: Situation, clusterId: string): Problem {
   const reason = 'QuorumLost';
   const all = [...situation.slots.values()];
@@ -27,7 +27,7 @@ export function quorumLost(situation: Situation, clusterId: string): Problem {
   return { reason, message, lasts: all.some(isFailing) || lacksVolumes(situation, clusterId) };
 }
 
-/** Whether so many volumes are lost that no majority can return. */
+/** Returns whether so many volumes are lost that no majority can return. */
 export function lacksVolumes(situation: Situation, clusterId: string): boolean {
   const voters = votersOf(situation, clusterId);
   return voters.length > 0 && voters.filter(({ lost }) => !lost).length < majority(voters.length);
@@ -73,7 +73,7 @@ function recovery(survivors: readonly Slot[]): string {
   return `${risk}. To accept that, delete the GraveyarCluster (helm uninstall), and create it again with spec.bootstrap.fromVolumes: [${claimsOf(survivors)}]`;
 }
 
-/** The voters as the most advanced member knows them, or else as the status does. */
+/** Returns the voters as the most advanced member knows them, or else as the status does. */
 function votersOf({ observed, slots }: Situation, clusterId: string) {
   const answers = [...slots.values()].flatMap((slot) => answerIn(clusterId, slot) ?? []);
   const [newest] = answers.filter(({ members }) => members.length > 0).sort((a, b) => b.appliedIndex - a.appliedIndex);

@@ -13,29 +13,37 @@ import type { Observed } from '../observed.ts';
 
 /** The deadline of a problem that only a person is likely to solve. */
 export const LASTING_MILLIS = 30_000;
-/** That of all others, such as a pod that waits for a new node. The same as a Deployment's. */
+/**
+ * The deadline of all other problems, such as a pod that waits for a new node. It equals the
+ * default progress deadline of a Deployment.
+ */
 export const PASSING_MILLIS = 600_000;
 
 /** What the other conditions are made from. */
 export interface Findings {
   readonly available: Verdict;
-  /** What the operator does, waits for, or would do unless paused. Null: nothing. */
+  /**
+   * What the operator does, waits for, or would do unless paused. It is null if there is nothing to
+   * do.
+   */
   readonly pending: Problem | null;
-  /** It takes a step that has not failed. */
+  /** Whether the operator takes a step that has not failed. */
   readonly advances: boolean;
   readonly problems: readonly Problem[];
 }
 
 type Looked = Pick<Observed, 'now' | 'resource'>;
 
-/** All problems as one, with the reason of the most severe. Null: there is none. */
+/**
+ * Returns all problems as one, with the reason of the most severe. Returns null if there is none.
+ */
 export function summaryOf(problems: readonly Problem[]): Problem | null {
   const [worst] = problems;
   if (worst === undefined) return null;
   return { reason: worst.reason, message: problems.map(({ message }) => message).join(' | ') };
 }
 
-/** The three conditions. */
+/** Returns the verdicts for Ready, Reconciling and Stalled. */
 export function readinessVerdicts(looked: Looked, findings: Findings): Verdicts {
   const { available, pending, problems } = findings;
   const obstacle = summaryOf(problems) ?? pending ?? (available.status === 'True' ? null : available);

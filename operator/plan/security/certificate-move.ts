@@ -14,23 +14,29 @@ import { canonicalJson } from '../../resources/template-hash.ts';
 
 /** What a Secret offers. */
 export type FoundAuthorities =
-  /** In PEM. `until`: when its certificate expires, in milliseconds since the epoch. */
+  /**
+   * The authorities are in PEM. `until` is when the Secret's certificate expires, in milliseconds
+   * since the epoch.
+   */
   | { readonly authorities: readonly string[]; readonly until: number }
   | { readonly error: string; readonly isForbidden?: boolean };
 
 export interface MoveFacts {
-  /** Undefined: no members depend on earlier certificates. */
+  /** Undefined means that no members depend on earlier certificates. */
   readonly recorded: TlsStatus | undefined;
   readonly wanted: TlsSecrets;
-  /** By the name of the Secret. */
+  /** What each Secret offers, by the name of the Secret. */
   readonly found: ReadonlyMap<string, FoundAuthorities>;
   /** Whether all pods have the template of `recorded`. */
   readonly isRolledOut: boolean;
-  /** RFC 3339. */
+  /** The current time, in RFC 3339. */
   readonly now: string;
 }
 
-/** The next `status.tls`. `error`: why it does not follow the spec; null: no problem. */
+/**
+ * The next `status.tls`. `error` says why it does not follow the spec, and is null if there is no
+ * problem.
+ */
 export interface NextTls {
   readonly tls: TlsStatus;
   readonly error: string | null;
@@ -39,7 +45,7 @@ export interface NextTls {
 /** How long applications get to read a new authority. A kubelet takes up to 90 seconds of it. */
 export const CLIENTS_MILLIS = 120_000;
 
-/** The next state of the move. */
+/** Returns the next state of the move. */
 export function nextTls(facts: MoveFacts): NextTls {
   const { recorded, wanted, found, now } = facts;
   const atOnce = { tls: { secrets: wanted }, error: null };
@@ -68,7 +74,7 @@ export function nextTls(facts: MoveFacts): NextTls {
   return { tls: { secrets, move: { ...begun, phase, to: wanted } }, error: null };
 }
 
-/** What is left to do for the certificates of the spec; null: nothing. */
+/** Returns what is left to do for the certificates of the spec, or null if nothing is left. */
 export function describeMove(recorded: TlsStatus | undefined, { tls, error }: NextTls): string | null {
   if (error !== null) return 'waiting for the Secrets that spec.tls names';
   if (tls.move?.phase === 'Trusting') return 'members and clients learn the new authority (status.tls.move)';
@@ -85,7 +91,7 @@ function authoritiesOf({ found }: MoveFacts, name: string | undefined): readonly
   return one === undefined || 'error' in one ? [] : one.authorities;
 }
 
-/** Whether members that use one Secret can talk to those that use the other. */
+/** Returns whether members that use one Secret can talk to those that use the other. */
 function staysTrusted(facts: MoveFacts, from: string | undefined, to: string | undefined): boolean {
   return from === undefined || isEqual(authoritiesOf(facts, from).toSorted(), authoritiesOf(facts, to).toSorted());
 }

@@ -13,12 +13,13 @@ import { updateNext } from './rolling-update.ts';
 import type { Slot } from '../slot.ts';
 import { losesVolumeWithPod } from '../slot.ts';
 
-/** Null: no member runs the first release. */
+/** Returns null if no member runs the first release. */
 export function fullStop(situation: Situation): Intent | null {
   const old = oldSlots(situation);
   if (old.length === 0) return null;
   if (fullStopRefusal(situation) !== null) return hold('FullStop', 'waiting for the steps in the condition Degraded');
-  // All templates first: a pod that Kubernetes creates during the stop must be a new one.
+  // All templates are updated first, because a pod that Kubernetes creates during the stop must be
+  // a new one.
   const { templateHash } = situation.observed;
   const unprepared = old.filter(({ statefulSet }) => statefulSet !== null && statefulSet.templateHash !== templateHash);
   const steps = (unprepared.length > 0 ? unprepared : old).map((slot) => updateNext(situation, slot, 'FullStop'));
@@ -26,7 +27,10 @@ export function fullStop(situation: Situation): Intent | null {
   return steps.find((intent) => intent !== null) ?? null;
 }
 
-/** What the user must do before the full stop. Null: nothing, or none is needed. */
+/**
+ * Returns what the user must do before the full stop. Returns null if the user need do nothing, or
+ * if no full stop is needed.
+ */
 export function fullStopRefusal(situation: Situation): Problem | null {
   const { observed, slots } = situation;
   const old = oldSlots(situation);

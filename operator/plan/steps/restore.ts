@@ -15,7 +15,7 @@ import { doStep, hold } from '../concern.ts';
 import type { Slot } from '../slot.ts';
 import type { BootstrapDecision } from './bootstrap.ts';
 
-/** Why the pod that restores fails. Kubernetes repeats it. */
+/** Returns why the pod that restores fails. Kubernetes repeats the restore. */
 export function restoreFailure(situation: Situation): Problem | null {
   const pod = restoringSlot(situation)?.pod;
   if (pod?.state !== 'failing' || pod.error === null || isCorrected(situation)) return null;
@@ -23,14 +23,14 @@ export function restoreFailure(situation: Situation): Problem | null {
   return { reason: 'RestoreFailed', lasts: true, message: `cannot restore: ${pod.error}${advice}` };
 }
 
-/** Whether the restore fails, and no member has ever reported data. */
+/** Returns whether the restore fails, and no member has ever reported data. */
 export function isCorrectable(situation: Situation): boolean {
   return restoringSlot(situation)?.pod?.restoreFailed === true && !isFormed(situation.observed.resource.status);
 }
 
 /**
- * Discards a failed restore whose source was corrected, and then records the new
- * source. Null: there is no correction, or the earlier restore has succeeded.
+ * Discards a failed restore whose source was corrected, and then records the new source. Returns
+ * null if there is no correction, or the earlier restore has succeeded.
  */
 export function correctRestore(situation: Situation): BootstrapDecision | null {
   const { bootstrap, status } = situation.observed.resource;

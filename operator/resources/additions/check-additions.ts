@@ -54,7 +54,7 @@ function configProblems(cluster: GraveyarCluster, args: readonly string[]): stri
     const key = KEY_OF_FLAG.get(flag);
     return key === undefined || key in config ? [] : [[key, value] as const];
   });
-  // As a file, so that the errors name the keys.
+  // The settings are checked as a file, so that the errors name the keys.
   const text = JSON.stringify(Object.fromEntries(Object.entries(config).map(([key, value]) => [key, String(value)])));
   try {
     loadSettings({ flags: Object.fromEntries(flags), environment: {}, file: { path: 'spec.config', text } });

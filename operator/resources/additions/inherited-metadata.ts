@@ -4,7 +4,6 @@
  */
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 
-/** Labels and annotations. */
 export interface Metadata {
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -13,7 +12,9 @@ export interface Metadata {
 /** The tag of an image reference, if it is valid as the value of a label. */
 const TAG = /^[^@]*:([A-Za-z0-9](?:[-\w.]{0,61}[A-Za-z0-9])?)(?:@|$)/;
 
-/** The object with the inherited metadata. Its own labels and annotations take precedence. */
+/**
+ * Returns the object with the inherited metadata. Its own labels and annotations take precedence.
+ */
 export function inherit<T extends { readonly metadata: Metadata }>({ spec }: GraveyarCluster, object: T): T {
   const version = TAG.exec(spec.image.reference)?.[1];
   const labels = {
@@ -26,7 +27,7 @@ export function inherit<T extends { readonly metadata: Metadata }>({ spec }: Gra
   };
 }
 
-/** Later ones take precedence. Without annotations, the field is left out. */
+/** Merges metadata. Later arguments take precedence. Without annotations, the field is left out. */
 export function joined(...all: readonly (Metadata | undefined)[]): {
   labels: Record<string, string>;
   annotations?: Record<string, string>;

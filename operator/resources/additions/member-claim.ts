@@ -14,7 +14,9 @@ export interface ClaimFields {
   readonly spec?: { readonly volumeAttributesClassName: string };
 }
 
-/** With its own hash, like a shared object. */
+/**
+ * Returns the mutable fields of a member's claim. They carry their own hash, like a shared object.
+ */
 export function memberClaim(cluster: GraveyarCluster, member: string): ClaimFields {
   const { claimTemplate = {} } = cluster.spec.storage;
   const { volumeAttributesClassName } = claimTemplate;

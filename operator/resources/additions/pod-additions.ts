@@ -18,7 +18,7 @@ const USER_ID = 65_532;
 /** Keeps the names of additional volumes apart from the operator's, future ones included. */
 const VOLUME_PREFIX = 'extra-';
 
-/** The pod with the additions. Init containers get them too: a restore may need a proxy. */
+/** Returns the pod with the additions. Init containers get them too: a restore may need a proxy. */
 export function withAdditions(cluster: GraveyarCluster, pod: Plain<V1PodSpec>): Plain<V1PodSpec> {
   const volumes = (cluster.spec.volumes ?? []).map(withOptionalSecrets);
   const complete = (container: Container): Container => withConfig(cluster, withEnvironment(cluster, container));
@@ -31,7 +31,9 @@ export function withAdditions(cluster: GraveyarCluster, pod: Plain<V1PodSpec>): 
   };
 }
 
-/** It meets the restricted Pod Security Standard, unless the spec overrides that. */
+/**
+ * The security context meets the restricted Pod Security Standard, unless the spec overrides that.
+ */
 export function securityContextOf({ spec: { pod } }: GraveyarCluster): Plain<V1PodSecurityContext> {
   const { platformIds = false, securityContext = {} } = pod;
   const { runAsUser: id = USER_ID } = securityContext;
@@ -45,7 +47,9 @@ export function securityContextOf({ spec: { pod } }: GraveyarCluster): Plain<V1P
   };
 }
 
-/** The further ports for clients that `kurrentPort` and `webPort` in `spec.config` ask for. */
+/**
+ * Returns the further ports for clients that `kurrentPort` and `webPort` in `spec.config` ask for.
+ */
 export function extraPortsOf({ spec: { config } }: GraveyarCluster): { name: 'kurrent' | 'web'; port: number }[] {
   return (['kurrent', 'web'] as const).flatMap((name) => {
     const port = config?.[`${name}Port`];
@@ -69,7 +73,10 @@ function withEnvironment(cluster: GraveyarCluster, container: Container): Contai
   };
 }
 
-/** As flags, because a server that is too old for a setting would ignore a variable. */
+/**
+ * Passes `spec.config` as flags, because a server that is too old for a setting would ignore a
+ * variable.
+ */
 function withConfig(cluster: GraveyarCluster, container: Container): Container {
   const { args = [], ports = [] } = container;
   if (args[0] !== 'serve') return container;

@@ -14,13 +14,13 @@ export interface SecretUse {
   /** The field, as the values of the chart name it. */
   readonly field: string;
   readonly name: string;
-  /** Empty: whichever keys the Secret has. */
+  /** An empty list stands for whichever keys the Secret has. */
   readonly keys: readonly string[];
   /** Only `files` follow changes of the Secret. Pods read all others when they start. */
   readonly as: 'files' | 'sub-path' | 'authority' | 'variables';
 }
 
-/** All uses of the cluster's pods. */
+/** Returns all uses of such Secrets by the cluster's pods. */
 export function secretUses({ spec, status }: GraveyarCluster): SecretUse[] {
   const { env = [], envFrom = [], volumes = [], volumeMounts = [] } = spec;
   const files = volumes.flatMap(({ name, secret, projected }) => {
@@ -64,7 +64,7 @@ function archiveUses(parent: string, place: ArchivePlace | undefined): SecretUse
   });
 }
 
-/** A copy of a part of the spec in which Secrets are optional by default. */
+/** Returns a copy of a part of the spec in which Secrets are optional by default. */
 export function withOptionalSecrets<T extends Plain<V1Volume> | Pick<Plain<V1Container>, 'env' | 'envFrom'>>(
   part: T,
 ): T {
@@ -75,7 +75,7 @@ export function withOptionalSecrets<T extends Plain<V1Volume> | Pick<Plain<V1Con
   return JSON.parse(JSON.stringify(part), complete) as T;
 }
 
-/** The container without the variables of `status.optionalSecrets.withheld`. */
+/** Returns the container without the variables of `status.optionalSecrets.withheld`. */
 export function withoutWithheld({ status }: GraveyarCluster, container: Plain<V1Container>): Plain<V1Container> {
   const { withheld = [] } = status?.optionalSecrets ?? {};
   const stays = ({ name = '', optional = false }: Partial<Reference> = {}): boolean =>

@@ -12,11 +12,14 @@ import { checkAdditions } from './check-additions.ts';
 /** A cluster with a valid spec. */
 export interface ValidCluster {
   readonly cluster: GraveyarCluster;
-  /** Why it has the last valid spec; null: it has the current one. */
+  /** Why the cluster has the last valid spec, or null if it has the current spec. */
   readonly specError: string | null;
 }
 
-/** What holds also in an invalid spec: it decides who has access, and whether data is deleted. */
+/**
+ * These fields apply even in an invalid spec, because they decide who has access, and whether data
+ * is deleted.
+ */
 const invalidObject = z.looseObject({
   spec: z.object({
     replicas: z.unknown().optional(),
@@ -50,7 +53,7 @@ function checked(object: unknown): GraveyarCluster {
   return cluster;
 }
 
-/** Null: there is none, or this version of the operator cannot use it. */
+/** Returns null if no spec is recorded, or if this version of the operator cannot use it. */
 function withRecordedSpec(object: unknown): GraveyarCluster | null {
   try {
     const { spec, ...rest } = invalidObject.parse(object);

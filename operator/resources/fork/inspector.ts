@@ -2,8 +2,8 @@
  * The StatefulSet that reports what one volume holds, in the termination message of its container.
  * It exists only until `spec.bootstrap` begins.
  *
- * It is no Job or bare pod, because the operator needs no further rights this way. The price is
- * that Kubernetes repeats the container.
+ * It is not a Job or a bare pod, because the operator needs no further rights this way. The price
+ * is that Kubernetes repeats the container.
  */
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
@@ -23,10 +23,10 @@ export const CLAIM_ANNOTATION = 'graveyar.dev/claim';
 
 const INSPECTED = 'inspected';
 
-/** The inspector of this claim. */
+/** Returns the inspector of this claim. */
 export function inspector(cluster: GraveyarCluster, claimName: string): Built<V1StatefulSet> {
   const { metadata, spec } = cluster;
-  // At most 52 characters, to leave space for the revision in a label.
+  // The name has at most 52 characters, to leave space for the revision in a label.
   const name = `${metadata.name}-read-${hashOf(claimName).slice(0, 6)}`;
   const server = serverPodSpec(cluster, {
     name: CONTAINER,

@@ -19,7 +19,7 @@ export interface TrustBundles {
   readonly mounts: Plain<V1VolumeMount>[];
 }
 
-/** What the pods of this cluster need. */
+/** Returns what the pods of this cluster need. */
 export function trustBundles(cluster: GraveyarCluster): TrustBundles {
   const bundles = Object.entries(bundlesOf(cluster));
   if (bundles.length === 0) return { annotations: {}, volumes: [], mounts: [] };
@@ -35,7 +35,10 @@ export function trustBundles(cluster: GraveyarCluster): TrustBundles {
   };
 }
 
-/** The file with the authorities to trust. `secretMount`: where the Secret of this part is. */
+/**
+ * Returns the file with the authorities to trust. `secretMount` is where the Secret of this part is
+ * mounted.
+ */
 export function authorityFile(cluster: GraveyarCluster, part: TrustedPart, secretMount: string): string {
   return bundlesOf(cluster)[part] === undefined ? `${secretMount}/ca.crt` : `${MOUNT}/${part}.crt`;
 }

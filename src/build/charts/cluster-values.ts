@@ -36,7 +36,7 @@ function orZero(size: z.ZodExactOptional<z.ZodString>): z.ZodExactOptional {
     .exactOptional();
 }
 
-/** `templates/_values.tpl` folds them into the other values. */
+/** `templates/_values.tpl` folds these aliases into the other values. */
 const aliases = {
   replicaCount: alias('replicas', servers),
   imagePullSecrets: alias('image.pullSecrets', pullSecrets),
@@ -57,7 +57,6 @@ const aliases = {
   extraVolumeMounts: alias('volumeMounts', spec.volumeMounts.unwrap()),
 };
 
-/** The chart's values. */
 export const clusterValues = z
   .object({
     enabled,
@@ -75,7 +74,7 @@ export const clusterValues = z
         cpuPercent: z.int().min(1).describe('Average CPU usage to aim for, in percent of resources.requests.cpu.'),
       })
       .describe('Scaling by load.')
-      // `helm upgrade --reuse-values` of an earlier release lacks it.
+      // `helm upgrade --reuse-values` of an earlier release lacks this value.
       .exactOptional(),
     bootstrap: spec.bootstrap,
     backup: spec.backup,

@@ -58,7 +58,7 @@ function panel([title, unit, queries]: Panel, type: string, gridPos: Readonly<Re
   return { type, title, gridPos, datasource, fieldConfig: { defaults, overrides: [] }, targets };
 }
 
-/** The dashboard's model. */
+/** Returns the dashboard's model. */
 export function dashboard(): object {
   const panels = [
     ...FIGURES.map((one, at) => panel(one, 'stat', { x: 4 * at, y: 0, w: 4, h: 4 })),

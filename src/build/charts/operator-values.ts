@@ -26,7 +26,6 @@ const namespace = z
 
 const replicas = z.int().min(1).max(5);
 
-/** The chart's values. */
 export const operatorValues = z
   .object({
     enabled,

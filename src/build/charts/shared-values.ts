@@ -52,18 +52,21 @@ const OWN_LABELS =
   '^(helm\\.sh/chart|app\\.kubernetes\\.io/(name|instance|version|managed-by)|graveyar\\.dev/component)$';
 
 /**
- * Labels except the chart's own. Not with `propertyNames`, as Helm's error would name the wrong
- * path.
+ * Accepts all labels except the chart's own. `propertyNames` is not used, because Helm's error
+ * would name the wrong path.
  */
 export const labels = labelMap.meta({ patternProperties: { [OWN_LABELS]: false } });
 
-/** The name of a Secret; empty: none. */
+/** The name of a Secret, or an empty string for no Secret. */
 export const secretName = z
   .string()
   .max(253)
   .regex(/^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$/);
 
-/** A name with which a Service name can begin, with a maximum length. Empty: it is derived. */
+/**
+ * Returns the schema of a name with which a Service name can begin, with a maximum length. If the
+ * name is empty, the chart derives one.
+ */
 export function serviceName(longest: number): z.ZodString {
   return z
     .string()

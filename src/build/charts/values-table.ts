@@ -14,7 +14,7 @@ export interface ValuesSchema {
 const AS_IN_KUBERNETES = new Set(['affinity', 'securityContext', 'podSecurityContext', 'selector', 'rw', 'r']);
 
 /**
- * A Markdown table with a row for every value without nested values. Throws if one has no
+ * Returns a Markdown table with a row for every value without nested values. Throws if one has no
  * description.
  */
 export function valuesTable(schema: ValuesSchema, defaults: Readonly<Record<string, unknown>>): string {

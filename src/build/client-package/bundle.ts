@@ -15,7 +15,10 @@ import { ROOT } from '../checkout.ts';
 import { ENTRY_POINTS, OPTIONAL_PEERS } from './entry-points.ts';
 
 const TARGET = { platform: 'node', target: 'node20.19' } as const;
-/** Without the modules that only newer versions have, which are listed with their prefix. */
+/**
+ * Matches Node's built-in modules, except those that only newer versions have. Node lists those
+ * with their prefix.
+ */
 const BUILT_IN = new RegExp(`^(node:)?(${builtinModules.filter((name) => !name.startsWith('node:')).join('|')})$`);
 
 /** Replaces the modules that are not needed, or would not work in an application's own bundle. */
@@ -28,7 +31,7 @@ const selfContained: Plugin = {
     };
     // A bundle in the format of ES modules has no `require`.
     replace('node', BUILT_IN, (name) => `module.exports = process.getBuiltinModule('${name}');`);
-    // It reads files beside the sources.
+    // The real module reads files beside the sources.
     replace('constants', /\/build-info\.ts$/, () =>
       Object.entries(buildInfo)
         .map(([name, value]) => (typeof value === 'function' ? '' : `export const ${name} = ${JSON.stringify(value)};`))

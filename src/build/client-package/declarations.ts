@@ -28,7 +28,7 @@ export function declarations(compiled: string): Map<string, string> {
 
 /**
  * Applications do not have the bundled libraries. Only internal signatures name their types, so
- * placeholders do.
+ * placeholders are enough.
  */
 function withoutBundled(statement: string, names: string, from: string): string {
   if (from.startsWith('node:') || from in OPTIONAL_PEERS) return statement;

@@ -18,7 +18,7 @@ const SETTING_FLAGS = new Set(SETTING_KEYS.map(flagOf));
 const flagLine = ({ flags, description, argChoices }: Option): string =>
   `- ${code(flags)}: ${plain(description)}${argChoices === undefined ? '' : `; one of ${argChoices.join(', ')}`}`;
 
-/** The commands that do something and are not hidden, with their full names. */
+/** Returns the commands that do something and are not hidden, with their full names. */
 function leaves(command: Command, path: readonly string[]): [string, Command][] {
   if (command.commands.length === 0) return [[path.join(' '), command]];
   const visible = command.createHelp().visibleCommands(command);

@@ -12,7 +12,7 @@ const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, 
 The SDK exports these numbers as \`limits\`. Servers with less than 1 GiB of
 [memory](../operating/monitoring.md#memory) accept only smaller requests.`;
 
-/** The doc comments of the properties in a file, by name. */
+/** Returns the doc comments of the properties in a file, by name. */
 function commentsIn(path: string): Map<string, string> {
   const comments = new Map<string, string>();
   const visit = (node: ts.Node): void => {

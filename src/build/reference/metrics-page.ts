@@ -70,7 +70,9 @@ async function scrapeServer(): Promise<string> {
   }
 }
 
-/** A list of the metrics by name. Those whose help only repeats the name share a paragraph. */
+/**
+ * Returns a list of the metrics by name. Those whose help only repeats the name share a paragraph.
+ */
 function list(printed: string): string {
   const metrics = [...printed.matchAll(/^# HELP graveyar_(\S+) (.*)\n# TYPE \S+ (\w+)$/gm)]
     .map(([, name = '', help = '', type = '']) => ({ name, help, type, isBare: /^(Gauge|Counter) /.test(help) }))

@@ -8,7 +8,7 @@ import { metricsPage } from './metrics-page.ts';
 import { clusterPage, userPage } from './resource-page.ts';
 import { settingsPage } from './settings-page.ts';
 
-/** The content of each page, by its path in the repository. */
+/** Returns the content of each page, by its path in the repository. */
 export async function referenceFiles(): Promise<Map<string, string>> {
   return new Map([
     ['docs/reference/settings.md', settingsPage()],

@@ -7,7 +7,9 @@ import { secretText } from '../../lib/text/secret-text.ts';
 import { readPayload } from '../events/payload-argument.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** The password that `--password-file` names. Throws a CommandFailure when there is none. */
+/**
+ * Returns the password that `--password-file` names. Throws a CommandFailure when there is none.
+ */
 export async function readPassword(path: string, terminal: Terminal): Promise<string> {
   const { bytes } = await readPayload(path === '-' ? path : `@${path}`, '--password-file', terminal);
   try {

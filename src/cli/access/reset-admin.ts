@@ -54,7 +54,8 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
     );
   }
   const password = await readPassword(passwordFile, terminal);
-  // Code of the server, which the other commands for users need not load.
+  // This is code of the server. It is imported late, because the other commands for users do not
+  // need it.
   const { checkUserChange } = await import('../../security/accounts/accounts.ts');
   const { RESET_FILE } = await import('../../security/accounts/admin-reset.ts');
   const { PasswordHasher } = await import('../../security/authentication/password-hasher.ts');

@@ -75,7 +75,10 @@ export function withArchive<T>(
   });
 }
 
-/** Runs `work` with the archive that the flags name, or else with all. One at least is unlocked. */
+/**
+ * Runs `work` with the archive that the flags name, or else with all archives. At least one of them
+ * is unlocked.
+ */
 export function withLineages<T>(
   flags: ArchiveFlags,
   terminal: Terminal,
@@ -95,7 +98,7 @@ export function warn({ stderr }: Terminal, warnings: readonly string[]): void {
   for (const warning of warnings) stderr.write(`graveyar: ${printable(warning)}\n`);
 }
 
-/** A size for people: `812 B`, `3.4 MiB`. */
+/** Formats a size for people: `812 B`, `3.4 MiB`. */
 export function sizeText(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = units.findLastIndex((_, i) => i === 0 || bytes >= 1024 ** i);

@@ -23,7 +23,7 @@ import type { ArchiveFlags } from './archive-flags.ts';
 const CHECKED_BYTES = 4 * MiB;
 const CHECKED_FILES = 64;
 
-/** `--json` prints these names. */
+/** One lineage in the listing. `--json` prints these field names. */
 interface Listed {
   readonly clusterId: string;
   readonly lineage: string;
@@ -36,7 +36,7 @@ interface Listed {
   readonly incomplete: boolean;
   /** The damage that shows without reading the whole archive. */
   readonly problems: readonly string[];
-  /** Null: unknown without the key. */
+  /** Null means that the windows cannot be known without the key. */
   readonly restorable: readonly { from: number; to: number; fromTime: string; toTime: string }[] | null;
 }
 
@@ -59,7 +59,10 @@ export function addListCommand(backup: Command, terminal: Terminal): void {
   );
 }
 
-/** The names of the files that were modified last, and of those too short for their own index. */
+/**
+ * Returns the names of the files that were modified last, and of those too short for their own
+ * index.
+ */
 function suspects({ files }: Archive): ReadonlySet<string> {
   const names = new Set(
     files

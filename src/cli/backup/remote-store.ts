@@ -23,7 +23,7 @@ import { addressesOf, openClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** The default of `--timeout`: how long no member may deliver. */
+/** The default of `--timeout`: how long a backup waits while no member delivers records. */
 const PATIENCE_MILLIS = 30_000;
 /** How long to wait for the leader's time. */
 const TIME_MILLIS = 5_000;
@@ -32,16 +32,19 @@ const BACKOFF = { first: 50, longest: 1_000 };
 /** The records of a running store, up to its end when they were asked for. */
 export interface RemoteSource extends LiveRecordSource {
   readonly identity: StoreIdentity & { readonly ancestors: readonly Ancestor[] };
-  /** It has all events up to this time of the leader, in microseconds. 0: unknown. */
+  /**
+   * The source has all events up to this time of the leader, in microseconds. The time is 0 if it
+   * is unknown.
+   */
   readonly currentAt: number;
 }
 
 export class RemoteStore {
   readonly #flags: ServerFlags;
   readonly #terminal: Terminal;
-  /** For the addresses that the user gave. */
+  /** The client for the addresses that the user gave. */
   readonly #given: GraveyarClient;
-  /** In the order in which they are asked. One that fails moves to the end. */
+  /** The clients, in the order in which they are asked. A client that fails moves to the end. */
   #clients: GraveyarClient[];
   #identity: StoreIdentity | undefined;
   /** The newest time that a leader has reported. */
@@ -55,7 +58,7 @@ export class RemoteStore {
     this.#clients = [this.#given];
   }
 
-  /** Everything that is acknowledged now. Rejects like a read of the SDK. */
+  /** Returns everything that is acknowledged now. Rejects like a read of the SDK. */
   async source(): Promise<RemoteSource> {
     if (this.#identity === undefined) await this.#discover();
     let head: ReadRecordsResponse | undefined;
@@ -139,7 +142,7 @@ export class RemoteStore {
     }
   }
 
-  /** The responses to `request()`, which is asked again after each failure. */
+  /** Yields the responses to `request()`, which is asked again after each failure. */
   async *#responses(request: () => ReadRecordsRequest): AsyncGenerator<ReadRecordsResponse> {
     const { clock, interrupted: signal } = this.#terminal;
     const patience = this.#flags.timeout ?? PATIENCE_MILLIS;
@@ -176,7 +179,7 @@ export class RemoteStore {
 }
 
 const NO_IDENTITY = { clusterId: null, lineage: undefined };
-/** Another member may succeed where one fails with these. */
+/** Another member may succeed where one fails with these codes. */
 const OF_ONE_MEMBER = new Set(['UNIMPLEMENTED', 'DEADLINE_EXCEEDED', 'STORAGE_CORRUPT', 'STORAGE_IO']);
 
 function isTemporary(error: unknown): boolean {

@@ -156,9 +156,9 @@ function membersNamed(members: readonly ClusterMember[], name: string): ClusterM
 }
 
 /**
- * Makes the member discard its data. `own` connects to that member. An earlier run of this command
- * may have done so already. Returns false if that is left to the leader: the member is a learner,
- * rejects the call, or does not answer in time.
+ * Makes the member discard its data. `own` connects to that member. An earlier invocation of this
+ * command may have done so already. Returns false if that is left to the leader: the member is a
+ * learner, rejects the call, or does not answer in time.
  */
 async function discardData(own: GraveyarClient, { id, role }: ClusterMember): Promise<boolean> {
   const state = await own.cluster.status({ deadlineMillis: ANSWER_MILLIS }).catch((error: unknown) => {

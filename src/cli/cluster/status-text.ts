@@ -78,7 +78,7 @@ function reclaimRows(members: readonly ClusterMember[]): string[][] {
   return busy.length === 0 ? [] : [['reclaims', busy.join(', ')]];
 }
 
-/** How far the continuous archive is, what it can restore, and what is wrong with it. */
+/** Returns how far the continuous archive is, what it can restore, and what is wrong with it. */
 function archiveRows(archive: ArchiveState | null): string[][] {
   if (archive === null) return [];
   const { target, archivedEvents, oldestUnarchivedMillis: millis, restorable, lost, error } = archive;

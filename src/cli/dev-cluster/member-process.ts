@@ -98,7 +98,7 @@ function withoutSettings(
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !isOurs(name)));
 }
 
-/** The names of the variables that are set, and that members do not get. */
+/** Returns the names of the variables that are set, and that members do not get. */
 export function withheldVariables(environment: Readonly<Record<string, string | undefined>>): string[] {
   return Object.keys(environment).filter((name) => isOurs(name) && (environment[name] ?? '') !== '');
 }

@@ -29,8 +29,8 @@ const HOUR_MICROS = 3_600_000_000;
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
 
 /**
- * Microseconds since the epoch, for a time in a file. Null: the text is not a time with its zone,
- * or before 1970.
+ * Parses a time in a file to microseconds since the epoch. Returns null if the text is not a time
+ * with a zone, or if the time is before 1970.
  */
 export function parseEventTime(text: string): number | null {
   const parts = TIME.exec(text.trim())?.groups;
@@ -38,8 +38,9 @@ export function parseEventTime(text: string): number | null {
 }
 
 /**
- * Microseconds since the epoch. As in JavaScript, a day alone begins at midnight UTC, and a time
- * without a zone is local. Throws a usage error that names the flag, also for an ambiguous time.
+ * Parses the time in a flag to microseconds since the epoch. As in JavaScript, a day alone begins
+ * at midnight UTC, and a time without a zone is local. Throws a usage error that names the flag,
+ * also for an ambiguous time.
  */
 export function eventTimeOf(flag: string, text: string): number {
   const readings = readingsOf(text.trim()).filter((reading) => reading >= 0);
@@ -54,7 +55,7 @@ export function eventTimeOf(flag: string, text: string): number {
   throw new CommandFailure(`${flag}: "${text}" is ambiguous, because ${why}: write ${choice}`, EXIT.usage);
 }
 
-/** The instants that the text may mean, in microseconds. NaN stands for an invalid one. */
+/** Returns the instants that the text may mean, in microseconds. NaN stands for an invalid one. */
 function readingsOf(text: string): readonly number[] {
   const parts = TIME.exec(text)?.groups;
   if (parts !== undefined) {
@@ -85,17 +86,22 @@ function localOffset(micros: number): number {
   return new Date(micros / 1000).getTimezoneOffset() * -60_000_000;
 }
 
-/** Whether one of the other forms names a day that its month lacks. `Date` would carry it over. */
+/**
+ * Returns whether one of the other forms names a day that its month lacks. `Date` would carry it
+ * over.
+ */
 function isBeyondMonth(text: string): boolean {
   const day = /(?<![\d:+])(?:29|30|31)(?![\d:])/.exec(text)?.[0];
-  // Not any four digits, which may be a zone.
+  // The year cannot be just any four digits, because those may be a zone.
   const year = /\b(?:19|[2-9]\d)\d\d\b/.exec(text)?.[0];
   const named = MONTHS.findIndex((name) => new RegExp(`\\b${name}`, 'i').test(text)) + 1;
   const month = /^\d{4}[/-](\d+)/.exec(text)?.[1] ?? named;
   return Number(day) > new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate();
 }
 
-/** Without a zone, it takes UTC. Null: the time does not exist, or is before 1970. */
+/**
+ * A time without a zone is read as UTC. Returns null if the time does not exist, or is before 1970.
+ */
 function microsOf(parts: Readonly<Record<string, string | undefined>>): number | null {
   const { year = '', month = '01', day = '01', hour, minute = '00', second = '00', fraction = '' } = parts;
   const { hours, minutes = '00' } = parts;

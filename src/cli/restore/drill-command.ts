@@ -47,7 +47,10 @@ interface DrillReport {
   readonly position: number;
   readonly time: number;
   readonly restoreSeconds: number;
-  /** Null: the drill was offline. `later`: events that the store has beyond the restored ones. */
+  /**
+   * This is null if the drill was offline. `later` counts the events that the store has beyond the
+   * restored ones.
+   */
   readonly live: { readonly compared: number; readonly later: number } | null;
   readonly problems: readonly string[];
 }
@@ -72,7 +75,7 @@ async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
   try {
     store = flags.offline === true ? null : new RemoteStore(flags, terminal);
     const report = await withTarget(flags.from, flags, terminal, async (target, key) => {
-      // Before the restore, which may take long.
+      // The running store is contacted before the restore, which may take long.
       const live = (await store?.source()) ?? null;
       const own = live === null ? null : await manifestIn(target, folderOf(live.identity.lineage));
       const archive = await openNewest(target, { lineage: flags.lineage ?? own?.lineage ?? null, key }, (text) =>

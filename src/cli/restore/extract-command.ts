@@ -96,8 +96,8 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
 }
 
 /**
- * The line that sets the metadata of then, if that is needed. It has a new id, because the store
- * would take the old one for a repetition.
+ * Returns the line that sets the metadata as it was at the moment, if that is needed. It has a new
+ * id, because the store would take the old one for a repetition.
  */
 function metadataLine({ metadata: { then, now } }: ExtractedStream, stream: string, isSameStream: boolean): string {
   const streamMetadata = then === null ? {} : portableMetadata(then.data);

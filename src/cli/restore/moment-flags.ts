@@ -25,8 +25,9 @@ export function addMomentFlags(command: Command, time: string, position: string)
 }
 
 /**
- * Throws a usage error that names `flag`, the one of the time. Call it again once the archive is
- * open: if its store's time is later than the clock, "ago" counts from there.
+ * Returns the moment that the flags name. Throws a usage error that names `flag`, the flag for the
+ * time. Call it again once the archive is open: if its store's time is later than the clock, "ago"
+ * counts from there.
  */
 export function momentOf(
   flag: string,

@@ -98,7 +98,8 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
     if (lineages?.length === 0) return null;
     return withArchive(flags, terminal, async (archive) => {
       const moment = momentOf('--to-time', flags.toTime, flags.toPosition, clock, archive);
-      // It is added here, because a drill fails on every warning, and may run beside a backup.
+      // The warning about a shortfall is added here, because a drill fails on every warning, and
+      // may run beside a backup.
       const shortfall = shortfallOf(archive);
       const made = await restoreInto(archive, into, { ...options, moment }, terminal);
       return { ...made, warnings: [...made.warnings, ...shortfall] };

@@ -20,7 +20,7 @@ const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details:
   'grants-taken': (name, grants) => `role ${name} stays without all or part of: ${grants}`,
 };
 
-/** The whole text, with newlines. */
+/** Returns the whole report as text, with newlines. */
 export function restoreText(report: RestoreReport, into: StorePlace, member: Member): string {
   const { position, time, leftOut, erasures, restrictions, warnings } = report;
   const later = leftOut === 0 ? '' : `; left out ${counted(leftOut, 'later event')}`;
@@ -61,7 +61,7 @@ function nextSteps({ administrators }: RestoreReport, into: StorePlace, { name, 
   ];
 }
 
-/** As a shell reads it. */
+/** Quotes the text for a shell, if that is needed. */
 function quoted(text: string): string {
   return /^[\w./:@=+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import type { StreamAcl } from '../../client/index.ts';
 import { ACL_LISTS } from '../../domain/removal/metadata-document.ts';
 
-/** `roles`: no list, so the users' roles decide. */
+/** The value `roles` means that there is no list, so the users' roles decide. */
 type Names = readonly string[] | 'roles';
 
 /** The flags of {@link addAclFlags}, as commander passes them. */
@@ -28,12 +28,14 @@ export function addAclFlags(command: Command): Command {
   return command;
 }
 
-/** Whether a flag changes the ACL. */
+/** Returns whether a flag changes the ACL. */
 export function changesAcl(flags: AclFlags): boolean {
   return ACL_LISTS.some((list) => flags[LISTS[list].key] !== undefined);
 }
 
-/** The ACL with the lists that the flags replace or remove; undefined when no list is left. */
+/**
+ * Returns the ACL with the lists that the flags replace or remove; undefined when no list is left.
+ */
 export function changedAcl(acl: StreamAcl | undefined, flags: AclFlags): StreamAcl | undefined {
   if (!changesAcl(flags)) return acl;
   const lists = ACL_LISTS.flatMap((list) => {
@@ -43,7 +45,7 @@ export function changedAcl(acl: StreamAcl | undefined, flags: AclFlags): StreamA
   return lists.length === 0 ? undefined : Object.fromEntries(lists);
 }
 
-/** A title and a value for each list that the ACL has. */
+/** Returns a title and a value for each list that the ACL has. */
 export function aclLines(acl: StreamAcl | undefined): (readonly [string, string])[] {
   return ACL_LISTS.flatMap((list) => {
     const names = acl?.[list]?.map((name) => (/^[\w$@.-]+$/.test(name) ? name : JSON.stringify(name)));

@@ -98,7 +98,7 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
   addEraseCommands(stream, terminal);
 }
 
-/** What follows "the oldest" or "its newest". */
+/** Returns what follows "the oldest" or "its newest". */
 function eventCount(count: number): string {
   return count === 1 ? 'event' : `${grouped(count)} events`;
 }

@@ -20,11 +20,11 @@ export interface EventRef {
   readonly erased: boolean;
 }
 
-/** A state, and the last event in it; null: none. */
+/** A state, and the last event that was folded into it. `last` is null if there is none. */
 export interface Folded<State> {
   readonly held: Held<State>;
   readonly last: EventRef | null;
-  /** The store that the events came from; null: unknown. */
+  /** The store that the events came from, or null if that is unknown. */
   readonly store: StoreIdentity | null;
 }
 
@@ -35,11 +35,13 @@ export interface Boundary<State> {
   /** Whether the state is of that stream, and so has a revision. */
   readonly isStream: boolean;
   readonly keys: TurnKeys;
-  /** A state that needs no call, and may be stale. Null: there is none. */
+  /** Returns a state that needs no call, and may be stale. Returns null if there is none. */
   cached(): Folded<State> | null;
-  /** A state with all that was acknowledged before the call, or before the given conflict. */
+  /**
+   * Returns a state with all that was acknowledged before the call, or before the given conflict.
+   */
   load(conflict?: Error): Promise<Folded<State>>;
-  /** Whether a load would fold this new event. */
+  /** Returns whether a load would fold this new event. */
   includes(event: NewEvent): boolean;
   /** Appends unless the state that was returned last is stale. `next` is the state afterwards. */
   append(events: readonly (NewEvent & { readonly id: string })[], next: Held<State>): Promise<AppendResult>;

@@ -17,7 +17,10 @@ import type { Rules } from './decider.ts';
 /** A state and its revision. */
 export interface Loaded<State> {
   readonly state: State;
-  /** The revision of the state's last event. Null: it has no events, or is the state of a query. */
+  /**
+   * The revision of the state's last event. It is null if the state has no events, or is the state
+   * of a query.
+   */
   readonly revision: number | null;
 }
 
@@ -26,9 +29,15 @@ export interface CommandResult<State, E extends DomainEvent> {
   readonly state: State;
   /** As in {@link Loaded}. A handler always sets it; mocks written for release 0.2.0 do not. */
   readonly revision?: number | null;
-  /** Its events. For a duplicate: those of the first time that can still be read. */
+  /**
+   * The command's events. For a duplicate, these are the events that were stored the first time, as
+   * far as they can still be read.
+   */
   readonly events: readonly E[];
-  /** A read model that has reached this position shows the outcome. Null: there are no events. */
+  /**
+   * A read model that has reached this position shows the outcome. Null means that there are no
+   * events.
+   */
   readonly position: number | null;
   /** Whether events with this command id were stored already, so that nothing was added. */
   readonly duplicate: boolean;
@@ -43,21 +52,24 @@ export interface CommandExecution<State, Command, E extends DomainEvent> {
   /** Whether the caller gave the id. Otherwise only this call can have applied the command. */
   readonly hasId: boolean;
   readonly expectedVersion: Expected;
-  /** Rejects if a restore has lost the expected version. Null: the caller names no store. */
+  /**
+   * Rejects if a restore has lost the expected version. Null means that the caller names no store.
+   */
   readonly checkOrigin: ((folded: Folded<State>) => Promise<void>) | null;
-  /** For all its events; null: none. */
+  /** The metadata for all events of the command, or null if there is none. */
   readonly metadata: object | null;
   readonly attemptsMax: number;
   readonly clock: Clock;
   readonly nextCall: NextCall;
 }
 
-/** In milliseconds. Shorter than the client's pauses, which wait for an election. */
+/**
+ * The pauses between attempts, in milliseconds. They are shorter than the client's pauses, which
+ * wait for an election.
+ */
 const pauses = { first: 4, longest: 250 };
 
-/**
- * Runs a command to its end. Rejects with the last conflict when attempts or time execution out.
- */
+/** Runs a command to its end. Rejects with the last conflict when attempts or time run out. */
 export async function runCommand<State, Command, E extends DomainEvent>(
   execution: CommandExecution<State, Command, E>,
 ): Promise<CommandResult<State, E>> {
@@ -73,7 +85,7 @@ export async function runCommand<State, Command, E extends DomainEvent>(
       const { signal, deadlineMillis = Infinity } = nextCall();
       if (millis >= deadlineMillis) throw conflict;
       await pause(clock, millis, signal);
-      // Its missed events are old by now.
+      // The conflict's missed events are outdated by now.
       conflict = undefined;
     }
     outcome = await attempt(execution, await boundary.load(conflict), true);
@@ -82,7 +94,7 @@ export async function runCommand<State, Command, E extends DomainEvent>(
   return outcome;
 }
 
-/** A folded state as its caller gets it. */
+/** Returns a folded state as its caller gets it. */
 export function loadedOf<State, E extends DomainEvent>(
   rules: Rules<State, never, E>,
   { isStream }: Boundary<State>,
@@ -104,7 +116,8 @@ async function attempt<State, Command, E extends DomainEvent>(
     if (execution.checkOrigin !== null) await execution.checkOrigin(folded);
     checkVersion(boundary.streamId, execution.expectedVersion, last?.revision ?? null);
     const { events, encoded } = rules.decide(execution.command, held, execution.metadata);
-    // Before the append, so that no event is stored that `evolve` refuses.
+    // The new events are folded before the append, so that no event is stored that `evolve`
+    // refuses.
     const included = encoded.filter((event) => boundary.includes(event));
     decision = { events: events.map((event) => rules.outputOf(event)), encoded, next: rules.afterNew(held, included) };
   } catch (rejection) {

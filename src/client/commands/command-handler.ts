@@ -46,18 +46,21 @@ export interface CommandHandlerOptions {
 /** Options of {@link CommandHandler.handle}. The deadline covers all attempts. */
 export interface CommandOptions extends CallOptions, CommandMetadata {
   /**
-   * Any text that identifies the command in its stream, such as an idempotency key. Once it has
-   * stored events, it stores no more, until the stream is deleted. Default, and null: none.
+   * Any text that identifies the command in its stream, such as an idempotency key. Once the
+   * command has stored events, it stores no more, until the stream is deleted. If it is absent or
+   * null, the command has no id.
    */
   readonly commandId?: string | null | undefined;
   /**
-   * The revision that the caller has seen, such as that of an ETag. On any other, the command is
-   * rejected with WrongExpectedVersionError instead of decided. Not for queries. Default: any.
+   * The revision that the caller has seen, such as that of an ETag. At any other revision, the
+   * command is rejected with WrongExpectedVersionError instead of decided. Queries do not support
+   * this option. By default, any revision is accepted.
    */
   readonly expectedVersion?: Expected | undefined;
   /**
    * The `store` of the load that gave `expectedVersion`. The command is rejected with
-   * StoreChangedError if a restore has lost that revision. Default, and null: any store.
+   * StoreChangedError if a restore has lost that revision. If it is absent or null, any store is
+   * accepted.
    */
   readonly store?: StoreIdentity | null | undefined;
 }
@@ -124,7 +127,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     return this.#inTurn(boundary, nextCall, () => runCommand(execution));
   }
 
-  /** The current state of a stream or a query. */
+  /** Returns the current state of a stream or a query. */
   async load(target: string | QueryTarget, options: CallOptions = {}): Promise<State> {
     return (await this.loadWithRevision(target, options)).state;
   }
@@ -142,7 +145,8 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
 
   /**
    * Drops a stream's state from this handler's cache, and erases its snapshots. Call it after you
-   * have erased or deleted events. Resolves with the position for `untilErased`; null: no erasure.
+   * have erased or deleted events. Resolves with the position for `untilErased`, or with null if
+   * nothing was erased.
    */
   async forget(streamId: string, options: CallOptions = {}): Promise<number | null> {
     const nextCall = this.#begin(options, 'the erasure');
@@ -151,7 +155,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     try {
       return snapshots === null ? null : await snapshots.forget(streamId, nextCall);
     } finally {
-      // Last, because a load until now may have cached the snapshot.
+      // The cache is cleared last, because a load until now may have cached the snapshot.
       cache?.forget(streamId);
     }
   }

@@ -17,7 +17,10 @@ export interface CommandMetadata {
   readonly causedBy?: { readonly id: string; readonly metadata?: unknown } | undefined;
 }
 
-/** A copy, because the command may wait for its turn. Null: none. Throws InvalidArgumentError. */
+/**
+ * Returns a copy of the metadata, because the command may wait for its turn. Returns null if there
+ * is no metadata. Throws InvalidArgumentError.
+ */
 export function metadataOf({ metadata, causedBy }: CommandMetadata): object | null {
   if (causedBy === undefined) return metadata === undefined ? null : merged({}, metadata, 'metadata');
   checkObject(causedBy, 'causedBy');
@@ -26,7 +29,7 @@ export function metadataOf({ metadata, causedBy }: CommandMetadata): object | nu
   return merged(cause, metadata, 'metadata');
 }
 
-/** `common` with a copy of `own`, which must be a JSON object or undefined. */
+/** Returns `common` merged with a copy of `own`, which must be a JSON object or undefined. */
 export function merged(common: object, own: unknown, field: string): object {
   if (own === undefined) return common;
   checkObject(own, field);

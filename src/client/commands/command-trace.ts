@@ -27,22 +27,22 @@ export class CommandTrace {
     this.#nextCall = nextCall;
   }
 
-  /** The id of the command's event with this index, whatever was decided. */
+  /** Returns the id of the command's event with this index, whatever was decided. */
   idOf(index: number): string {
     return eventId(JSON.stringify([this.#streamId, this.#commandId, index]));
   }
 
   /**
-   * The revision of the command's first event, if the error of an append shows it: the command has
-   * now decided on more events than when it was applied.
+   * Returns the revision of the command's first event, if the error of an append shows it: the
+   * command has now decided on more events than when it was applied.
    */
   revisionIn(error: unknown): number | null {
     return error instanceof EventIdConflictError && error.eventId === this.idOf(0) ? error.revision : null;
   }
 
   /**
-   * Asks for the revision of the command's first event; null: it was not applied. No stream reaches
-   * the expected version of this append, so it stores nothing.
+   * Asks for the revision of the command's first event. Returns null if the command was not
+   * applied. No stream reaches the expected version of this append, so it stores nothing.
    */
   async find(): Promise<number | null> {
     const options = { ...this.#nextCall(), expectedVersion: Number.MAX_SAFE_INTEGER };
@@ -54,7 +54,10 @@ export class CommandTrace {
     }
   }
 
-  /** The events of the command that can still be read. `from`: the revision of its first. */
+  /**
+   * Returns the events of the command that can still be read. `from` is the revision of its first
+   * event.
+   */
   async events(from: number): Promise<RecordedEvent[]> {
     const events: RecordedEvent[] = [];
     for await (const batch of batchesOf(this.#client.readStream(this.#streamId, { ...this.#nextCall(), from }))) {

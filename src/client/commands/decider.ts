@@ -23,15 +23,17 @@ export type DecidedEvent<E extends DomainEvent> = NewTypedEvent<E> & { readonly 
  * as their schemas accept them, if that differs from what the schemas return.
  */
 export interface Decider<State, Command, E extends DomainEvent, Input extends DomainEvent = E> {
-  /** The state without events. */
+  /** Returns the state without events. */
   readonly initialState: () => State;
-  /** The state after an event. */
+  /** Returns the state after an event. */
   readonly evolve: (state: State, event: E) => State;
-  /** The events that a command causes: none, one or several. Throws to reject the command. */
+  /**
+   * Returns the events that a command causes: none, one or several. Throws to reject the command.
+   */
   readonly decide: (command: Command, state: State) => DecidedEvent<Input> | readonly DecidedEvent<Input>[];
   /**
-   * The state after an erased event, of which only the type is left. Default: the load fails with
-   * UnreadableEventError, because a state that lacks an event may be wrong.
+   * Returns the state after an erased event, of which only the type is left. Without this function,
+   * the load fails with UnreadableEventError, because a state that lacks an event may be wrong.
    */
   readonly evolveErased?: (state: State, type: string) => State;
 }
@@ -60,23 +62,26 @@ export class Rules<State, Command, E extends DomainEvent> {
     return this.#initial.constants;
   }
 
-  /** The state without events. */
+  /** Returns the state without events. */
   initial(): Held<State> {
     return this.#initial.held();
   }
 
-  /** The state for the caller to keep and change. */
+  /** Returns the state for the caller to keep and change. */
   take(held: Held<State>): State {
     return this.#initial.take(held);
   }
 
-  /** An event without its place and time, which a cached state cannot know of its own events. */
+  /**
+   * Returns an event without its place and time, because a cached state cannot know these for the
+   * events that it has appended itself.
+   */
   contentOf(recorded: RecordedEvent): E {
     const { type, data, metadata } = this.#codec.decode(recorded);
     return { type, data, metadata } as E;
   }
 
-  /** The state after stored events. */
+  /** Returns the state after stored events. */
   afterStored(held: Held<State>, events: readonly RecordedEvent[]): Held<State> {
     return this.#after(held, events, (before, recorded) => {
       if (!recorded.erased) return this.#decider.evolve(before, this.contentOf(recorded));
@@ -85,7 +90,7 @@ export class Rules<State, Command, E extends DomainEvent> {
     });
   }
 
-  /** The state that a load will give after these events are stored. */
+  /** Returns the state that a load will give after these events are stored. */
   afterNew(held: Held<State>, events: readonly NewEvent[]): Held<State> {
     return this.#after(held, events, (before, event) => this.#decider.evolve(before, this.#codec.readBack(event)));
   }
@@ -96,8 +101,8 @@ export class Rules<State, Command, E extends DomainEvent> {
   }
 
   /**
-   * The events of a command, as decided and as encoded, each with `metadata` unless that is null.
-   * They share no object with the state. Throws what the decider throws.
+   * Returns the events of a command, as decided and as encoded, each with `metadata` unless that is
+   * null. They share no object with the state. Throws what the decider throws.
    */
   decide(command: Command, held: Held<State>, metadata: object | null): { events: DomainEvent[]; encoded: NewEvent[] } {
     return this.withDecision(command, held, (decided) => {
@@ -115,7 +120,7 @@ export class Rules<State, Command, E extends DomainEvent> {
     });
   }
 
-  /** A decided event with the data that its schema returns. */
+  /** Returns a decided event with the data that its schema returns. */
   outputOf(event: DomainEvent): E {
     return this.#codec.outputOf(event);
   }
@@ -129,7 +134,9 @@ export class Rules<State, Command, E extends DomainEvent> {
   }
 }
 
-/** A copy of the event, of its class and with this metadata. Throws InvalidArgumentError. */
+/**
+ * Returns a copy of the event, of its class and with this metadata. Throws InvalidArgumentError.
+ */
 function detached(event: NewTypedEvent<DomainEvent>, metadata: unknown, field: string): NewTypedEvent<DomainEvent> {
   const { type, data, tags, id = null } = event;
   if (id !== null) throw invalid(`${field}.id`, 'is set by the decider', 'none; pass commandId instead');

@@ -70,7 +70,7 @@ export function queryBoundary<State, E extends DomainEvent>(
   };
 }
 
-/** The subsets of more tags are too many. */
+/** Subsets are formed of at most this many tags, because more tags have too many subsets. */
 const COMBINED_TAGS_MAX = 6;
 
 /**

@@ -39,19 +39,22 @@ export interface Snapshot<State> {
 
 /** A snapshot that was read. */
 interface Found<State> extends Snapshot<State> {
-  /** An equal state that shares only constants with `held`. */
+  /** Returns an equal state that shares only constants with `held`. */
   readonly parseAgain: () => Held<State>;
 }
 
 /** A snapshot to be stored. */
 interface Next<State> extends Snapshot<State> {
-  /** An equal state that shares only constants with `held`. Null: events were removed since. */
+  /**
+   * Returns an equal state that shares only constants with `held`. Returns null if events were
+   * removed since.
+   */
   readonly foldAgain: () => Promise<Held<State> | null>;
 }
 
 interface Stored<State> extends StateJson<State>, Omit<Snapshot<State>, 'held'> {
   readonly version: number;
-  /** Snapshots of 0.2.0 lack it. */
+  /** Snapshots of 0.2.0 lack this field. */
   readonly constants?: Places;
 }
 
@@ -78,7 +81,10 @@ export class Snapshots<State> {
     this.#rules = rules;
   }
 
-  /** The snapshot of this version, and the expected version for the next. Null: the read failed. */
+  /**
+   * Returns the snapshot of this version, and the expected version for the next. Returns null if
+   * the read failed.
+   */
   async read(
     streamId: string,
     nextCall: NextCall,

@@ -11,7 +11,7 @@ import type { Folded } from './boundary.ts';
 
 /** Keeps folded states in memory. A command on a cached stream takes one round trip. */
 export interface CacheOptions {
-  /** How many streams. The one that was used least recently is dropped first. */
+  /** The maximum number of cached streams. The least recently used stream is dropped first. */
   readonly streamsMax: number;
   /** How long a state is used before its stream is loaded again. Default 60,000. */
   readonly ageMillisMax?: number;
@@ -21,7 +21,10 @@ export interface CacheOptions {
 export interface Origin {
   /** On the monotonic clock. */
   readonly expires: number;
-  /** The same as a time of day. The monotonic clock stands still while a machine is suspended. */
+  /**
+   * The expiry as wall-clock time, which is needed because the monotonic clock stands still while a
+   * machine is suspended.
+   */
   readonly expiresAtMicros: number;
   readonly generation: number;
 }
@@ -38,7 +41,7 @@ export class StateCache<State> {
   readonly #streamsMax: number;
   readonly #ageMillisMax: number;
   #warn: ((message: string) => void) | null;
-  /** In the order of their last use. */
+  /** The entries are in the order of their last use. */
   readonly #entries = new Map<string, Entry<State>>();
   #generation = 0;
 

@@ -48,7 +48,8 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
   #folded: Folded<State> | null = null;
   #origin: Origin | undefined;
   /**
-   * From the last conflict. No read tells the revision of a stream whose events have all expired.
+   * The revision that the last conflict reported. No read tells the revision of a stream whose
+   * events have all expired.
    */
   #actualRevision: number | null = null;
 
@@ -105,7 +106,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     return this.#folded;
   }
 
-  /** The known state with the events after it. Null: it cannot be continued. */
+  /** Returns the known state with the events after it. Returns null if it cannot be continued. */
   async #continued(conflict: WrongExpectedVersionError | null): Promise<Folded<State> | null> {
     const { held, last = null, store = null } = this.#folded ?? {};
     if (held?.isReusable !== true || last === null) return null;
@@ -124,7 +125,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     this.#origin = cache?.begin(this.streamId);
     const stored = (await snapshots?.read(this.streamId, this.#nextCall)) ?? null;
     const snapshot = stored?.snapshot ?? null;
-    // A snapshot has too much once the stream is truncated.
+    // Once the stream is truncated, a snapshot includes events that can no longer be read.
     const isWhole =
       snapshot !== null && matchesRef(await firstOf(client, this.streamId, this.#nextCall()), snapshot.first);
     let read = isWhole ? await this.#read(snapshot.held, snapshot.last) : null;
@@ -147,7 +148,10 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     return read;
   }
 
-  /** Folds the events after `after`. Null: it is gone, or events were lost during the read. */
+  /**
+   * Folds the events after `after`. Returns null if that event is gone, or if events were lost
+   * during the read.
+   */
   async #read(
     start: Held<State>,
     after: EventRef | null,

@@ -8,7 +8,7 @@ import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
 import type { EventRef } from './boundary.ts';
 
-/** The batches of a read; none if the stream does not exist. */
+/** Yields the batches of a read, or nothing if the stream does not exist. */
 export async function* batchesOf(read: EventStream): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
   try {
     yield* read.batches();
@@ -17,7 +17,7 @@ export async function* batchesOf(read: EventStream): AsyncGenerator<readonly Rec
   }
 }
 
-/** The first event of a read, if it has one. */
+/** Returns the first event of a read, if it has one. */
 export async function firstOf(
   client: UntypedClient,
   streamId: string,
@@ -28,12 +28,12 @@ export async function firstOf(
   return first;
 }
 
-/** A reference that keeps neither the event's content nor its message in memory. */
+/** Returns a reference that keeps neither the event's content nor its message in memory. */
 export function refOf({ id, revision, position, erased }: EventRef): EventRef {
   return { id, revision, position, erased };
 }
 
-/** Whether the event is the marked one, and was not erased since. */
+/** Returns whether `ref` refers to this event, and the event was not erased since. */
 export function matchesRef(event: EventRef | undefined, ref: EventRef): boolean {
   // A command that is repeated after a restore gives its events the same ids.
   return (

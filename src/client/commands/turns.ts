@@ -13,13 +13,13 @@ export interface TurnKeys {
 
 /** A command's place in the queues. */
 export interface Turn {
-  /** Resolves when the command may begin. Null: at once. */
+  /** Resolves when the command may begin. Null means that it may begin at once. */
   readonly ready: Promise<unknown> | null;
   /** Call it when the command has ended, or has given up waiting. */
   readonly end: () => void;
 }
 
-/** Each promise resolves when such commands have ended, of those that have come so far. */
+/** Each promise resolves when all commands of its kind that have queued so far have ended. */
 interface Queue {
   readonly exclusive: Promise<unknown> | undefined;
   readonly all: Promise<unknown>;

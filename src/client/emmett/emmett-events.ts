@@ -10,7 +10,7 @@ import { UnreadableEventError } from '../typed/unreadable-event.ts';
 /** The metadata of an event that was read. `globalPosition` is its position in the store. */
 export type EmmettMetadata = ReadEventMetadataWithGlobalPosition;
 
-/** The event to append. */
+/** Returns the event to append. */
 export function fromEmmett<E extends Event>(given: E, downcast?: (event: E) => Event): NewEvent {
   const stored = downcast?.(given) ?? given;
   const metadata = { ...metadataOf(given), ...metadataOf(stored) };
@@ -21,7 +21,7 @@ export function fromEmmett<E extends Event>(given: E, downcast?: (event: E) => E
   };
 }
 
-/** The event for Emmett. Throws UnreadableEventError if it was erased. */
+/** Returns the event for Emmett. Throws UnreadableEventError if it was erased. */
 export function toEmmett<E extends Event>(
   recorded: RecordedEvent,
   upcast?: (event: never) => E,

@@ -35,7 +35,10 @@ import { readRange, versionOf } from './stream-range.ts';
 
 /** Options of {@link emmettEventStore}. */
 export interface EmmettOptions {
-  /** Leaves erased events out of reads. Default: false, and they throw UnreadableEventError. */
+  /**
+   * Leaves erased events out of reads. By default, an erased event makes the read throw
+   * UnreadableEventError.
+   */
   readonly skipErased?: boolean;
 }
 
@@ -52,7 +55,10 @@ export function emmettEventStore(client: GraveyarClient, options: EmmettOptions 
   };
 }
 
-/** More streams than an application has commands under way. */
+/**
+ * The last reads of this many streams are kept. That is more than an application has commands under
+ * way.
+ */
 const READS_MAX = 10_000;
 
 /** The last event of a read. */

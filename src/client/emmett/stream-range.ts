@@ -15,7 +15,7 @@ interface Range {
   readonly maxCount?: bigint;
 }
 
-/** The version of a stream; 0 if it does not exist. */
+/** Returns the version of a stream; 0 if it does not exist. */
 export async function versionOf(client: GraveyarClient, streamId: string): Promise<bigint> {
   try {
     const [last] = await client.readStream(streamId, { direction: 'backwards', limit: 1 }).toArray();
@@ -24,7 +24,7 @@ export async function versionOf(client: GraveyarClient, streamId: string): Promi
     if (error instanceof StreamNotFoundError) return 0n;
     throw error;
   }
-  // All its events have expired. Only the listing still has its revision.
+  // All events of the stream have expired. Only the listing still has its revision.
   const [stream] = (await client.listStreamsPage({ prefix: streamId, pageSize: 1 })).streams;
   return stream?.streamId === streamId ? BigInt(stream.lastRevision + 1) : 0n;
 }
@@ -37,7 +37,10 @@ export async function readRange(
   each: (event: RecordedEvent, store: StoreIdentity | null) => void,
 ): Promise<{ version: bigint; reached: bigint }> {
   const ends = [to, maxCount === undefined ? undefined : from + maxCount].filter((end) => end !== undefined);
-  /** Resolves with the version of the last event; null: none; 0: no stream. */
+  /**
+   * Resolves with the version of the last event read, with null if none was read, and with 0 if the
+   * stream does not exist.
+   */
   const readUntil = async (end: bigint | null): Promise<bigint | null> => {
     let last: number | null = null;
     try {

@@ -27,7 +27,7 @@ interface Failure {
 
 /** How far one transaction has come. */
 interface Attempt {
-  /** The number of events that it has begun. */
+  /** The number of events that the transaction has begun. */
   count: number;
   isCommitting: boolean;
   readonly skipped: Failure[];
@@ -50,7 +50,7 @@ export class Batches {
     this.#claim = claim;
   }
 
-  /** Tells that this instance has become active, at this position of the read model. */
+  /** Notes that this instance has become active, at this position of the read model. */
   beginAt(position: number | null): void {
     this.#cannotRollBack = position === null && this.#suspects.size > 0;
     if (!this.#cannotRollBack) this.#suspects.clear();
@@ -90,7 +90,7 @@ export class Batches {
 
   /**
    * Commits the events before the one that stops the projection. Rejects if one of them is the real
-   * cause, or if the database is away.
+   * cause, or if the database is unreachable.
    */
   async #keepGood(events: readonly RecordedEvent[], store: string | null, signal: AbortSignal): Promise<void> {
     try {

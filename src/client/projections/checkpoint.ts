@@ -17,32 +17,32 @@ import type { Definition, Fingerprint } from './definition.ts';
 
 type StoreText = StoreIdentity & { readonly by?: Fingerprint };
 
-/** The checkpoint of an empty read model, with no active instance. */
+/** Returns the checkpoint of an empty read model, with no active instance. */
 export function beginning(version: number): Checkpoint {
   return { position: null, store: null, claim: freeClaim(version) };
 }
 
-/** The claim that says that no instance is active. */
+/** Returns the claim that says that no instance is active. */
 export function freeClaim(version: number): string | null {
   return version === 0 ? null : `v${version}:`;
 }
 
-/** A claim that no transaction has saved before. */
+/** Returns a claim that no transaction has saved before. */
 export function newClaim(version: number): string {
   return (freeClaim(version) ?? '') + randomUUID();
 }
 
-/** The version of the read model; -1 if there is no read model yet. */
+/** Returns the version of the read model; -1 if there is no read model yet. */
 export function versionOf(saved: Checkpoint | null): number {
   return saved === null ? -1 : Number(/^v(\d+):/u.exec(saved.claim ?? '')?.[1] ?? 0);
 }
 
-/** The field `store` for positions that this projection has reached in this store. */
+/** Returns the field `store` for positions that this projection has reached in this store. */
 export function storeText(store: StoreIdentity | null, { fingerprint }: Definition): string | null {
   return store && JSON.stringify({ ...store, by: fingerprint } satisfies StoreText);
 }
 
-/** The store that the position belongs to; null if that is unknown. */
+/** Returns the store that the position belongs to; null if that is unknown. */
 export function storeOf({ store }: Checkpoint): StoreIdentity | null {
   if (store === null) return null;
   const { clusterId, lineage } = JSON.parse(store) as StoreText;
@@ -67,7 +67,9 @@ export function checkFingerprint(saved: Checkpoint | null, { title, version, fin
   return message;
 }
 
-/** Says that the read model has a higher version than the projection; null if it has not. */
+/**
+ * Returns a message if the read model has a higher version than the projection, and null otherwise.
+ */
 export function outdated(saved: Checkpoint | null, { title, version }: Definition): string | null {
   if (versionOf(saved) <= version) return null;
   return `${title} has ${version === 0 ? 'no version' : `version ${version}`}, but its read model has version ${versionOf(saved)}`;

@@ -13,14 +13,17 @@ import { describeOutage, isTransient, oneAtATime } from './database.ts';
 import type { Checkpoint, TakeOver } from './database.ts';
 import type { Definition } from './definition.ts';
 
-/** How often within `takeOverMillis` the active instance shows that it lives, and others look. */
+/**
+ * This many times within `takeOverMillis`, the active instance renews its claim, and the other
+ * instances check it.
+ */
 const BEATS = 5;
 const RELEASE_MILLIS_MAX = 5_000;
 
 /** The reason why an instance goes back to standing by. */
 export const LOST = new Error('another instance has taken over, or the read model is being rebuilt');
 
-/** A failure that is no fault of the projection or an event, and that may pass. */
+/** A failure that is no fault of the projection or an event, and that may be temporary. */
 export class Outage extends Error {}
 
 /** What the parts of one projection share. */
@@ -99,7 +102,10 @@ export class Claim {
     });
   }
 
-  /** Lets another instance take over at once. If this fails, it takes over after its time. */
+  /**
+   * Lets another instance take over at once. If this fails, the other instance takes over when the
+   * claim expires.
+   */
   async release(): Promise<void> {
     if (this.#own === null) return;
     const free = (signal: AbortSignal): Promise<void> =>

@@ -5,7 +5,7 @@ import { errorMessage } from '../../lib/error-message.ts';
 
 /** How far a projection has come. The database keeps it as it is given. */
 export interface Checkpoint {
-  /** All events up to here are in the read model. Null: none yet. */
+  /** All events up to here are in the read model. Null means that it has no events yet. */
   readonly position: number | null;
   /** The store that the position belongs to, and what has projected it, as JSON. */
   readonly store: string | null;
@@ -23,12 +23,13 @@ export interface TakeOver {
 
 /** Where a read model and its checkpoints are. `Tx` is what a handler writes with. */
 export interface ReadModelDatabase<Tx> {
-  /** The last committed checkpoint; null if there is none. */
+  /** Returns the last committed checkpoint; null if there is none. */
   checkpoint(name: string): Promise<Checkpoint | null>;
   /**
    * Runs `work` while no other transaction of this name runs, in any process. Commits its writes
-   * together with the checkpoint that it returns, or neither. Null: `work` has changed nothing.
-   * With `takeOver`, it may resolve without calling `work` instead of waiting for its turn.
+   * together with the checkpoint that it returns, or neither. `work` returns null if it has changed
+   * nothing. With `takeOver`, this method may resolve without calling `work` instead of waiting for
+   * its turn.
    */
   transaction(
     name: string,
@@ -36,8 +37,8 @@ export interface ReadModelDatabase<Tx> {
     takeOver?: TakeOver,
   ): Promise<void>;
   /**
-   * Whether the error comes from the state of the database, so that a later attempt may succeed.
-   * Default: every error of the two methods above is transient, unless a handler has thrown it.
+   * Whether the error comes from the state of the database, so that a later attempt may succeed. By
+   * default, every error of the two methods above is transient, unless a handler has thrown it.
    */
   isTransientError?(error: unknown): boolean;
   /**
@@ -58,14 +59,14 @@ export const SQL = {
     on conflict (name) do update set position = $2, store = $3, claim = $4`,
 } as const;
 
-/** The checkpoint in a row. Drivers return a bigint as a number, a bigint or text. */
+/** Returns the checkpoint in a row. Drivers return a bigint as a number, a bigint or text. */
 export function checkpointOf(row: unknown): Checkpoint | null {
   if (row === undefined) return null;
   const { position, store, claim } = row as Omit<Checkpoint, 'position'> & { position: unknown };
   return { position: position === null ? null : Number(position), store, claim };
 }
 
-/** The error and its causes: handlers and their libraries wrap the errors of the driver. */
+/** Returns the error and its causes: handlers and their libraries wrap the errors of the driver. */
 export function causesOf(error: unknown): readonly Readonly<Record<string, unknown>>[] {
   const causes = new Set<Record<string, unknown>>();
   let next = error as Record<string, unknown> | null;

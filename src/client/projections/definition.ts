@@ -22,15 +22,18 @@ export interface Removal extends Pick<NoticeData, 'kind' | 'streamId'> {
 
 /** Options of `TypedClient.projection`. */
 export interface ProjectionOptions<E extends DomainEvent, Tx> {
-  /** Names its checkpoint. Instances with the same name and database take turns. */
+  /** Names the projection's checkpoint. Instances with the same name and database take turns. */
   readonly name: string;
   /**
-   * From 1. Raise it with each change of the filter or of what the handlers write. A higher version
-   * takes over and rebuilds, and a lower one stands by. Default: none, which is lower than all.
+   * Versions count from 1. Raise the version with each change of the filter or of what the handlers
+   * write. A higher version takes over and rebuilds, and a lower one stands by. Having no version
+   * counts as lower than every version.
    */
   readonly version?: number;
   readonly database: ReadModelDatabase<Tx>;
-  /** Default: all events, except those of system streams. */
+  /**
+   * Selects the events. By default, the projection gets all events except those of system streams.
+   */
   readonly filter?: Filter;
   /** Makes the read model empty, or creates it. Runs before the first event, and for a rebuild. */
   readonly reset: (tx: NoInfer<Tx>) => unknown;
@@ -43,7 +46,8 @@ export interface ProjectionOptions<E extends DomainEvent, Tx> {
   readonly handleRemoval?: (removal: Removal, tx: NoInfer<Tx>) => unknown;
   /**
    * Skips events that are unreadable, or at which `handle` fails twice. It runs in their place to
-   * record them, and may throw to stop instead. Default: the projection stops at such an event.
+   * record them, and may throw to stop instead. Without this function, the projection stops at such
+   * an event.
    */
   readonly skip?: (failure: { readonly event: RecordedEvent; readonly error: Error }, tx: NoInfer<Tx>) => unknown;
   /** The most events in a transaction. Default: 500. */
@@ -61,12 +65,12 @@ export interface Fingerprint {
 /** A projection whose options are checked and complete. */
 export interface Definition {
   readonly name: string;
-  /** What messages call it. */
+  /** The name of the projection in messages. */
   readonly title: string;
-  /** 0: it declares none. */
+  /** The version is 0 if the projection declares none. */
   readonly version: number;
   readonly fingerprint: Fingerprint;
-  /** What it reads of the store. */
+  /** What the projection reads from the store. */
   readonly source: { readonly filter?: Filter; readonly includeRemovals: boolean };
   readonly database: ReadModelDatabase<unknown>;
   readonly reset: (tx: unknown) => unknown;

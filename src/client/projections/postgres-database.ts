@@ -3,8 +3,8 @@
  * last only for a transaction, so it works behind a pooler too.
  *
  * An instance that freezes within a transaction keeps its lock. So a transaction sends heartbeats,
- * and a standby ends the session of one that has stopped them. Release 0.2.0 sends none, so only
- * transactions that announce heartbeats, by holding a second lock, are ended.
+ * and a standby ends the session of a transaction that has stopped them. Release 0.2.0 sends none,
+ * so only transactions that announce heartbeats, by holding a second lock, are ended.
  */
 import { systemClock } from '../../lib/clock.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
@@ -50,14 +50,17 @@ const END_FROZEN = `select pg_terminate_backend(pid) from pg_locks join pg_stat_
     and state like 'idle in transaction%' and extract(epoch from clock_timestamp() - state_change) * 1000 > $2`;
 
 const UNDEFINED_TABLE = '42P01';
-/** A missing right, table, column, schema, function, type, and unique index for `on conflict`. */
+/**
+ * These are the codes for a missing right, table, column, schema, function or type, and for a
+ * missing unique index in `on conflict`.
+ */
 const SETUP_ERRORS = ['42501', UNDEFINED_TABLE, '42703', '3F000', '42883', '42704', '42P10'];
-/** A lock timeout and a statement timeout. */
+/** Matches the codes of a lock timeout and a statement timeout. */
 const TIMEOUTS = /^(?:55P03|57014)$/u;
 /**
- * The SQLSTATE classes of connections, deadlocks, resources, shutdowns and I/O. Then a lock
- * timeout, an idle timeout, and a server that is read-only during a failover. 08P01 is left out,
- * because a statement with too few values has that code.
+ * Matches the SQLSTATE classes of connections, deadlocks, resources, shutdowns and I/O. It also
+ * matches a lock timeout, an idle timeout, and a server that is read-only during a failover. 08P01
+ * is left out, because a statement with too few values has that code.
  */
 const TRANSIENT = /^(?:080..|(?:40|53|57|58)...|55P03|25P03|25006)$/u;
 
@@ -65,7 +68,10 @@ const TRANSIENT = /^(?:080..|(?:40|53|57|58)...|55P03|25P03|25006)$/u;
 const connectionErrors = new WeakSet<object>();
 const ignore = (): void => undefined;
 
-/** Handlers get a client of the pool. Checkpoints are in the table `graveyar_checkpoints`. */
+/**
+ * Keeps a read model in PostgreSQL. Handlers get a client of the pool. Checkpoints are in the table
+ * `graveyar_checkpoints`.
+ */
 export function postgresDatabase<Client extends PostgresClient>(pool: PostgresPool<Client>): ReadModelDatabase<Client> {
   checkObject(pool, 'pool');
   // A pg.Client has `connect` too.
@@ -100,7 +106,7 @@ export function postgresDatabase<Client extends PostgresClient>(pool: PostgresPo
   };
 }
 
-/** The SQLSTATE of an error that the server has sent; empty for other errors. */
+/** Returns the SQLSTATE of an error that the server has sent; empty for other errors. */
 function stateOf(error: unknown): string {
   const { severity, code } = causesOf(error)[0] ?? {};
   return severity !== undefined && typeof code === 'string' ? code : '';

@@ -21,11 +21,14 @@ import type { Definition } from './definition.ts';
 import { Projector } from './projector.ts';
 import { Waiters } from './waiters.ts';
 
-/** How far a read model is behind the store. Both are 0 when it has all its events. */
+/** How far a read model is behind the store. Both numbers are 0 when it has all its events. */
 export interface ProjectionLag {
-  /** From the first event that it lacks to the store's last one, matching or not. */
+  /**
+   * The number of positions from the first event that the read model lacks to the store's last
+   * event, whether they match the filter or not.
+   */
   readonly positions: number;
-  /** The age of the first event that it lacks, by this machine's clock. */
+  /** The age of the first event that the read model lacks, by this machine's clock. */
   readonly millis: number;
 }
 
@@ -119,7 +122,7 @@ export class Projection {
     );
   }
 
-  /** How far the read model is behind. One of a lower version lacks all events. */
+  /** Returns how far the read model is behind. A read model of a lower version lacks all events. */
   lag(options: CallOptions = {}): Promise<ProjectionLag> {
     const { name, version, database } = this.#definition;
     return this.#within(options, 'measuring the lag of', async (signal) => {
@@ -132,7 +135,7 @@ export class Projection {
     });
   }
 
-  /** One look of a poll; see `Waiters`. */
+  /** Checks the read model once for a poll. See `Waiters`. */
   async #look(wanted: number, signal: AbortSignal, needsOwnVersion = false): Promise<number> {
     const { clock } = this.#parts;
     const saved = this.#trusted(await this.#checkpointUnlessAway(signal));
@@ -140,7 +143,7 @@ export class Projection {
     if (needsOwnVersion) this.#refuseOutdated(saved);
     const { position, until } = this.#lacking;
     if ((saved.position ?? -1) < position && position <= wanted && clock.monotonicMillis() < until) return -1;
-    // The checkpoint passes events that do not match only now and then.
+    // The checkpoint moves past events that do not match only from time to time.
     const lacks = (await this.#firstAfter(saved, signal))?.position ?? Infinity;
     this.#lacking = { position: lacks, until: clock.monotonicMillis() + RECHECK_MILLIS };
     return lacks;
@@ -165,7 +168,7 @@ export class Projection {
     }
   }
 
-  /** The checkpoint, unless it is of a lower version. Throws PROJECTION_CONFLICT. */
+  /** Returns the checkpoint, unless it is of a lower version. Throws PROJECTION_CONFLICT. */
   #trusted(saved: Checkpoint | null): Checkpoint | null {
     const warning = checkFingerprint(saved, this.#definition);
     if (warning !== null) this.#parts.warnOnce(warning);

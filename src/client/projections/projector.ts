@@ -50,7 +50,10 @@ export class Projector {
     }
   }
 
-  /** Ends once nothing of it runs. Rejects with a failure, also after a stop. */
+  /**
+   * Settles only when all the work that it has started has ended. Rejects with a failure, even
+   * after a stop.
+   */
   async #project(start: Checkpoint, stop: AbortSignal): Promise<void> {
     const failed = new AbortController();
     const errors: unknown[] = [];

@@ -28,7 +28,10 @@ const BUSY_PAUSE_MILLIS = 10;
 /** A connection has one transaction at a time, whichever projections use it. */
 const turns = new WeakMap<SqliteConnection, ReturnType<typeof oneAtATime>>();
 
-/** Handlers get the connection. Checkpoints are in the table `graveyar_checkpoints`. */
+/**
+ * Keeps a read model in SQLite. Handlers get the connection. Checkpoints are in the table
+ * `graveyar_checkpoints`.
+ */
 export function sqliteDatabase<Connection extends SqliteConnection>(
   connection: Connection,
 ): ReadModelDatabase<Connection> {
@@ -81,7 +84,7 @@ function checkTransaction(connection: SqliteConnection): void {
   }
 }
 
-/** The primary result code of an error of SQLite; 0 for other errors. */
+/** Returns the primary result code of an error of SQLite; 0 for other errors. */
 function codeOf(error: unknown): number {
   return ((error as { errcode?: number }).errcode ?? 0) % 256;
 }

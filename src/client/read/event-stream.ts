@@ -18,7 +18,7 @@ export interface ReadProgress {
   /** The last event that was read; null before the first. */
   readonly last: RecordedEvent | null;
   readonly count: number;
-  /** The store that the events came from; null: unknown. */
+  /** The store that the events came from, or null if that is unknown. */
   readonly store: StoreIdentity | null;
 }
 
@@ -29,7 +29,10 @@ export type ReadRequest = (progress: ReadProgress) => Uint8Array | null;
 export interface ReadMethod {
   readonly path: string;
   readonly request: ReadRequest;
-  /** The field of a Load for the request. Null: the read is hardly short, and shares no call. */
+  /**
+   * Returns the field of a Load that carries the request. Returns null if the read is unlikely to
+   * be short, and so shares no call.
+   */
   readonly tag: () => number | null;
 }
 
@@ -51,7 +54,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
 
   /**
    * The store that the events belong to. Pass it to an append that expects one of their revisions.
-   * Null before the first event, and with a server before 0.3.0.
+   * It is null before the first event, and with a server before 0.3.0.
    */
   get store(): StoreIdentity | null {
     return this.#store;

@@ -57,7 +57,10 @@ export class ReadTimer {
     return this.#controller.signal;
   }
 
-  /** False: `signal` is never aborted, and following it would cost more than a short read. */
+  /**
+   * If this is false, `signal` is never aborted, and following it would cost more than a short
+   * read.
+   */
   get isLimited(): boolean {
     const { signal, deadlineMillis, silenceMillis } = this.#limits;
     return (signal ?? deadlineMillis ?? silenceMillis) !== undefined;

@@ -135,7 +135,7 @@ function readAllRequests(options: ReadAllOptions): ReadRequest {
   };
 }
 
-/** The field that asks for removal notices. Throws InvalidArgumentError. */
+/** Returns the field that asks for removal notices. Throws InvalidArgumentError. */
 export function removalsField({ includeRemovals }: Pick<ReadAllOptions, 'includeRemovals'>): true | undefined {
   return checkBoolean(includeRemovals ?? false, 'includeRemovals') ? true : undefined;
 }

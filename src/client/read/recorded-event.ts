@@ -57,7 +57,10 @@ export class RecordedEvent implements RecordedEventFields {
     return this.metadata.length === 0 ? undefined : this.#parse(this.metadata, 'metadata');
   }
 
-  /** For `JSON.stringify`: data and metadata as JSON, else as text, else as `{ base64 }`. */
+  /**
+   * Converts the event for `JSON.stringify`. Data and metadata appear as JSON if possible,
+   * otherwise as text, and otherwise as `{ base64 }`.
+   */
   toJSON(): Record<string, unknown> {
     const { id, type, contentType, tags, streamId, revision, position, createdAt, created, erased } = this;
     const data = readable(this.data, contentType !== 'text/plain');
@@ -93,7 +96,7 @@ export function decodeEvents(message: Uint8Array): RecordedEvent[] {
   return readEvents(reader, reader.len);
 }
 
-/** The store that a serialized ReadResponse names (field 2); null: none. */
+/** Returns the store that a serialized ReadResponse names (field 2), or null if it names none. */
 export function decodeStore(message: Uint8Array): StoreIdentity | null {
   const reader = new RequestReader(message);
   while (reader.pos < reader.len) {

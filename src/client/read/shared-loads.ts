@@ -14,7 +14,10 @@ import type { SharedMethod } from '../connection/shared-call.ts';
 import { sharedLines } from '../connection/shared-line.ts';
 import type { SharedLine } from '../connection/shared-line.ts';
 
-/** Reads may have no deadline, and some proxies forward nothing until a call ends. */
+/**
+ * A shared load has its own time limit, because reads may have no deadline, and some proxies
+ * forward nothing until a call ends.
+ */
 export const LOAD_SILENCE_MILLIS = 1_000;
 /** How long reads make their own calls after the server did not greet a shared one. */
 export const UNSHARED_MILLIS = 30_000;
@@ -29,7 +32,7 @@ const LOADS: SharedMethod<Loaded> = {
 export interface LoadAttempt {
   /** A serialized ReadStreamRequest or ReadAllRequest. */
   readonly request: Uint8Array;
-  /** Its field in a Load. */
+  /** The field of a Load that carries the request. */
   readonly tag: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -41,7 +44,7 @@ export class SharedLoads {
     this.#lineOf = sharedLines(clock, LOADS);
   }
 
-  /** Whether a read that begins now should {@link load}. */
+  /** Returns whether a read that begins now should {@link load}. */
   isShared(client: Client, { request }: LoadAttempt): boolean {
     return this.#lineOf(client).admits(request);
   }

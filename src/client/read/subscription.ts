@@ -30,7 +30,8 @@ export interface SubscribeOptions {
   readonly signal?: AbortSignal;
   /**
    * The store in which `after` was recorded. With another store, the subscription ends with
-   * StoreChangedError, unless that was restored or forked from it behind `after`. Default: any.
+   * StoreChangedError, unless that was restored or forked from it behind `after`. By default, any
+   * store is accepted.
    */
   readonly store?: StoreIdentity | null | undefined;
 }

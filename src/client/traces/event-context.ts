@@ -49,7 +49,10 @@ export function addContext(parts: readonly EncodedPart[], given: readonly GivenP
   }
 }
 
-/** The object in an event's metadata, which may be parsed already. Null: it is no JSON object. */
+/**
+ * Returns the object in an event's metadata, which may be parsed already. Returns null if the
+ * metadata is not a JSON object.
+ */
 export function carrierIn(metadata: unknown): Carrier | null {
   if (!ArrayBuffer.isView(metadata)) return typeof metadata === 'object' ? (metadata as Carrier | null) : null;
   const bytes = Buffer.from(metadata.buffer, metadata.byteOffset, metadata.byteLength);
@@ -60,7 +63,7 @@ export function carrierIn(metadata: unknown): Carrier | null {
   }
 }
 
-/** What counts towards `limits.appendBytes`. */
+/** Returns what counts towards `limits.appendBytes`. */
 function sizeOf({ data, metadata, type, contentType, tags }: Event): number {
   return data.length + metadata.length + Buffer.byteLength(type + contentType + tags.join(''));
 }

@@ -54,7 +54,10 @@ const ACCESS = {
 
 const isBaggage = (key: string): boolean => /baggage|^uberctx-/iu.test(key);
 
-/** Null until the application registers a tracer provider. */
+/**
+ * Returns the application's OpenTelemetry, or null until the application registers a tracer
+ * provider.
+ */
 export function findOpenTelemetry(): OpenTelemetry | null {
   const found = (globalThis as Record<symbol, Partial<OpenTelemetry> | undefined>)[REGISTRY];
   return found?.trace === undefined ? null : (found as OpenTelemetry);
@@ -64,11 +67,12 @@ export function findOpenTelemetry(): OpenTelemetry | null {
 export class Span {
   readonly #api: OpenTelemetry;
   readonly #span: ApiSpan;
-  /** Undefined: the application has no context manager. */
+  /** Undefined means that the application has no context manager. */
   readonly #context: Context | undefined;
 
   /**
-   * The span in `from`, if there is one, is its parent and a link. Otherwise the active span is.
+   * If `from` carries a span, that span becomes the parent and a link. Otherwise the active span is
+   * the parent.
    */
   constructor(api: OpenTelemetry, name: string, kind: number, attributes: Attributes, from: Carrier | null = null) {
     const active = api.context?.active();
@@ -81,7 +85,10 @@ export class Span {
     this.#context = parent?.setValue(ACTIVE_SPAN, this.#span);
   }
 
-  /** Its context, in the format of the application's propagator. Empty if there is none. */
+  /**
+   * Returns the span's context in the format of the application's propagator. The result is empty
+   * if there is no context.
+   */
   carrier(): Carrier {
     const carrier = {};
     if (this.#context !== undefined) this.#api.propagation?.inject(this.#context, carrier, ACCESS);

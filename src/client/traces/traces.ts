@@ -39,7 +39,7 @@ export class Traces {
     this.#isOn = isOn;
   }
 
-  /** Null: there is no span. */
+  /** Returns null if there is no span. */
   startAppend(name: 'append' | 'transaction', streamId?: string): AppendSpan | null {
     const api = this.#api();
     if (api === null) return null;
@@ -53,7 +53,9 @@ export class Traces {
     };
   }
 
-  /** The same batches, in a span from the first request for one until the iteration ends. */
+  /**
+   * Returns the same batches, in a span from the first request for one until the iteration ends.
+   */
   read<B extends readonly unknown[]>(
     batches: AsyncGenerator<B, void, undefined>,
     streamId?: string,

@@ -35,7 +35,9 @@ export class EventCodec<E extends DomainEvent> {
     }
   }
 
-  /** Validates and encodes an event. Throws an InvalidArgumentError whose path begins `field`. */
+  /**
+   * Validates and encodes an event. Throws an InvalidArgumentError whose path begins with `field`.
+   */
   encode(event: NewTypedEvent<DomainEvent>, field: string): NewEvent {
     checkObject(event, field);
     const { type, data, metadata, id = null, tags = [] } = event;
@@ -68,7 +70,7 @@ export class EventCodec<E extends DomainEvent> {
     }
   }
 
-  /** The content of an encoded event, as a read will return it. */
+  /** Returns the content of an encoded event, as a read will return it. */
   readBack({ type, data, metadata }: NewEvent): E {
     const copy: unknown = metadata === undefined ? undefined : JSON.parse(JSON.stringify(metadata));
     return this.#current({ type, data: isUint8Array(data) ? jsonOrBytes(data) : undefined, metadata: copy });

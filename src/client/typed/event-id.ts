@@ -10,7 +10,7 @@ import { checkText, invalid } from '../arguments.ts';
 const namespace = Buffer.from('6ba7b8119dad11d180b400c04fd430c8', 'hex');
 
 /**
- * The same UUID for the same name: version 5, in the namespace for URLs. Throws
+ * Returns the same UUID for the same name: version 5, in the namespace for URLs. Throws
  * InvalidArgumentError for an empty name.
  */
 export function eventId(name: string): string {

@@ -17,13 +17,15 @@ export function checkJson(value: unknown, field: string): void {
   if (fault !== null) throw invalid(field + fault.path, `is ${fault.what}, which JSON cannot hold`, RULE);
 }
 
-/** Whether it is an object of no class, also if another realm made it, as in Jest. */
+/**
+ * Returns whether the value is an object of no class, also if another realm made it, as in Jest.
+ */
 export function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** The name of an object's class, for messages. */
+/** Returns the name of an object's class, for messages. */
 export function classOf(value: object): string {
   return (value as { constructor?: { name: string } }).constructor?.name ?? 'unknown';
 }

@@ -87,7 +87,7 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     options: ConsumeOptions = {},
   ): Worker {
     const decoding: Handler = (event, delivery) => handler(this.#codec.decode(event), delivery);
-    // The worker reports a handler that is no function.
+    // The worker reports a handler that is not a function.
     return this.#parts.client.consume(group, typeof handler === 'function' ? decoding : handler, options);
   }
 

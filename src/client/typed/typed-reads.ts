@@ -27,7 +27,10 @@ export class TypedEventStream<E extends DomainEvent> implements AsyncIterable<Ty
     for await (const batch of this.#events.batches()) for (const event of batch) yield this.#codec.decode(event);
   }
 
-  /** The events in the batches in which they arrive. An unreadable event fails its whole batch. */
+  /**
+   * Yields the events in the batches in which they arrive. An unreadable event fails its whole
+   * batch.
+   */
   async *batches(): AsyncGenerator<readonly TypedEvent<E>[], void, undefined> {
     for await (const batch of this.#events.batches()) yield batch.map((event) => this.#codec.decode(event));
   }

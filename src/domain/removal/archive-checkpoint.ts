@@ -18,7 +18,7 @@ export interface Moments {
 export interface ArchiveSettings {
   /** Names the target, without its endpoint. */
   readonly target: string;
-  /** How far back moments stay restorable. Null: forever. */
+  /** How far back moments stay restorable. Null means forever. */
   readonly keepMillis: number | null;
 }
 
@@ -27,13 +27,13 @@ export interface ArchiveCheckpoint extends ArchiveSettings {
    * A restored store has the checkpoints of its parent, which say nothing about its own archive.
    */
   readonly lineage: string;
-  /** False: a leader without a target has switched archiving off. */
+  /** False means that a leader without a target has switched archiving off. */
   readonly isOn: boolean;
   /** The events below this position are durable in the archive. */
   readonly archived: number;
   /** The erasures below this position are carried out in the archive. */
   readonly erasedBelow: number;
-  /** When the archive was last pruned, or `keepMillis` changed. Microseconds since the epoch. */
+  /** When the archive was last pruned, or `keepMillis` changed, in microseconds since the epoch. */
   readonly prunedAt: number;
   readonly restorable: Moments | null;
   readonly lost: readonly Moments[];
@@ -42,7 +42,7 @@ export interface ArchiveCheckpoint extends ArchiveSettings {
   readonly caveat: string | null;
 }
 
-/** Decodes the data of an event. Null: it is no checkpoint of this lineage. */
+/** Decodes the data of an event. Returns null if it is not a checkpoint of this lineage. */
 export function decodeArchiveCheckpoint(data: Uint8Array, lineage: string | null): ArchiveCheckpoint | null {
   const found = parseObject(new TextDecoder().decode(data));
   // Only the store writes to the stream, and later versions only add members.
@@ -51,8 +51,8 @@ export function decodeArchiveCheckpoint(data: Uint8Array, lineage: string | null
 }
 
 /**
- * The position below which a member may reclaim; Infinity: it need not wait. `ownTarget` is its
- * `--archive-to`.
+ * Returns the position below which a member may reclaim, or Infinity if it need not wait.
+ * `ownTarget` is its `--archive-to`.
  *
  * A member with a target waits for that target, whatever the leader does: it may lead next. So
  * settings that differ cost disk space, but no events.

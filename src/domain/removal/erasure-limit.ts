@@ -6,7 +6,7 @@ import { StoreError } from '../errors.ts';
 
 export const DEFAULT_ERASURE_BYTES_MAX = 32 * MiB;
 
-/** The error for a member whose erasures take `bytes` of memory. */
+/** Returns the error for a member whose erasures take `bytes` of memory. */
 export function tooManyErasures(name: string, bytes: number, limit: number): StoreError<'OVERLOADED'> {
   const reason = `the erasures that member ${name} has not carried out yet take ${bytes} bytes of memory, and the limit is ${limit}`;
   const details = { queue: `erasures that member ${name} has not carried out, in bytes`, limit };

@@ -48,7 +48,10 @@ export function decodeErasure(bytes: Uint8Array): Erasure | null {
   return { streamId, ranges: mergeRanges(valid), reason: typeof reason === 'string' ? reason : '' };
 }
 
-/** Sorts ranges, and joins those that are at most `gapMax` apart. Default: adjacent ones. */
+/**
+ * Sorts ranges, and joins those that are at most `gapMax` apart. By default, it joins adjacent
+ * ranges.
+ */
 export function mergeRanges(ranges: readonly RevisionRange[], gapMax = 1): readonly RevisionRange[] {
   const merged: [number, number][] = [];
   for (const [from, to] of ranges.toSorted((a, b) => a[0] - b[0])) {

@@ -26,14 +26,14 @@ export interface NoticeData {
   readonly ranges: readonly RevisionRange[];
 }
 
-/** Whether a read or subscription has returned a notice, and not a stored event. */
+/** Returns whether a read or subscription has returned a notice, and not a stored event. */
 export function isNotice({ id, type }: Pick<RecordedEvent, 'id' | 'type'>): boolean {
   return id === '' && type === NOTICE_TYPE;
 }
 
 /**
- * What a system event removes; null if nothing. A stream keeps only its newest metadata event, so
- * each of these must repeat what the earlier ones have removed.
+ * Returns what a system event removes, or null if it removes nothing. A stream keeps only its
+ * newest metadata event, so each of these must repeat what the earlier ones have removed.
  */
 export function removedBy(event: RecordedEvent): NoticeData | null {
   if (event.streamId === ERASURES_STREAM) {

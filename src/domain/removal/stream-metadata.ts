@@ -33,7 +33,9 @@ export interface MetadataRules {
   readonly maxAgeSeconds: number | null;
 }
 
-/** Whether the stream is a system stream. Only the operation that owns it may append to it. */
+/**
+ * Returns whether the stream is a system stream. Only the operation that owns it may append to it.
+ */
 export function isSystemStream(streamId: string): boolean {
   return streamId.startsWith(SYSTEM_PREFIX) && SYSTEM_NAME.test(streamId);
 }

@@ -74,7 +74,8 @@ const cluster: Rules<typeof ClusterService> = {
 
 const access: Rules<typeof AccessService> = {
   setUser: managesUsers,
-  // It needs the current password, and the action `users` for another user's.
+  // A change needs the current password. Changing another user's password also needs the action
+  // `users`.
   changePassword: { needs: 'user', audited: true },
   removeUser: managesUsers,
   listUsers: managesUsers,

@@ -32,7 +32,7 @@ export interface MessageDecoder {
 
 export interface Call {
   readonly stream: CallStream;
-  /** In milliseconds since the epoch; Infinity without a deadline. */
+  /** The deadline in milliseconds since the epoch, or Infinity if the call has none. */
   readonly deadline: number;
   /** The `host:port` that the client has called, as it wrote it. */
   readonly host: string;
@@ -40,21 +40,30 @@ export interface Call {
   readonly peer: string;
   /** The client's certificate, if a trusted authority has signed it. */
   readonly certificate: PeerCertificate | undefined;
-  /** Whether the transport counts the memory of arriving requests. Default: the intake does. */
+  /**
+   * Whether the transport counts the memory of arriving requests. By default, the request intake
+   * counts it.
+   */
   readonly countsRequests?: boolean;
   /** The listener gets the headers at once, and each message only after {@link startRead}. */
   start(listener: CallListener): void;
   startRead(): void;
-  /** Calls `flushed` when the transport has accepted the message; never, if the call has closed. */
+  /**
+   * Calls `flushed` when the transport has accepted the message. It is never called if the call has
+   * closed.
+   */
   sendMessage(message: Uint8Array, flushed: () => void): void;
-  /** Likewise for several messages that have their gRPC prefixes already, in one write. */
+  /**
+   * Like {@link sendMessage}, but sends several messages that have their gRPC prefixes already, in
+   * one write.
+   */
   sendFramed(messages: Uint8Array, flushed: () => void): void;
   sendStatus(status: CallStatus): void;
   /** Replaces the decoder, between two messages. */
   decodeWith(decoder: MessageDecoder): void;
 }
 
-/** The connection of a call while it is open; afterwards the call itself. */
+/** Returns the connection of a call while that is open, and the call itself afterwards. */
 export function callerOf(call: Call): object {
   return call.stream.session ?? call;
 }

@@ -91,7 +91,7 @@ export class HeldRequests {
     this.#context.memory?.requests.release(COPIES * length);
   }
 
-  /** To be called when the call has ended. */
+  /** Releases all memory of the call. Call it when the call has ended. */
   releaseAll(): void {
     this.stopKeeping();
     if (this.#bytes > 0) this.#context.memory?.requests.release(this.#bytes);

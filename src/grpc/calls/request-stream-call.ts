@@ -8,7 +8,10 @@ export abstract class RequestStreamCall extends ServerCall {
   #wantsMore = false;
   #reading = false;
 
-  /** Asks for the next request. A loop, because buffered messages are delivered synchronously. */
+  /**
+   * Asks for the next request. This is a loop, because buffered messages are delivered
+   * synchronously.
+   */
   protected readOn(): void {
     this.#wantsMore = true;
     if (this.#reading) return;

@@ -31,7 +31,7 @@ export function streamBegun(session: Http2Session): boolean {
   return true;
 }
 
-/** Whether this version of Node keeps the Map where this file expects it. */
+/** Returns whether this version of Node keeps the Map where this file expects it. */
 export function knowsStreamsOf(session: Http2Session): boolean {
   return stateOf(session) !== null;
 }

@@ -30,7 +30,7 @@ const HEADERS_TOO_LARGE = {
  */
 export function receiveCalls(server: Server, turns: CallTurns, windows: UploadWindows): void {
   const handler = streamHandlerOf(server);
-  // `missing-hooks.ts` reports it.
+  // `missing-hooks.ts` reports the missing handler.
   if (handler === null) return;
   const refused = new RefusedStreams();
   const receive: StreamHandler = function (this: Server, interceptors, stream, headers) {
@@ -53,7 +53,7 @@ export function receiveCalls(server: Server, turns: CallTurns, windows: UploadWi
   Reflect.set(server, '_streamHandler', receive);
 }
 
-/** The method by which the library receives new streams; null if this version has none. */
+/** Returns the method by which the library receives new streams; null if this version has none. */
 export function streamHandlerOf(server: Server): StreamHandler | null {
   const handler: unknown = Reflect.get(server, '_streamHandler');
   return typeof handler === 'function' ? (handler as StreamHandler) : null;

@@ -4,7 +4,7 @@
  */
 import type { Readable } from 'node:stream';
 
-/** Returns whether it has taken effect. */
+/** Stops the stream from reading ahead, and returns whether that has taken effect. */
 export function stopReadingAhead(responses: Readable): boolean {
   const state = Reflect.get(responses, '_readableState') as object | undefined;
   if (state !== undefined) Reflect.set(state, 'highWaterMark', 0);

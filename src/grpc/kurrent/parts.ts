@@ -19,7 +19,7 @@ export interface StoreParts {
   readonly clock: Clock;
 }
 
-/** The positions as clients see them. `signal`: see `EventPipeline.forks`. */
+/** Returns the positions as clients see them. For `signal`, see `EventPipeline.forks`. */
 export async function positionsOf(
   { pipeline }: Pick<StoreParts, 'pipeline'>,
   signal: AbortSignal | null,

@@ -47,7 +47,8 @@ export function accessMethods(
     leaderCalls(definition, AccessService[key].path, forwarder, repeatable);
   return {
     ...users(accounts, method),
-    // After it has succeeded, a repetition would be refused for its password.
+    // After a change has succeeded, a repetition would be refused, because it carries the old
+    // password.
     changePassword: method(
       'changePassword',
       {

@@ -54,7 +54,7 @@ export interface ServedCluster {
   readonly forwarder: Forwarder;
   /** See `ClusterState.risks`. */
   readonly risks: readonly string[];
-  /** Absent: the server sends no records, and has no archive. */
+  /** Without this, the server sends no records, and has no archive. */
   readonly backups?: Backups | undefined;
 }
 

@@ -43,7 +43,10 @@ export class LoadCall extends RequestStreamCall {
   /** Loads whose answers the transport has not accepted. */
   #inFlight = 0;
   #isReading = true;
-  /** Set when no more is read. The call ends with `error` after the answers; null: with success. */
+  /**
+   * This is set when no more messages are read. The call ends with `error` after the answers, or
+   * with success if `error` is null.
+   */
   #closing: { readonly error: StoreError | null } | null = null;
 
   constructor(base: Call, context: CallContext, method: string, pipelineOf: (call: ServedCall) => CallerPipeline) {

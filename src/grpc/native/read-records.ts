@@ -12,7 +12,7 @@ import { toStoreIdentity } from './store-identity.ts';
 
 const NO_RECORDS = new Uint8Array(0);
 
-/** The method. Without `backups`, it refuses every call. */
+/** Returns the method ReadRecords. Without `backups`, it refuses every call. */
 export function readRecords(backups: Backups | undefined): StreamingMethod<RecordRead, RecordBatch> {
   return {
     read: (message) => {

@@ -28,7 +28,7 @@ export function toStoreIdentity(message: StoreIdentityMessage | undefined, path:
 /** Encoding the same identity for each short read would cost more than copying its events. */
 let encoded: { readonly store: StoreIdentity; readonly field: Uint8Array } | null = null;
 
-/** A copy of a ReadResponse message that also names the store. */
+/** Returns a copy of a ReadResponse message that also names the store. */
 export function withStore(response: Uint8Array, store: StoreIdentity | null): Uint8Array {
   if (store === null) return response;
   if (encoded === null || !isSameStore(encoded.store, store)) {
@@ -37,7 +37,7 @@ export function withStore(response: Uint8Array, store: StoreIdentity | null): Ui
   return Buffer.concat([response, encoded.field]);
 }
 
-/** The ReadResponse messages of a read. The first one names the store. */
+/** Yields the ReadResponse messages of a read. The first one names the store. */
 export async function* readResponses(
   batches: AsyncIterable<EventBatch>,
   pipeline: Pick<CallerPipeline, 'identity'>,

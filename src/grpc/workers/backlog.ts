@@ -13,8 +13,8 @@ import { yieldToEventLoop } from '../../lib/clock.ts';
 export const BACKLOG_MAX = 2_048;
 
 /**
- * For the worker: counts a batch that it has sent, and blocks while the main thread is too far
- * behind.
+ * A worker calls this. It counts a batch that the worker has sent, and blocks while the main thread
+ * is too far behind.
  */
 export function awaitMain(backlog: Int32Array, weight: number): void {
   for (let now = Atomics.add(backlog, 0, weight) + weight; now > BACKLOG_MAX; now = Atomics.load(backlog, 0)) {
@@ -22,7 +22,7 @@ export function awaitMain(backlog: Int32Array, weight: number): void {
   }
 }
 
-/** The main thread's side. */
+/** The main thread's side of a worker's backlog. */
 export class Backlog {
   readonly cell: Int32Array = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #done = 0;

@@ -34,7 +34,7 @@ export interface WorkerSetup extends TransportSettings {
   readonly backlog: Int32Array;
 }
 
-/** The main thread's side of the account for requests. Sizes in bytes. */
+/** The main thread's side of the account for requests. Sizes are in bytes. */
 export interface Lending {
   /** A worker has taken memory. */
   taken(): void;
@@ -60,9 +60,10 @@ export interface ToMain extends Lending {
   /** `method`: its index in the setup. `deadline`: on the wall clock, in milliseconds. */
   begin(call: number, session: number, method: number, deadline: number): void;
   /**
-   * `isLast`: the worker reads no more until {@link ToWorker.read}. `taken`: the memory that it has
-   * taken for the message, which the main thread must release. `isChecked`: the worker has
-   * validated all appends in it (`../native/append/canonical/checked-messages.ts`).
+   * `isLast` says that the worker reads no more until {@link ToWorker.read}. `taken` is the memory
+   * that it has taken for the message, which the main thread must release. `isChecked` says that
+   * the worker has validated all appends in the message
+   * (`../native/append/canonical/checked-messages.ts`).
    */
   message(call: number, message: Uint8Array, isLast: boolean, taken: number, isChecked: boolean): void;
   halfClose(call: number): void;

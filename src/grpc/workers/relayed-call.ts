@@ -108,7 +108,8 @@ export class RelayedCall implements Call, CallStream, KeepingCall {
   sendStatus({ code, details, metadata }: CallStatus): void {
     if (this.isFinished) return;
     this.#origin.worker.call('status', this.#id, code, details, metadata?.toHttp2Headers() ?? null);
-    // Like the library. Refused calls would otherwise keep their slots for a round trip.
+    // The call finishes at once, as it does in grpc-js. Refused calls would otherwise keep their
+    // slots for a round trip.
     if (this.#unflushed === null) this.finish();
   }
 

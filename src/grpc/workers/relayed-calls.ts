@@ -19,7 +19,7 @@ import type { CallOrigin, RelayedConnection } from './relayed-call.ts';
 
 type CallEvents = Omit<ToMain, keyof Lending | 'alive' | 'connectionClosed' | 'handshakeRefused'>;
 
-/** Whether workers may read requests before the main thread has admitted their calls. */
+/** Returns whether workers may read requests before the main thread has admitted their calls. */
 export function readsAtOnce({ context }: CallHandlers): boolean {
   return context.gate === null;
 }

@@ -19,7 +19,7 @@ const WAITING = 2;
 
 type Borrower = Pick<Link<Pick<ToWorker, 'granted' | 'contended'>>, 'call'>;
 
-/** The main thread's side. */
+/** The main thread's side of the shared account. */
 export class BudgetLender {
   readonly shared: WorkerSetup['budget'];
   /** Stops publishing the state of the account. */
@@ -98,7 +98,7 @@ export class BorrowedBudget implements IntakeBudget {
   readonly #main: Pick<Link<Lending>, 'call'>;
   readonly #waiters = new Map<number, () => void>();
   #newestWaiter = 0;
-  /** Null: releases go to the main thread. */
+  /** Null means that releases go to the main thread. */
   #withheld: number | null = null;
 
   constructor({ limit, cells }: WorkerSetup['budget'], main: Pick<Link<Lending>, 'call'>) {

@@ -23,7 +23,7 @@ import { BorrowedBudget } from './shared-budget.ts';
 import { WorkerCall } from './worker-call.ts';
 import type { WorkerParts } from './worker-call.ts';
 
-/** How long the main thread may not know that a call it has answered is over. */
+/** A worker may wait this long before it tells the main thread that an answered call is over. */
 const NOTE_MILLIS = 5;
 
 /** Serves the connections that arrive on `port`, until the thread is terminated. */
@@ -91,7 +91,7 @@ class CallRelay {
   readonly #methods: ReadonlyMap<string, number>;
   readonly #sessions = new WeakMap<Http2Session, number>();
   #newestId = 0;
-  /** What the main thread was told last. Most calls have the same as the call before. */
+  /** What the main thread was told last. Most calls have the same values as the call before. */
   #host = '';
   #headers = '';
 

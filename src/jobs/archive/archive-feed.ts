@@ -17,7 +17,7 @@ import { currentAt, gapsOf } from '../../transfer/backup/moments.ts';
 import { proveSameHistory, rolledBack } from '../../transfer/backup/same-history.ts';
 import { Unarchived } from './unarchived.ts';
 
-/** New events wait this long for company, because each file costs a request. */
+/** New events are batched for this long, because each file costs a request. */
 export const APPEND_MILLIS = 3_000;
 /** A quiet store notes this often that its archive is still complete. That costs two requests. */
 export const QUIET_MILLIS = 10_000;
@@ -53,12 +53,17 @@ export class ArchiveFeed {
     return this.#isCatchingUp;
   }
 
-  /** The position below which the archive has all events. `before`: what was known earlier. */
+  /**
+   * Returns the position below which the archive has all events. `before` is what was known
+   * earlier.
+   */
   archived(before: Pick<ArchiveCheckpoint, 'archived'>): number {
     return this.#isCompared ? this.#end : Math.min(before.archived, this.#end);
   }
 
-  /** Appends if that is due, or `atOnce`. Rejects like `appendRecords`, and like a read. */
+  /**
+   * Appends if that is due, or if `atOnce` is set. Rejects like `appendRecords`, and like a read.
+   */
   async step(atOnce: boolean): Promise<void> {
     const archive = this.#archive;
     const now = this.#parts.clock.monotonicMillis();
@@ -75,7 +80,7 @@ export class ArchiveFeed {
     const archive = this.#archive;
     this.#quietAt = now + QUIET_MILLIS;
     const time = await storeTime(this.#parts, archive.target.signal);
-    // The check follows the time, so it sees every event up to that time.
+    // The check runs after the time was taken, so it sees every event up to that time.
     if (time <= currentAt(archive) || (await this.#lacksEvents()) || archive.end !== this.#end) return;
     await archive.setMark({ kind: 'end', position: this.#end, time });
     this.#parts.onCurrent?.(time);
@@ -101,7 +106,10 @@ export class ArchiveFeed {
     this.#isCatchingUp = false;
   }
 
-  /** Its own checkpoints count only if reclaimed records make the archive useless without them. */
+  /**
+   * The archiver's own checkpoints count only if reclaimed records make the archive useless without
+   * them.
+   */
   async #lacksEvents(): Promise<boolean> {
     const { end } = this.#archive;
     if (end >= this.#parts.store.appliedEnd) return false;
@@ -113,7 +121,7 @@ export class ArchiveFeed {
     const { store } = this.#parts;
     const { reach: end, target } = this.#archive;
     if (end <= store.appliedEnd) return;
-    // A new leader may have written them.
+    // A new leader may have written the further events.
     await store.awaitLinearizable(target.signal);
     if (end > store.appliedEnd) throw rolledBack(`the archive in ${target.url} has more events than the store`);
   }

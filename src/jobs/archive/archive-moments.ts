@@ -23,7 +23,10 @@ export class ArchiveMoments {
     this.#archive = archive;
   }
 
-  /** The moments now. `before`: what was said last. `isCatchingUp`: an append is not complete. */
+  /**
+   * Returns the moments that are restorable now. `before` is what was reported last. `isCatchingUp`
+   * says that an append is not complete.
+   */
   async now(before: Restorable & { readonly archived: number }, isCatchingUp: boolean): Promise<Restorable> {
     const { end, lastTime } = this.#archive;
     const gaps = gapsOf(this.#archive);

@@ -6,7 +6,10 @@ import { describeDuration } from '../../lib/text/quantities.ts';
 
 const ADVICE = 'give all members the same settings';
 
-/** How a member's settings differ from those with which the leader archives. Null: they do not. */
+/**
+ * Describes how a member's settings differ from those with which the leader archives. Returns null
+ * if they are equal.
+ */
 export function differenceOf(own: ArchiveSettings | null, checkpoint: ArchiveCheckpoint | null): string | null {
   if (checkpoint?.isOn !== true) {
     if (own === null) return null;
@@ -27,5 +30,5 @@ function describeKeep({ keepMillis }: ArchiveSettings): string {
 /** A leader that archives reports progress or an error within this time. */
 export const SILENCE_MILLIS = 60_000;
 
-/** For a leader that has done neither. */
+/** The message for a leader that has reported neither progress nor an error. */
 export const SILENT_LEADER = `the leader has archived nothing for ${describeDuration(SILENCE_MILLIS)} or more: the target hangs, there is no leader, or its version cannot archive`;

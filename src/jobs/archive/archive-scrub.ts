@@ -22,7 +22,7 @@ const BATCH_FILES = 8;
 export class ArchiveScrub {
   readonly #clock: Clock;
   #nextAt = -Infinity;
-  /** When each file was modified, as of the last round. Null: there was no round yet. */
+  /** When each file was modified, as of the last round. Null means that there was no round yet. */
   #modifiedAt: ReadonlyMap<string, number | undefined> | null = null;
   /** The files to read soon, and those that wait for their turn. The last one is next. */
   #due: RecordFile[] = [];

@@ -12,7 +12,7 @@ import { eraseElsewhere } from '../../transfer/backup/upkeep/related-lineages.ts
 
 /** A listing finds what others have done to the archive, also while the store is idle. */
 export const LIST_MILLIS = 300_000;
-/** Pruning reads all that is older than the window, so it runs ten times in it, or daily. */
+/** Pruning reads all that is older than the window, so it runs ten times per window, or daily. */
 const PRUNES_PER_WINDOW = 10;
 const DAY_MILLIS = 86_400_000;
 /** The memory that pruning needs for each stream, with as much again for its files. */

@@ -28,7 +28,7 @@ export interface WatchParts {
   readonly store: Store;
   readonly pipeline: ComposedPipeline;
   readonly leadership: Pick<Leadership, 'leader'>;
-  /** Null: this member has no target. */
+  /** Null means that this member has no target. */
   readonly own: ArchiveSettings | null;
   /** What this member has reclaimed before it was archived. */
   readonly overrun: () => Overrun | null;
@@ -47,11 +47,14 @@ export class ArchiveWatch {
   readonly #stopped = new AbortController();
   readonly #stopFollowing: () => void;
   #isRunning = false;
-  /** Of the newest checkpoint that this member has applied. */
+  /** The revision of the newest checkpoint that this member has applied. */
   #revision: number | null = null;
   #stored: StoredCheckpoint = { revision: null, checkpoint: null };
   #oldest: UnarchivedEvent | null = null;
-  /** Since when the checkpoint is the newest, and the settings differ. Monotonic milliseconds. */
+  /**
+   * Since when the checkpoint has been the newest, and since when the settings have differed, in
+   * monotonic milliseconds.
+   */
   #newestSince: number;
   #differsSince: number | null = null;
   #warned: string | null = null;
@@ -87,7 +90,8 @@ export class ArchiveWatch {
     const isSilent = Math.min(age, clock.monotonicMillis() - this.#newestSince) >= SILENCE_MILLIS;
     const silence = isSilent && (checkpoint?.isOn === true || this.#archivesItself()) ? SILENT_LEADER : null;
     const failure = (checkpoint?.isOn === true ? checkpoint.error : null) ?? silence;
-    // The archiver finds the same when it gets there, but its target may be away until then.
+    // The archiver finds the same loss when it gets there, but its target may be unreachable until
+    // then.
     const overrun = this.#parts.leadership.leader().self ? this.#parts.overrun() : null;
     const doomed =
       overrun !== null && overrun.position >= archivedEvents ? [{ from: overrun.from, to: overrun.to }] : [];
@@ -123,12 +127,15 @@ export class ArchiveWatch {
     this.#stopped.abort(notServing('the server is stopping'));
   }
 
-  /** Null if the checkpoint says nothing about an archive that this member cares for. */
+  /** Returns null if the checkpoint says nothing about an archive that this member cares for. */
   #relevant({ checkpoint }: StoredCheckpoint): ArchiveCheckpoint | null {
     return checkpoint?.isOn === true || checkpoint?.target === this.#parts.own?.target ? checkpoint : null;
   }
 
-  /** Its settings are then the leader's, however late the checkpoint that says so comes. */
+  /**
+   * If this member archives, its settings are the leader's, however late the checkpoint that says
+   * so arrives.
+   */
   #archivesItself(): boolean {
     return this.#parts.own !== null && this.#parts.leadership.leader().self;
   }

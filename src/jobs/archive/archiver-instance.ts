@@ -1,7 +1,7 @@
 /**
- * The archiving of one leader. Three loops run side by side: one appends to the archive, one keeps
- * it up, and one tells all members how far they are. No failure of the target ends the instance: it
- * goes into the log and the checkpoint, and the work is tried again.
+ * The archiving of one leader. Three loops run side by side: one appends to the archive, one
+ * maintains it, and one tells all members how far they are. No failure of the target ends the
+ * instance. A failure goes into the log and the checkpoint, and the work is tried again.
  *
  * Invariant: a checkpoint is written only if it says something new, so an idle store stays idle.
  */
@@ -39,7 +39,10 @@ interface Opened {
   readonly feed: ArchiveFeed;
   readonly upkeep: ArchiveUpkeep;
   readonly moments: ArchiveMoments;
-  /** What another loop has found. It ends the feed, and opening the archive again repairs it. */
+  /**
+   * The damage that another loop has found. It ends the feed, and opening the archive again repairs
+   * it.
+   */
   damage?: ArchiveDamage;
 }
 
@@ -59,7 +62,10 @@ export class ArchiverInstance implements JobInstance {
   readonly #upkeep: Trouble;
   readonly #moments: Trouble;
   readonly #scrub: ArchiveScrub;
-  /** The altered files, while the archive has damage of any kind. Null: it has none. */
+  /**
+   * The altered files, while the archive has damage of any kind. It is null while there is no
+   * damage.
+   */
   #damaged: Set<string | null> | null = null;
   #stored: StoredCheckpoint;
   #checkpoint: ArchiveCheckpoint;
@@ -113,7 +119,8 @@ export class ArchiverInstance implements JobInstance {
   async #open(signal: AbortSignal): Promise<Opened> {
     const parts = this.#parts;
     const { archived, caveat } = this.#checkpoint;
-    // A second archive in the place of one that is away would let members reclaim what that lacks.
+    // An archive is created only if nothing is archived yet. Replacing an unreachable archive with
+    // a new one would let members reclaim events that the new one lacks.
     const archive = await parts.open(archived === 0, signal);
     for (const name of this.#damaged ?? []) archive.setAside(name);
     if (archive.end < archived) {
@@ -129,7 +136,8 @@ export class ArchiverInstance implements JobInstance {
 
   /** Resolves after the last append of a drain, or when the instance has ended. */
   async #feed(opened: Opened, backoff: Backoff): Promise<void> {
-    // Not before the archive is known to be that of this store.
+    // The first step proves that the archive belongs to this store. Upkeep must not begin before
+    // that.
     await opened.feed.step(true);
     this.#damaged = null;
     void this.#keepUp(opened);
@@ -217,7 +225,7 @@ export class ArchiverInstance implements JobInstance {
   }
 }
 
-/** What the open archive adds to a checkpoint. */
+/** Returns what the open archive adds to a checkpoint. */
 async function progressOf(opened: Opened, before: ArchiveCheckpoint): Promise<Partial<ArchiveCheckpoint>> {
   const { archive, feed, upkeep, moments } = opened;
   const archived = feed.archived(before);

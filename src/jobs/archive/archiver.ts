@@ -21,7 +21,7 @@ import type { InstanceParts } from './archiver-instance.ts';
 
 export interface ArchiverParts extends Omit<InstanceParts, 'open' | 'fileBytes'> {
   readonly leadership: Leadership;
-  /** Both are called for each attempt, so that a repaired key file needs no restart. */
+  /** Both functions are called for each attempt, so that a repaired key file needs no restart. */
   readonly openTarget: (signal: AbortSignal) => Promise<BackupTarget>;
   readonly readKey: () => Promise<Uint8Array | null>;
 }
@@ -68,7 +68,7 @@ function settingsOf({ target, keepMillis }: ArchiveSettings): ArchiveSettings {
   return { target, keepMillis };
 }
 
-/** What a new leader says before it has seen the target. */
+/** Returns what a new leader says before it has seen the target. */
 function firstCheckpoint(
   last: ArchiveCheckpoint | null,
   own: ArchiveSettings,

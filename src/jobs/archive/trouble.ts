@@ -15,14 +15,14 @@ export class Trouble {
   #kind: string | null = null;
   #loggedAt = -Infinity;
   /**
-   * Null: the task works. It changes only with the kind of failure: messages name files and
-   * requests, and each new one would cost a checkpoint.
+   * The text is null while the task works. It changes only with the kind of failure: messages name
+   * files and requests, and each new text would cost a checkpoint.
    */
   text: string | null;
   /** The last failure, while it lasts. */
   error: unknown = null;
 
-  /** `what` begins each message. `text`: what an earlier leader has said. */
+  /** `what` begins each message. `text` is what an earlier leader has said. */
   constructor(what: string, parts: { readonly clock: Clock; readonly logger: Logger }, text: string | null) {
     this.#what = what;
     this.#parts = parts;

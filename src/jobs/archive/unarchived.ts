@@ -23,7 +23,10 @@ export class Unarchived {
     this.#store = store;
   }
 
-  /** The first one at or after `archived`; null: there is none. Rejects like a read. */
+  /**
+   * Returns the first such event at or after `archived`, or null if there is none. Rejects like a
+   * read.
+   */
   async oldest(archived: number): Promise<UnarchivedEvent | null> {
     const search = this.#last.archived === archived ? this.#last : { archived, next: archived, found: null };
     this.#last = search;

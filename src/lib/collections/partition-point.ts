@@ -2,7 +2,10 @@
  * Binary search in anything that is sorted and has indexes.
  */
 
-/** How many indexes below `length` are `isBefore`. These must come before all others. */
+/**
+ * Returns how many indexes below `length` satisfy `isBefore`. These indexes must come before all
+ * others.
+ */
 export function partitionPoint(length: number, isBefore: (index: number) => boolean): number {
   let low = 0;
   let high = length;

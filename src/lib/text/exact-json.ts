@@ -22,7 +22,10 @@ export function parseWithDigits(text: string): Members {
   return quoted === text ? members : { ...members, [DIGITS]: JSON.parse(quoted) as unknown };
 }
 
-/** Like `JSON.stringify`. A number with the place and the value of a long one gets its digits. */
+/**
+ * Like `JSON.stringify`, but a long number that still has its place and its value is written with
+ * all its original digits.
+ */
 export function stringifyWithDigits(members: Members): string {
   return stringify(members, (members as { readonly [DIGITS]?: unknown } | null)?.[DIGITS]) ?? 'null';
 }
@@ -54,12 +57,12 @@ function isPlain(value: unknown): value is Members {
   return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
-/** Whether the text is a number of JSON that loses digits as a `number`. */
+/** Returns whether the text is a number of JSON that loses digits as a `number`. */
 function isLong(text: string): boolean {
   return NUMBER.test(text) && digitsOf(text) !== digitsOf(String(Number(text)));
 }
 
-/** The significant digits of a number. */
+/** Returns the significant digits of a number. */
 function digitsOf(text: string): string {
   const digits = text.replace(/e.*|[-.]/gi, '');
   let end = digits.length;

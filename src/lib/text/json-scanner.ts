@@ -14,14 +14,17 @@ const TO_CLOSING = 2;
 const ESCAPE = /["\\/bfnrt]|u[\da-fA-F]{4}/y;
 const WORD = /(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)(?![\w.+-])/y;
 
-/** The index of the first character from `at` on that is not white space. */
+/** Returns the index of the first character from `at` on that is not white space. */
 export function skipSpace(text: string, at: number): number {
   let next = at;
   while (isSpace(text.charCodeAt(next))) next++;
   return next;
 }
 
-/** The index after the value that begins at `start`. If it is invalid: -1 minus where it is. */
+/**
+ * Returns the index after the value that begins at `start`. If the value is invalid, the result is
+ * -1 minus the index of the error.
+ */
 export function valueEnd(text: string, start: number): number {
   let open = new Uint8Array(32);
   let depth = 0;
@@ -58,7 +61,10 @@ export function valueEnd(text: string, start: number): number {
   }
 }
 
-/** The index of the value of the member whose name begins at `at`. Negative as for a value. */
+/**
+ * Returns the index of the value of the member whose name begins at `at`. An error gives a negative
+ * result, as in {@link valueEnd}.
+ */
 export function nameEnd(text: string, at: number): number {
   const end = text.charCodeAt(at) === QUOTE ? stringEnd(text, at) : -1 - at;
   if (end < 0) return end;

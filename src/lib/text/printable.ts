@@ -7,12 +7,12 @@
 
 const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029\u206a-\u206f]/gu;
 
-/** The text as one line: a newline becomes `\n`, ESC becomes `\u001b`. */
+/** Returns the text as one line: a newline becomes `\n`, ESC becomes `\u001b`. */
 export function printable(text: string): string {
   return text.replace(CONTROL, escaped);
 }
 
-/** The same, but newlines and tabs stay. */
+/** Like {@link printable}, but newlines and tabs stay. */
 export function printableLines(text: string): string {
   return text.replace(CONTROL, (control) => (control === '\n' || control === '\t' ? control : escaped(control)));
 }

@@ -9,12 +9,15 @@ const UNITS = [
   ['second', 1_000],
 ] as const;
 
-/** A count with its noun: `1 event`, `2,500 events`. */
+/** Returns a count with its noun: `1 event`, `2,500 events`. */
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`;
 }
 
-/** Milliseconds in the largest unit that fits exactly: `30 days`. Every flag reads it back. */
+/**
+ * Formats milliseconds in the largest unit that fits exactly: `30 days`. Every flag accepts this
+ * form.
+ */
 export function describeDuration(millis: number): string {
   const whole = Math.round(millis);
   const unit = UNITS.find(([, factor]) => whole >= factor && whole % factor === 0);

@@ -14,8 +14,8 @@ export function rawMembers(text: string): ReadonlyMap<string, string> {
 }
 
 /**
- * The first `limit` members of the object, or items of the array, in `text`: the raw text of each
- * name, or null, and of each value.
+ * Returns the first `limit` members of the object, or items of the array, in `text`: the raw text
+ * of each name, or null, and of each value.
  */
 export function rawChildren(text: string, limit: number): (readonly [string | null, string])[] {
   const children: (readonly [string | null, string])[] = [];

@@ -121,7 +121,10 @@ export function createReads(
   };
 }
 
-/** Streams a plan. `read` null: a load has checked the store and waited for the consistency. */
+/**
+ * Streams a plan. `read` is null if a load has already checked the store and waited for the
+ * consistency.
+ */
 type Batches = (
   read: AllRead | null,
   makePlan: (signal: AbortSignal) => Promise<ScanPlan | null>,
@@ -153,7 +156,9 @@ function eventReads(
   };
 }
 
-/** The batch of a load, or the batches of `streamed` if the read does not fit into a load. */
+/**
+ * Yields the batch of a load, or the batches of `streamed` if the read does not fit into a load.
+ */
 async function* loadedOr(
   load: () => Promise<Loaded | null>,
   streamed: () => AsyncIterable<EventBatch>,
@@ -197,7 +202,7 @@ function checkPageSize(limit: number): void {
 
 /**
  * A page of streams ends early after this time, so that callers get progress within their deadline.
- * It must also have skipped this many, so that a slow moment alone never shortens a page.
+ * It must also have skipped this many streams, so that a slow moment alone never shortens a page.
  */
 export const SHORT_PAGE = { millis: 250, skipped: 1000 };
 

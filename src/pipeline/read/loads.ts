@@ -94,7 +94,7 @@ export class Loads {
     return found;
   }
 
-  /** Null: there is nothing to wait for. */
+  /** Returns null if there is nothing to wait for. */
   #consistent(read: StreamRead | AllRead, signal: AbortSignal): Promise<void> | null {
     const parts = this.#parts;
     const { store: expected, consistency } = read;

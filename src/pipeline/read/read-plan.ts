@@ -35,7 +35,8 @@ export async function planStreamRead(
     try {
       await awaitRevisions(parts, streamId, fromRevision, fromRevision, signal);
     } catch (error) {
-      // Only a caller that names a store says that it has seen the revision. Others turn pages.
+      // Only a caller that names a store says that it has seen the revision. Other callers are only
+      // paginating.
       if (read.store === undefined && isStoreError(error) && error.is('BEYOND_END')) return null;
       throw error;
     }
@@ -59,7 +60,7 @@ export function startOfStreamRead({ fromRevision, direction }: StreamRead): numb
   return fromRevision ?? (direction === 'backwards' ? Number.MAX_SAFE_INTEGER : 0);
 }
 
-/** The error for a read of a stream that has no events or is deleted. */
+/** Returns the error for a read of a stream that has no events or is deleted. */
 export function streamNotFound(streamId: string): StoreError {
   return new StoreError('STREAM_NOT_FOUND', `stream ${JSON.stringify(streamId)} does not exist`, { streamId });
 }

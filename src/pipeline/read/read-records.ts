@@ -14,10 +14,13 @@ import { awaitConsistency } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
 import { Operations } from './operation.ts';
 
-/** Each reads the disk as fast as its client takes the records. */
+/**
+ * Few reads of records run at once, because each reads the disk as fast as its client takes the
+ * records.
+ */
 export const RECORD_READS_MAX = 4;
 
-/** The records of `store` below `end`, which must be applied. */
+/** Returns the records of `store` below `end`, which must be applied. */
 export function liveSource(store: Pick<StoreReads, 'records' | 'appliedEnd'>, end: number): LiveRecordSource {
   let consistentFrom = 0;
   const source = recordSource((from) => store.records(from), end);
@@ -28,7 +31,7 @@ export function liveSource(store: Pick<StoreReads, 'records' | 'appliedEnd'>, en
     },
     async *records(from) {
       for await (const items of source.records(from)) {
-        // Read after the items, so that it covers the events that explain their removal.
+        // The end is read after the items, so that it covers the events that explain their removal.
         if (items.some((item) => !(item instanceof StoredRecord))) consistentFrom = store.appliedEnd;
         yield items;
       }
@@ -36,7 +39,7 @@ export function liveSource(store: Pick<StoreReads, 'records' | 'appliedEnd'>, en
   };
 }
 
-/** Returns `Backups.records` for the store. `timeOf`: see `storeTime`. */
+/** Returns `Backups.records` for the store. For `timeOf`, see `storeTime`. */
 export function createRecordReads(
   parts: ConsistencyParts,
   timeOf?: (signal: AbortSignal) => Promise<number>,
@@ -46,7 +49,8 @@ export function createRecordReads(
     const operation = operations.begin(outer);
     const { signal } = operation;
     try {
-      // It also learns of erasures, which a member that lags would otherwise hand out.
+      // By catching up, the member also learns of erasures. A member that lags would otherwise hand
+      // out erased content.
       await awaitConsistency(parts, { kind: 'linearizable' }, signal);
       const currentAt = asked === null ? await timeOf?.(signal) : undefined;
       const { identity: store, appliedEnd } = parts.store;

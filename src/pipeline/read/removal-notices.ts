@@ -16,7 +16,7 @@ type Chunk = readonly StoredAppend[];
 /** A record with one notice. It is never stored. */
 export class NoticeRecord extends StoredRecord {}
 
-/** The notices that replace the append, or else the append itself. */
+/** Returns the notices that replace the append, or else the append itself. */
 export function withNotices(append: StoredAppend): Chunk {
   if (!append.isSystem || (append.streamId !== ERASURES_STREAM && subjectOf(append.streamId) === null)) return [append];
   const notices: StoredAppend[] = [];

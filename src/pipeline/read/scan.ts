@@ -40,7 +40,7 @@ export interface ScanPlan {
   readonly limit: number | null;
   readonly filter: CompiledFilter | null;
   readonly batchBytesMax: number;
-  /** Default: only bytes limit a batch. */
+  /** By default, only bytes limit a batch. */
   readonly batchEventsMax?: number | undefined;
 }
 
@@ -83,7 +83,10 @@ export async function* scan(
 /** What a plan selects, without the store that it reads. */
 type Selection = Omit<ScanPlan, 'open' | 'store'>;
 
-/** The selected events of a chunk that is known to fit into one batch. Null: there are none. */
+/**
+ * Returns the selected events of a chunk that is known to fit into one batch. Returns null if there
+ * are none.
+ */
 export function scanChunk(plan: Selection, chunk: readonly StoredAppend[]): EventBatch | null {
   if (plan.limit === 0) return null;
   for (const step of new ChunkScan(plan).steps(chunk, NONE)) if (step !== null) return step.batch;

@@ -15,7 +15,8 @@ export type Ranges = readonly number[];
 const NONE: Ranges = [];
 
 /**
- * The ranges of the events with ordinals from <= n < to that match the filter (null: all match).
+ * Returns the ranges of the events with ordinals from <= n < to that match the filter. A null
+ * filter matches all events.
  */
 export function selectRanges(append: StoredAppend, from: number, to: number, filter: CompiledFilter | null): Ranges {
   if (from >= to) return NONE;

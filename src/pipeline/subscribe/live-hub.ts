@@ -29,7 +29,7 @@ export class LiveHub {
   readonly #observer: SubscriptionObserver;
   readonly #routes = new RouteTable();
   readonly #parts: readonly Set<LiveConsumer>[] = Array.from({ length: ROUND_PARTS }, () => new Set<LiveConsumer>());
-  /** Consumers that wait for an `end`, and at most the lowest of those. */
+  /** The consumers that wait for an `end`, and a lower bound of those ends. */
   readonly #turnsAt = new Map<LiveConsumer, number>();
   #nextTurnAt = Infinity;
   readonly #stopListening: () => void;

@@ -34,7 +34,10 @@ export class Progress {
     this.#checkpointEvery = target.kind === 'all' ? target.checkpointEvery : undefined;
   }
 
-  /** The `position` that ends the target's next checkpoint interval; Infinity: it has none. */
+  /**
+   * The `position` that ends the target's next checkpoint interval, or Infinity if the target has
+   * no interval.
+   */
   get intervalEnd(): number {
     const every = this.#checkpointEvery;
     if (every === undefined) return Infinity;

@@ -309,7 +309,10 @@ export class Subscription implements LiveConsumer {
     return { kind: 'events', batch };
   }
 
-  /** A checkpoint, if an interval has ended or `positions` examined positions are unreported. */
+  /**
+   * Returns a checkpoint, if an interval has ended or `positions` examined positions are
+   * unreported.
+   */
   #checkpoint(positions: number): SubscriptionMessage | null {
     this.#checkpointDue = false;
     if (this.#progress.unreported < positions && this.#progress.position < this.#progress.intervalEnd) return null;

@@ -11,7 +11,6 @@ import { keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { EventPipeline } from '../event-pipeline.ts';
 
-/** What {@link appendTimeEvents} works with. */
 export interface TimeEventParts {
   readonly pipeline: Pick<EventPipeline, 'append'>;
   readonly store: Pick<Store, 'refuseAppend' | 'removals'>;

@@ -21,7 +21,7 @@ const KEYS_AT_ONCE = 2048;
 export interface Expected extends RecordCounts {
   /** Number of buckets of the event id index. */
   readonly buckets: number;
-  /** If not, a snapshot was arriving. */
+  /** False means that a snapshot was still arriving. */
   readonly isConsistent: boolean;
 }
 

@@ -29,7 +29,10 @@ export interface NodeRecord {
   readonly endpoint: string;
   /** Increases while the node lives. */
   readonly beat: number;
-  /** The number of events that it shows. Null: it is older than 0.2.0, and does not say. */
+  /**
+   * The number of events that the node shows. It is null for a node before 0.2.0, which does not
+   * report it.
+   */
   readonly shown: number | null;
 }
 

@@ -29,7 +29,7 @@ import type { Ask } from './until-answered.ts';
 /** A mark to save, and what may be done once it is saved. */
 export interface PendingMark {
   readonly bytes: Uint8Array;
-  /** The number of events that it covers. */
+  /** The number of events that the mark covers. */
   readonly end: number;
   /** Deletes what this mark no longer needs. Never rejects. */
   readonly saved: () => Promise<void>;

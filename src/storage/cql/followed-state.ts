@@ -1,7 +1,7 @@
 /**
  * What a node shows of the store: the events up to a position to which the leader has written all
- * indexes. Every node reads through it, the leader too. It is never written: groups of the log are
- * taken in order, and keep the little that it has in memory.
+ * indexes. Every node reads through it, the leader too. This state writes nothing. It takes the
+ * groups of the log in order, to update the little that it holds in memory.
  *
  * The indexes in the database may be ahead of what this node shows. A read that finds a later event
  * waits until the node has reached it, and so does one that finds a page that was rewritten because
@@ -34,19 +34,21 @@ import type { CqlReaderParts } from './cql-reader.ts';
 
 /** How long a read waits for an event that it has found in an index. */
 const VISIBLE_MILLIS = 30_000;
-/** Multi-gets of loads at once. Each waits for the slowest of its statements. */
+/**
+ * Loads run at most this many multi-gets at once. Each multi-get waits for its slowest statement.
+ */
 const BATCHES_MAX = 4;
 
 export interface FollowedParts extends CqlReaderParts {
   readonly clock: Clock;
-  /** Reads the end of the log. `known` is a position that it has. */
+  /** Reads the end of the log. `known` is a position that the log is known to have reached. */
   readonly logEnd: (known: number) => Promise<number>;
 }
 
 export class FollowedState {
   /**
-   * See `StateReads`. A node that lagged may find records reclaimed that it has not shown yet. It
-   * is not read until it has the events that explain this.
+   * See `StateReads`. A node that lagged may find records reclaimed that it has not shown yet. The
+   * node serves no reads until it has the events that explain this.
    */
   consistentFrom = 0;
   readonly reads: EventReads;
@@ -101,7 +103,7 @@ export class FollowedState {
     return this.#erasures.any;
   }
 
-  /** The leader has carried out all erasures below this position. */
+  /** Notes that the leader has carried out all erasures below this position. */
   erasedBelow(end: number): void {
     this.#erasures.forgetBelow(Math.min(end, this.end));
   }
@@ -138,8 +140,8 @@ export class FollowedState {
   }
 
   /**
-   * What the log has left from this state's end up to `end`, to be taken chunk by chunk. The state
-   * is not consistent until it has the events that explain what is missing.
+   * Yields what the log has left from this state's end up to `end`, to be taken chunk by chunk. The
+   * state is not consistent until it has the events that explain what is missing.
    */
   async *remains(end: number): AsyncGenerator<readonly PageItem[]> {
     // Chunks may end within a transaction.

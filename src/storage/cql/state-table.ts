@@ -10,9 +10,9 @@
 /** How a keyspace lays out keys: see `keys/layout.ts`. Readers do not depend on the limits. */
 export interface Layout {
   readonly schema: 2 | 3;
-  /** Stream ids in a node of their tree. */
+  /** A node in the tree of stream ids takes at most this many ids. */
   readonly idsMax: number;
-  /** Pages of each 65,536 positions in the root of a type's or tag's tree. */
+  /** The root of a type's or tag's tree takes at most this many pages for each 65,536 positions. */
   readonly pagesMax: number;
 }
 
@@ -62,6 +62,9 @@ export interface StateTable {
   /** Writes the changes, in any order. After a failure, any of them may take effect, also later. */
   write(changes: readonly RowChange[], stamp: number): Promise<void>;
 
-  /** Deletes the rows of a range with one tombstone. Otherwise like {@link write}. */
+  /**
+   * Deletes the rows of a range with one tombstone. In other respects it behaves like
+   * {@link write}.
+   */
   drop(range: PartRange, stamp: number): Promise<void>;
 }

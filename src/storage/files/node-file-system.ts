@@ -277,8 +277,8 @@ export async function measureSpace(path: string): Promise<{ freeBytes: number; t
 }
 
 /**
- * Blocks are counted in `frsize`. `bsize` is the preferred size of a transfer, 256 times as much on
- * the bind mounts of Docker Desktop, but all that some versions of Node report.
+ * Blocks are counted in `frsize`. `bsize` is the preferred size of a transfer, which is 256 times
+ * as much on the bind mounts of Docker Desktop. But some versions of Node report only `bsize`.
  */
 export function spaceOf(counts: { bavail: number; blocks: number; bsize: number; frsize?: number }): {
   freeBytes: number;

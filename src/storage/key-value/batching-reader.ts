@@ -1,6 +1,6 @@
 /**
  * Lets concurrent lookups share one multi-get. A trip to the thread pool, or a statement of a
- * database, costs more than the keys in it. For small values only, in the form `packed`.
+ * database, costs more than the keys in it. Use it only for small values, in the form `packed`.
  *
  * Invariants: a lookup waits only for the running microtasks and for earlier batches, never for a
  * timer. Its batch begins after it, so it sees all writes that had settled by then.
@@ -19,7 +19,10 @@ interface Lookup {
   readonly reject: (error: unknown) => void;
 }
 
-/** A batch ends with the lookup that reaches this many keys. Bounds its memory and its time. */
+/**
+ * A batch ends with the lookup that reaches this many keys. This bounds the memory and the time of
+ * a batch.
+ */
 const KEYS_MAX = 256;
 
 export class BatchingReader implements KeyValueReader {

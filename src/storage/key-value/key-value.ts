@@ -26,9 +26,9 @@ export interface ScanOptions {
 /** Reads of one state. Each call sees at least all writes that settled before it. */
 export interface KeyValueReader {
   /**
-   * The values of the keys, in the same order; null for a missing key. `packed` saves scans: an
-   * entry of the stream index may then have the following ones in its value, and their keys be
-   * missing.
+   * Returns the values of the keys, in the same order; null for a missing key. `packed` saves
+   * scans: an entry of the stream index may then have the following ones in its value, and their
+   * keys may be missing.
    */
   getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]>;
 
@@ -44,8 +44,9 @@ export interface WriteBatch {
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
   /**
-   * Only in a bulk load: puts entries of the stream index and heads, in the layout of their
-   * journal. The state does not see those heads, so it must serve no loads, which cache heads.
+   * This method exists only in a bulk load. It puts entries of the stream index and heads, in the
+   * layout of their journal. The state does not see those heads, so it must serve no loads, which
+   * cache heads.
    */
   readonly putJournal?: ((entries: Uint8Array) => void) | undefined;
 }

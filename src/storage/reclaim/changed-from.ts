@@ -13,8 +13,9 @@ const PAGES_AT_ONCE = 64;
 const PAGES_MAX = 4096;
 
 /**
- * The page with the first event of any stream whose metadata changed at or after `since`, or of its
- * metadata stream. A pass would skip a page that begins before its start. Null if nothing changed.
+ * Returns the page with the first event of any stream whose metadata changed at or after `since`,
+ * or of its metadata stream. A pass would skip a page that begins before its start. Returns null if
+ * nothing changed.
  */
 export async function changedFrom(view: StateView, since: number): Promise<number | null> {
   let first: number | null = null;

@@ -119,7 +119,7 @@ export class PagePass {
     return written;
   }
 
-  /** Whether a page with only this range becomes part of the range before it. */
+  /** Returns whether a page with only this range becomes part of the range before it. */
   async #continues({ firstPosition }: RemovedRange): Promise<boolean> {
     if (this.#range === null || endOf(this.#range) !== firstPosition) return false;
     return (await this.#state.partitioning?.mayJoin(this.#range.firstPosition, firstPosition)) ?? true;

@@ -7,9 +7,9 @@ import type { Store } from '../../ports/store.ts';
 
 /** The newest event of the archive's stream. */
 export interface StoredCheckpoint {
-  /** Null: the stream has no events. */
+  /** Null means that the stream has no events. */
   readonly revision: number | null;
-  /** Null: there is none, or it is of another lineage. */
+  /** Null means that there is no checkpoint, or that it belongs to another lineage. */
   readonly checkpoint: ArchiveCheckpoint | null;
 }
 

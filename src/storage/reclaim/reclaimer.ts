@@ -40,11 +40,14 @@ export interface ReclaimerParts {
    */
   readonly everythingMillis?: number;
   /**
-   * While it is true, that time is at most half a minute, and nothing waits for the archive.
-   * Default: never.
+   * While it is true, the wait before a pass is at most half a minute, and nothing waits for the
+   * archive. By default the disk never counts as full.
    */
   readonly isDiskFull?: () => boolean;
-  /** The position below which the archive has all records. Default: Infinity, there is none. */
+  /**
+   * Returns the position below which the archive has all records. The default is Infinity, for a
+   * store without an archive.
+   */
   readonly archivedEnd?: () => Promise<number>;
   /** Called after a pass that has reclaimed records that were not archived. */
   readonly overran?: (overrun: Overrun) => void;
@@ -139,7 +142,7 @@ export class Reclaimer {
     return Math.max(0, this.#progress.end - this.#progress.next);
   }
 
-  /** Null: no record was reclaimed before it was archived, since this member started. */
+  /** Null means that no record was reclaimed before it was archived, since this member started. */
   get overrun(): Overrun | null {
     return this.#overrun;
   }
@@ -236,7 +239,7 @@ export class Reclaimer {
     return this.#parts.archivedEnd?.() ?? Promise.resolve(Infinity);
   }
 
-  /** The position below which records may be reclaimed now. */
+  /** Returns the position below which records may be reclaimed now. */
   #limit(archived: number): number {
     return this.#parts.isDiskFull?.() === true ? Infinity : archived;
   }

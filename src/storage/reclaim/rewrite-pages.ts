@@ -166,7 +166,7 @@ function isErased({ erasures }: ReclaimableState, item: PageItem): boolean {
   return Array.from({ length: item.count }, (_, i) => item.firstRevision + i).some(isErasedRevision);
 }
 
-/** `mayEnd`: whether a tombstoned stream may lose its head with this record, its last one. */
+/** `mayEnd` says whether a tombstoned stream may lose its head with this record, its last one. */
 async function itemLeft(
   item: PageItem,
   streams: ReadonlyMap<string, StreamState>,

@@ -20,8 +20,8 @@ const PADDING = new Uint8Array(8 * 1024);
 export const GUARDED_BYTES_MIN = 128 * 1024;
 
 /**
- * A batch that adds the guards to a large record. Each table that the record is flushed to then has
- * them: an iterator reads a block of every level.
+ * Returns a batch that adds the guards to a large record. Each table that the record is flushed to
+ * then has the guards. That matters because an iterator reads a block of every level.
  */
 export function withGuards(batch: WriteBatch): WriteBatch {
   let hasGuards = false;
@@ -42,7 +42,7 @@ export async function addMissingGuards(engine: KeyValue, place: string): Promise
   if (guard !== null) return;
   const isInTables = (await engine.approximateSize(BLOCKS)) >= GUARDED_BYTES_MIN;
   if (!isInTables && (await engine.gauges()).get('rocksdb_live_blob_bytes') === 0) return;
-  // Refuses a newer format.
+  // This read refuses a state of a newer format.
   await readMeta(engine, place);
   await engine.write(putGuards);
   // A record in a table is read with its block, whatever other tables have.
@@ -51,6 +51,7 @@ export async function addMissingGuards(engine: KeyValue, place: string): Promise
 
 function putGuards(batch: WriteBatch): void {
   batch.put(BEFORE, PADDING);
-  // Two: a reverse iterator looks at one more key, for older versions of the one that it is on.
+  // There are two guards here, because a reverse iterator looks at one more key, in search of older
+  // versions of its current key.
   for (const key of [AFTER, keyAfter(AFTER)]) batch.put(key, new Uint8Array(0));
 }

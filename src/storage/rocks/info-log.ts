@@ -13,7 +13,7 @@ const TRIM_MILLIS = 10 * 60_000;
 /** The unit of `blocks` in stat(2). */
 const BLOCK_BYTES = 512;
 
-/** Whether a file of the database is a diagnostic log. */
+/** Returns whether a file of the database is a diagnostic log. */
 export function isInfoLog(name: string): boolean {
   return /^LOG(\.old\.\d+)?$/.test(name);
 }
@@ -25,7 +25,8 @@ export async function trimInfoLogs(path: string): Promise<void> {
     const names = (await readdir(path)).filter(isInfoLog).sort();
     for (const name of names.splice(1, names.length - 1 - OLD_LOGS_MAX)) await rm(join(path, name));
     for (const file of names.map((name) => join(path, name))) {
-      // RocksDB goes on at its offset, which leaves a hole: the size says nothing about the space.
+      // RocksDB goes on writing at its old offset, which leaves a hole. So the file's size does not
+      // tell how much space it takes.
       if ((await stat(file)).blocks * BLOCK_BYTES > INFO_LOG_BYTES_MAX) await truncate(file);
     }
   } catch {

@@ -13,13 +13,13 @@ import { corruption } from '../../record/corruption.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
 /**
- * A failed system call: "While pread offset 0 len 53: FILE: Input/output error". RocksDB wraps some
- * of them in a text that speaks of corruption.
+ * Matches a failed system call: "While pread offset 0 len 53: FILE: Input/output error". RocksDB
+ * wraps some of them in a text that speaks of corruption.
  */
 const SYSTEM_CALL = /IO error|(?<!Error )\b[Ww]hile /;
-/** A file that the database refers to, and that does not exist. */
+/** Matches the error for a file that the database refers to, and that does not exist. */
 const MISSING_FILE = /(random read|sequentially reading|for size): \/(\d+\.(sst|blob)|MANIFEST-\d+): No such file/;
-/** What RocksDB says about bytes that it has read. */
+/** These patterns match what RocksDB says about bytes that it has read. */
 const WRONG_BYTES = [
   /corrupt|mismatch|malformed|magic number|bad (block|entry)|truncated block|too short/i,
   /decoding blob|TTL blob file|invalid blob|read data from blob file/i,

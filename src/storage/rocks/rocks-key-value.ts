@@ -37,13 +37,13 @@ export const FIRST_LEVEL_BYTES = 256 * 1024 * 1024;
 export const BLOB_BYTES_MIN = 2 * 1024 * 1024;
 
 const OPTIONS: RocksOptions = {
-  // Suits a small machine with two cores.
+  // This number suits a small machine with two cores.
   maxBackgroundJobs: 2,
   // Each open table pins its index and filter in memory. A server sets its own limit.
   // Unpinned, a filter larger than a shard of the block cache would be read for each lookup.
   maxOpenFiles: 256,
-  // No filters in the last level, where they would take five times the memory of the indexes. So
-  // more tables stay open, and a missing key costs one block instead.
+  // The last level has no filters, because there they would take five times the memory of the
+  // indexes. So more tables stay open, and a missing key costs one block instead.
   optimizeFiltersForHits: true,
   skipStatsUpdateOnOpen: true,
   writeBufferSize: DEFAULT_WRITE_BUFFER_BYTES,
@@ -117,7 +117,8 @@ export class RocksKeyValue implements KeyValue {
     wrap: WrapBatch = (batch) => batch,
   ): Promise<RocksKeyValue> {
     const { isNew, walBytes } = await look(path);
-    // Before the opening: a member that fails at each start would else leave a log each time.
+    // The logs are trimmed before the database opens. Otherwise a member that fails at each start
+    // would leave one more log each time.
     if (options.readOnly !== true) await trimInfoLogs(path);
     try {
       const database = openRocksDatabase(path, { ...OPTIONS, ...options, createIfMissing: isNew });

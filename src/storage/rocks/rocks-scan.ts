@@ -11,7 +11,10 @@ import type { RocksSession } from './binding.ts';
 
 const NOTHING = new Uint8Array(0);
 const FIRST_KEY: ScanOptions = { limit: 1, keysOnly: true };
-/** The two directions also disagree after a passing error, or a write between them. */
+/**
+ * A scan is repeated, because the two directions also disagree after a transient error, or after a
+ * write between them.
+ */
 const ATTEMPTS_MAX = 4;
 
 type Iterators = Pick<RocksSession, 'iterator'>;
@@ -22,7 +25,7 @@ export async function scanRange(database: Iterators, range: KeyRange, options: S
     const entries = await iterate(database, range, options);
     if (entries.length > 0 || options.reverse !== true) return entries;
     if ((await iterate(database, range, FIRST_KEY)).length === 0) return entries;
-    // The same seek, forwards: it reports its error.
+    // The same seek is repeated forwards, because a forward iterator reports its error.
     await iterate(database, { gte: range.lt, lt: range.lt }, FIRST_KEY);
   }
   throw new Error('a backwards scan finds nothing in a range that has keys');

@@ -89,7 +89,7 @@ async function loadDocuments(
   const documents = new Map<string, Uint8Array>();
   for (const streamId of streamIds) {
     const metadataStream = metadataStreamOf(streamId);
-    // Most deleted streams have no metadata, and all appends would wait for a read for each.
+    // Most deleted streams have no metadata. A read for each of them would make all appends wait.
     if (streams.has(metadataStream) && !heads.has(metadataStream)) continue;
     const newest = await newestMetadata(view, metadataStream);
     if (newest !== null) documents.set(streamId, newest.event(newest.count - 1).data);

@@ -161,8 +161,8 @@ export class Erasures {
   }
 
   /**
-   * For a server whose erasures another one carries out: that was done for all below `end`, which
-   * must be applied here. Repeated calls forget them, round by round.
+   * Notes that another server has carried out all erasures below `end`, which must be applied here.
+   * Repeated calls forget these erasures, round by round.
    */
   forgetBelow(end: number): void {
     if (this.#round.additions === 0) this.beginRound();

@@ -48,7 +48,10 @@ import type { StateMeta } from './state-meta.ts';
 import type { StateView, TagKeys } from './state-view.ts';
 import { findLargeWords, writeGroup, writeHeads } from './write-group.ts';
 
-/** Multi-gets of loads at once. Leaves a thread of the pool to streaming reads. */
+/**
+ * Loads run at most this many multi-gets at once. This leaves a thread of the pool to streaming
+ * reads.
+ */
 const BATCHES_MAX = 2;
 
 /** The parts of a log entry that concern the state. */

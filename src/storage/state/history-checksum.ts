@@ -21,8 +21,8 @@ export interface HistorySum {
 }
 
 /**
- * Samples kept, one per group. Members that apply at the same pace are at most this many groups
- * apart.
+ * At most this many samples are kept, one per group. Members that apply at the same pace are at
+ * most this many groups apart.
  */
 const SAMPLES_MAX = 4096;
 

@@ -15,18 +15,18 @@ import type { StateView } from './state-view.ts';
 
 const HEADS_AT_ONCE = 1024;
 
-/** Whether the append is inherited. No retention applies to it. */
+/** Returns whether the append is inherited. No retention applies to it. */
 export function isInherited(append: StoredAppend): boolean {
   return !append.isSystem && isSystemStream(append.streamId);
 }
 
-/** Whether the event at this position, which must exist, is inherited. */
+/** Returns whether the event at this position, which must exist, is inherited. */
 export async function isInheritedAt(view: StateView, position: number): Promise<boolean> {
   const item = await itemWith(view, position);
   return item instanceof StoredRecord && isInherited(item);
 }
 
-/** The inherited records of a stream that has some, from revision `from` backwards. */
+/** Yields the inherited records of a stream that has some, from revision `from` backwards. */
 export async function* inheritedBackwards(
   view: StateView,
   stream: FoundStream,
@@ -54,17 +54,20 @@ export class InheritedStreams {
   #after: string | null = null;
   #isSearched = false;
 
-  /** `mayArrive`: whether the state may still get inherited events, from another member. */
+  /** `mayArrive` says whether the state may still get inherited events, from another member. */
   constructor(mayArrive: boolean) {
     this.#mayArrive = mayArrive;
   }
 
-  /** Whether it is known for good that there are none. */
+  /** Whether it is certain that the store has no inherited events, and will get none. */
   get areAbsent(): boolean {
     return this.#isSearched && this.#end === 0;
   }
 
-  /** Whether the system stream that begins at this position of the view has inherited events. */
+  /**
+   * Returns whether the system stream that begins at this position of the view has inherited
+   * events.
+   */
   async has(view: StateView, firstPosition: number): Promise<boolean> {
     if (!this.#isSearched && firstPosition >= this.#end && firstPosition < this.#ownFrom) {
       if (await isInheritedAt(view, firstPosition)) this.#end = Math.max(this.#end, firstPosition + 1);

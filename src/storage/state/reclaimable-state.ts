@@ -11,14 +11,14 @@ import type { StateView, TagKeys } from './state-view.ts';
 
 /** What an engine that spreads the state over partitions asks of a pass. */
 export interface Partitioning {
-  /** Pages in one step. */
+  /** A step handles at most this many pages. */
   readonly pagesMax: number;
   /** Whether the later page may become part of the removed range at the earlier position. */
   readonly mayJoin: (earlier: number, later: number) => Promise<boolean>;
 }
 
 export interface ReclaimableState {
-  /** With it, a tombstoned stream keeps its head and the stub of its last record. */
+  /** If this is set, a tombstoned stream keeps its head and the stub of its last record. */
   readonly partitioning?: Partitioning;
   readonly keyValue: KeyValue;
   readonly retentions: Retentions;

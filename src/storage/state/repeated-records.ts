@@ -78,7 +78,7 @@ export async function assertSameRecords(repeated: readonly StoredAppend[], view:
   assert(i === repeated.length, () => `${repeated.length - i} applied records are missing`);
 }
 
-/** Whether an item is this record, or what removal and erasure have left of it. */
+/** Returns whether an item is this record, or what removal and erasure have left of it. */
 export function isSame(stored: PageItem, wanted: StoredAppend): boolean {
   if (stored instanceof RemovedRange) return wanted.firstPosition + wanted.count <= stored.firstPosition + stored.count;
   if (!(stored instanceof StoredRecord)) {

@@ -72,12 +72,18 @@ export class Retentions {
     }
   }
 
-  /** The retention of a stream that is no metadata stream, if it needs no lookup. */
+  /**
+   * Returns the retention of a stream if that needs no lookup. The stream must not be a metadata
+   * stream.
+   */
   known(streamId: string): Retention | undefined {
     return this.mayLimit(streamId) ? this.#held.get(streamId) : KEEP_ALL;
   }
 
-  /** The retentions of the streams, in order. `KEEP_ALL` itself: the stream never had metadata. */
+  /**
+   * Returns the retentions of the streams, in order. The object `KEEP_ALL` itself means that the
+   * stream never had metadata.
+   */
   async of(streamIds: readonly string[], reader = this.#keyValue): Promise<readonly Retention[]> {
     if (!streamIds.some(this.mayLimit)) return streamIds.map(() => KEEP_ALL);
     // Taken now: while the others are loaded, memory may start again and lose them.
@@ -116,7 +122,7 @@ export class Retentions {
   }
 }
 
-/** Never `KEEP_ALL` itself. */
+/** Returns a copy, because the object `KEEP_ALL` itself means that a stream never had metadata. */
 function stored(value: Uint8Array): Retention {
   return { ...decodeRetention(value) };
 }

@@ -40,8 +40,9 @@ export interface StateView {
   /** See `Retentions.forgottenBelow`. */
   readonly forgottenBelow: (streamIds: readonly string[]) => Promise<readonly number[]>;
   /**
-   * Only for a state that is not reclaimed in atomic writes of this process. Brings the view up to
-   * date with all that was reclaimed up to this position, and with the events that explain it.
+   * This method exists only for a state that is not reclaimed in atomic writes of this process. It
+   * brings the view up to date with all that was reclaimed up to this position, and with the events
+   * that explain it.
    */
   readonly refresh?: ((position: number) => Promise<void>) | undefined;
 }

@@ -73,7 +73,7 @@ export function writeGroup(
   else for (const page of pages) writePlaces(batch, page, heads);
 }
 
-/** The head of a stream whose last append this is. */
+/** Returns the head that a stream has when this is its last append. */
 export function headAfter(append: StoredAppend | RecordStub): StreamHead {
   const { streamNumber, firstRevision, firstPosition, count } = append;
   return { streamNumber, lastRevision: firstRevision + count - 1, lastPosition: firstPosition + count - 1 };

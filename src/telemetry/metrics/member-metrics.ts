@@ -1,5 +1,6 @@
 /**
- * Which members answer. Prometheus's `up` lacks a member whose pod is gone.
+ * Reports which members answer. Prometheus's own metric `up` has no series for a member whose pod
+ * is gone.
  */
 import { Gauge } from 'prom-client';
 import { METRIC_PREFIX } from './metrics-registry.ts';

@@ -71,7 +71,7 @@ export class MetricsRegistry {
     this.#sources.push({ prefix, read });
   }
 
-  /** The series of a metric of {@link fastNumber} or {@link fastHistogram}. */
+  /** Returns the series of a metric of {@link fastNumber} or {@link fastHistogram}. */
   seriesOf(name: string): readonly (readonly [Labels, NumberSeries | HistogramSeries])[] {
     return this.#fast.get(name)?.series ?? [];
   }

@@ -1,8 +1,9 @@
 /**
  * Adds to an archive what a store has and the archive lacks.
  *
- * Invariants: files end at transactions. The `end` mark is written after the files below it. A run
- * may end at any moment; the next one fills what its parallel writes have left out.
+ * Invariants: no file ends inside a transaction. The `end` mark is written after the files below
+ * it. The work may be interrupted at any moment. The next attempt fills the holes that the parallel
+ * writes have left.
  */
 import { KiB, MiB } from '../../lib/sizes.ts';
 import { recordSource } from '../../ports/record-source.ts';
@@ -18,14 +19,18 @@ import type { ReclaimingSource } from './same-history.ts';
 /** A file ends with the first transaction that makes its records this large. */
 export const FILE_BYTES = 8 * MiB;
 const WRITES_MAX = 3;
-/** Fits the transaction that ends a file, and most files of a continuous archive. */
+/**
+ * A draft's buffer has this much room beyond the size of a file, for the transaction that ends the
+ * file. The first draft begins with only this much, which is enough for most files of a continuous
+ * archive.
+ */
 const SPARE_BYTES = 256 * KiB;
 
 /** The records of a store, and what only the store knows about them. */
 export interface ArchiveSource extends ReclaimingSource {
   /**
-   * The end of the store now: it explains every removed record that was read so far. Default:
-   * `end`, as in a stopped store.
+   * Returns the current end of the store. The events below it explain every removed record that was
+   * read so far. The default is `end`, which is right for a stopped store.
    */
   consistentFrom?(): number | Promise<number>;
   /** Whether content is left out if an event below `end` erases it. */
@@ -42,7 +47,7 @@ export interface AppendOptions {
   readonly isProven?: boolean;
 }
 
-/** What was added. `bytes`: as stored. */
+/** What was added to the archive. `bytes` is the size as stored. */
 export interface Appended {
   events: number;
   files: number;
@@ -93,7 +98,7 @@ async function fill(archive: Archive, source: ArchiveSource, options: AppendOpti
     for await (const draft of draftsOf(missing.records(from), fileBytes, spent)) {
       archive.target.signal.throwIfAborted();
       const written = write(draft);
-      // It is awaited later.
+      // The promise is awaited later, so its error is not lost.
       written.catch(() => undefined);
       if (writes.push(written) >= WRITES_MAX) await writes.shift();
     }
@@ -105,8 +110,8 @@ async function fill(archive: Archive, source: ArchiveSource, options: AppendOpti
 }
 
 /**
- * The items as files of at least `fileBytes`, except for the last. Reuses the memory of `spent`
- * drafts, because large new buffers cause full garbage collections.
+ * Yields the items as files of at least `fileBytes`, except for the last. Reuses the memory of
+ * `spent` drafts, because large new buffers cause full garbage collections.
  */
 async function* draftsOf(
   chunks: AsyncIterable<readonly PageItem[]>,

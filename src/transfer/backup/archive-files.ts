@@ -82,7 +82,7 @@ export class ArchiveFiles {
     return null;
   }
 
-  /** All items of a file. Rejects as {@link readChecked} does. */
+  /** Returns all items of a file. Rejects as {@link readChecked} does. */
   async items(file: RecordFile): Promise<readonly PageItem[]> {
     const [items = []] = await this.chunks(file, Infinity);
     return items;
@@ -95,18 +95,18 @@ export class ArchiveFiles {
     return chunksIn(file, raw, chunkBytes, () => damaged(this.#target, path));
   }
 
-  /** The hashes of a file's streams. Reads only its start. */
+  /** Returns the hashes of a file's streams. Reads only its start. */
   streams(file: RecordFile): Promise<readonly number[]> {
     return this.#readIndex(file, (start) => decodeStreamIndex(this.#sealing, file, start));
   }
 
-  /** Accepts the files that may have records of these streams. */
+  /** Returns a filter that accepts the files that may have records of these streams. */
   hasAnyOf(streamIds: Iterable<string>): (file: RecordFile) => Promise<boolean> {
     const hashes = new Set([...streamIds].map((streamId) => streamHash(Buffer.from(streamId))));
     return async (file) => (await this.streams(file)).some((hash) => hashes.has(hash));
   }
 
-  /** The gaps of a file that has a gap table. Reads only its start. */
+  /** Returns the gaps of a file that has a gap table. Reads only its start. */
   gaps(file: RecordFile): Promise<readonly Gap[]> {
     return this.#readIndex(file, (start) => decodeGaps(this.#sealing, file, start));
   }
@@ -126,7 +126,7 @@ export class ArchiveFiles {
     return file;
   }
 
-  /** The lines of a mark after its stem. */
+  /** Returns the lines of a mark after its stem. */
   lines({ name }: Mark): Promise<ReadonlySet<string>> {
     return readChecked(this.#target, `${this.#folder}/${MARKS}/${name}`, (content) =>
       isIntact(this.#sealing.lineage, name, content) ? new Set(content.toString().split('\n').slice(1, -1)) : null,

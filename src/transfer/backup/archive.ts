@@ -28,7 +28,10 @@ export class Archive {
   /** Damaged files. Their positions count as missing. */
   readonly #setAside = new Map<string, RecordFile>();
   #links: Link[] | null = null;
-  /** See {@link erasedBelow}; Infinity: none is pending. Null: to be computed. */
+  /**
+   * The cached position for {@link erasedBelow}. It is Infinity if no erasure is pending, and null
+   * if it must be computed.
+   */
   #pendingFrom: number | null = null;
   #marks: readonly Mark[] = [];
   /** The newest `erased` mark that could be read. */
@@ -36,7 +39,7 @@ export class Archive {
   /** For each listing under way, the files that were written since it began. */
   readonly #written = new Set<RecordFile[]>();
 
-  /** It is empty until {@link refresh}. */
+  /** The archive appears empty until {@link refresh} is called. */
   constructor(target: BackupTarget, manifest: Manifest, key: Uint8Array | null) {
     this.target = target;
     this.manifest = manifest;
@@ -44,7 +47,7 @@ export class Archive {
     this.io = new ArchiveFiles(target, manifest.lineage, key);
   }
 
-  /** Whether it was opened without its key. Then only names and digests can be read. */
+  /** Whether the archive was opened without its key. Then only names and digests can be read. */
   get isLocked(): boolean {
     return this.manifest.keyCheck !== null && this.key === null;
   }
@@ -78,7 +81,7 @@ export class Archive {
     return starts.map((to, i) => ({ from: links[i - 1]?.to ?? 0, to })).filter(({ from, to }) => from < to);
   }
 
-  /** The time of the event before {@link end}, in microseconds; 0: there is none. */
+  /** The time of the event before {@link end}, in microseconds, or 0 if there is no such event. */
   get lastTime(): number {
     return this.links[linkAt(this.links, this.end - 1)]?.file.lastTime ?? 0;
   }
@@ -88,13 +91,13 @@ export class Archive {
     return Math.min((this.#pendingFrom ??= this.#findPending()), this.end);
   }
 
-  /** The file has no content that an event below this position erases. */
+  /** Returns the position below which all erasures are carried out in this file. */
   erasedBelowIn(file: RecordFile): number {
     const { position, digests } = this.#erased;
     return file.erasedBelow < position && digests.has(digestOf(file)) ? position : file.erasedBelow;
   }
 
-  /** The newest mark of a kind. */
+  /** Returns the newest mark of a kind. */
   mark(kind: Mark['kind']): Mark | undefined {
     return this.#marks.findLast((mark) => mark.kind === kind);
   }
@@ -104,7 +107,10 @@ export class Archive {
     return this.mark('end') === undefined || this.#erased.position > (this.mark('erased')?.position ?? 0);
   }
 
-  /** From now on, this process treats a damaged file as missing. False: it has no such file. */
+  /**
+   * From now on, this process treats a damaged file as missing. Returns false if the archive has no
+   * such file.
+   */
   setAside(name: string | null): boolean {
     const file = this.#files.get(name ?? '');
     if (file === undefined) return false;
@@ -119,7 +125,7 @@ export class Archive {
   async removeDamaged(): Promise<void> {
     const replaced = [...this.#setAside.values()].filter(({ to }) => to <= this.end);
     for (const file of replaced) {
-      // Somebody may have put the intact file back, and it may have events that the store has not.
+      // Somebody may have put the intact file back, and it may have events that the store lacks.
       await this.io.items(file).catch((error: unknown) => {
         if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
         return this.io.remove(RECORDS, file);
@@ -166,7 +172,7 @@ export class Archive {
     return file;
   }
 
-  /** Removes a file that higher ones cover. */
+  /** Removes a file that higher files (see `chain.ts`) cover. */
   async remove(file: RecordFile): Promise<void> {
     await this.io.remove(RECORDS, file);
     this.#files.delete(file.name);
@@ -213,7 +219,7 @@ export class Archive {
     return files;
   }
 
-  /** The file with its exact gaps, or nothing if it has been replaced since the listing. */
+  /** Returns the file with its exact gaps, or nothing if it has been replaced since the listing. */
   async #withGaps(file: RecordFile): Promise<readonly RecordFile[]> {
     const known = this.#files.get(file.name)?.gaps ?? [];
     try {
@@ -230,7 +236,7 @@ export class Archive {
     const written: RecordFile[] = [];
     this.#written.add(written);
     try {
-      // Marks first: they are written after the files that they speak of.
+      // Marks are listed first, because they are written after the files that they describe.
       const marks = (await this.io.list(MARKS)).flatMap((one) => parseMark(one) ?? []).sort(byAge);
       const files = await this.#listFiles();
       this.#marks = marks;
@@ -245,7 +251,7 @@ export class Archive {
     try {
       if (erased !== undefined) this.#noteErased(erased.position, await this.io.lines(erased));
     } catch (error) {
-      // Without the mark, erasures are only carried out again.
+      // Losing the mark is harmless: the erasures are merely carried out again.
       if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
     }
     const { position = Infinity, erased: known = 0 } = this.mark('end') ?? {};

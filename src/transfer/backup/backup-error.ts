@@ -1,11 +1,11 @@
 /**
- * The error of archives and their targets. It is no StoreError, because it says nothing about the
- * store: a damaged archive must not quarantine a member.
+ * The error of archives and their targets. It is not a StoreError, because it says nothing about
+ * the store: a damaged archive must not quarantine a member.
  */
 
 /**
  * The codes are those of the store's errors, and give the same exit codes. Only `UNAVAILABLE` may
- * pass by itself.
+ * go away by itself.
  */
 export type BackupErrorCode =
   | 'UNAVAILABLE'
@@ -37,7 +37,7 @@ export class MissingFile extends BackupError {
 
 /** An object of an archive is lost or altered. A writer may be able to write it again. */
 export class ArchiveDamage extends BackupError {
-  /** The name of the altered object, if it is about one. */
+  /** The name of the altered object, if the error is about one. */
   readonly file: string | null;
 
   constructor(message: string, file: string | null = null) {
@@ -48,7 +48,7 @@ export class ArchiveDamage extends BackupError {
 
 /** Two stores have written to one archive. */
 export class MixedHistories extends BackupError {
-  /** The first position at which that shows. */
+  /** The first position at which the histories are seen to differ. */
   readonly position: number;
 
   constructor(message: string, position: number) {
@@ -57,7 +57,7 @@ export class MixedHistories extends BackupError {
   }
 }
 
-/** Whether the error is a BackupError with this code. */
+/** Returns whether the error is a BackupError with this code. */
 export function isBackupError(error: unknown, code: BackupErrorCode): error is BackupError {
   return error instanceof BackupError && error.code === code;
 }

@@ -18,7 +18,7 @@ export interface Link {
   readonly to: number;
 }
 
-/** Ascending links. Positions that no file has lie between them. */
+/** Returns the links in ascending order. Positions that no file has lie between the links. */
 export function chainOf(files: Iterable<RecordFile>): Link[] {
   const waiting = [...files].sort((a, b) => b.from - a.from);
   const links: Link[] = [];
@@ -41,12 +41,14 @@ function isHigher(a: RecordFile, b: RecordFile): boolean {
   return order === 0 ? a.name > b.name : order > 0;
 }
 
-/** The index of the first link that ends after the position. */
+/** Returns the index of the first link that ends after the position. */
 export function linkAt(links: readonly Link[], position: number): number {
   return partitionPoint(links.length, (i) => (links[i]?.to ?? 0) <= position);
 }
 
-/** The items with positions from <= position < to. A removed range is cut to these bounds. */
+/**
+ * Returns the items with positions from <= position < to. A removed range is cut to these bounds.
+ */
 export function itemsWithin(items: readonly PageItem[], from: number, to: number): PageItem[] {
   return items
     .filter((item) => endOf(item) > from && item.firstPosition < to)

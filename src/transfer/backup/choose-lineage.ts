@@ -20,19 +20,25 @@ import type { BackupTarget } from './target/target.ts';
 /** Two lineages that ran side by side are told apart once one has run alone for this long. */
 const ALONE_MICROS = 86_400_000_000;
 
-/** Null: not given. */
+/** The lineage and the key that a command names. Each is null if it was not given. */
 interface Wanted {
   readonly lineage: string | null;
   readonly key: Uint8Array | null;
 }
 
 export interface Lineages {
-  /** At least one, by the time of their last event. Those with another key are locked. */
+  /**
+   * At least one archive, ordered by the time of the last event. Archives with another key are
+   * locked.
+   */
   readonly archives: readonly Archive[];
   readonly unusable: readonly UnusableFolder[];
 }
 
-/** When a lineage was made, and when it was made or last took an event. In microseconds. */
+/**
+ * When a lineage was made, and when it was made or last took an event. Both times are in
+ * microseconds.
+ */
 interface Life {
   readonly archive: Archive;
   readonly began: number;
@@ -45,7 +51,7 @@ export async function openLineages(target: BackupTarget, { lineage, key }: Wante
   const manifests = survey.manifests.filter((one) => lineage === null || one.lineage === lineage);
   const fits = (manifest: Manifest): boolean => key !== null && manifest.keyCheck === keyCheckOf(manifest, key);
   if (key === null ? manifests.length === 0 : !manifests.some(fits)) {
-    // It fails, and says why.
+    // No archive fits, so `openArchive` fails here, with an error that says why.
     return {
       archives: [await openArchive(target, { lineage: lineage ?? manifests[0]?.lineage ?? null, key })],
       unusable: [],
@@ -60,8 +66,8 @@ export async function openLineages(target: BackupTarget, { lineage, key }: Wante
 }
 
 /**
- * Opens the named lineage, or else the one that was made or written last. `tell` hears of a choice.
- * Rejects with INVALID_ARGUMENT if that would be a guess.
+ * Opens the named lineage, or else the one that was made or written last. It reports its choice
+ * through `tell`. Rejects with INVALID_ARGUMENT if that would be a guess.
  */
 export async function openNewest(target: BackupTarget, wanted: Wanted, tell: (text: string) => void): Promise<Archive> {
   if (wanted.lineage !== null) return openArchive(target, wanted);
@@ -88,7 +94,7 @@ export async function openNewest(target: BackupTarget, wanted: Wanted, tell: (te
   return newest.archive;
 }
 
-/** The newest is last. */
+/** Returns the lifetimes of the lineages, with the newest lineage last. */
 async function livesOf(archives: readonly Archive[]): Promise<Life[]> {
   const lives = new Map<string, Life>();
   for (const archive of archives.toSorted((a, b) => a.manifest.ancestors.length - b.manifest.ancestors.length)) {
@@ -98,7 +104,8 @@ async function livesOf(archives: readonly Archive[]): Promise<Life[]> {
     const began = made === null ? 0 : Math.max(made, ...ancestors.map((one) => lives.get(one.lineage)?.began ?? 0));
     lives.set(lineage, { archive, began, active: Math.max(began, archive.links.at(-1)?.file.lastTime ?? 0) });
   }
-  // Of equals, a descendant stays last, unless its first backup has not reached its fork.
+  // If the times are equal, a descendant stays last, unless its first backup has not reached its
+  // fork.
   return [...lives.values()].sort(
     (a, b) => a.active - b.active || Number(hasOwnEvents(a.archive)) - Number(hasOwnEvents(b.archive)),
   );
@@ -108,7 +115,10 @@ function hasOwnEvents({ manifest, reach }: Archive): boolean {
   return reach > (manifest.ancestors[0]?.position ?? 0);
 }
 
-/** When the lineage left its parent. Null: it has none, or the archive does not tell. */
+/**
+ * Returns the time at which the lineage left its parent. Returns null if it has no parent, or if
+ * the archive does not tell.
+ */
 async function forkTime(archive: Archive): Promise<number | null> {
   const [parent] = archive.manifest.ancestors;
   if (parent === undefined || archive.isLocked) return null;
@@ -124,7 +134,7 @@ async function forkTime(archive: Archive): Promise<number | null> {
   return null;
 }
 
-/** Why the other lineage may be the one that is meant. */
+/** Returns a reason why the user may mean the other lineage, or null if there is no doubt. */
 function doubtAbout(newest: Life, { archive, began, active }: Life): string | null {
   const { manifest, reach, links } = archive;
   if (reach <= (archive.mark('retired')?.position ?? 0)) return null;

@@ -14,11 +14,11 @@ import type { PageItem, RecordStub } from '../../record/removed-records.ts';
 import { retentionsIn } from '../../storage/state/retentions.ts';
 import { MixedHistories } from './backup-error.ts';
 
-/** Each takes about 150 bytes of memory. */
+/** The check follows at most this many streams. Each takes about 150 bytes of memory. */
 const STREAMS_MAX = 250_000;
 
 interface Followed {
-  /** Null: only a deletion has told of the stream so far. */
+  /** Null means that only a deletion has told of the stream so far. */
   number: number | null;
   nextRevision: number;
 }
@@ -31,7 +31,9 @@ export class Continuity {
   #time = 0;
   /** The removed or missing positions that no skipped revision accounts for yet. */
   #unclaimed = 0;
-  /** One stream in this many is followed. It doubles whenever they become too many. */
+  /**
+   * One stream in this many is followed. The number doubles whenever too many streams are followed.
+   */
   #sampling = 1;
 
   constructor(url: string, streamsMax = STREAMS_MAX) {

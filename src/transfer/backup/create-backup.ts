@@ -1,5 +1,6 @@
 /**
- * One backup: brings the archive of a store up to a restorable moment, and carries out erasures.
+ * Makes one backup. It brings the archive of a store up to a restorable moment, and carries out
+ * erasures.
  */
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -28,19 +29,19 @@ export interface BackupSource extends ArchiveSource {
 export interface BackupOptions {
   readonly key: Uint8Array | null;
   readonly clock: Clock;
-  /** Of records, before compression. Null: no limit. */
+  /** The limit counts the bytes of records before compression. Null means no limit. */
   readonly bytesPerSecond: number | null;
   /** Gets the number of events that were read, and how many the archive lacked. */
   readonly onProgress: (done: number, total: number) => void;
 }
 
-/** `--json` prints these names. */
+/** The result of a backup. `--json` prints these field names. */
 export interface BackupReport {
   readonly clusterId: string;
   readonly lineage: string;
   /** Positions of the archive, including those of removed events. */
   readonly events: number;
-  /** How many of them this run has added, and their bytes as stored. */
+  /** The number of events that this backup has added, and their bytes as stored. */
   readonly added: number;
   readonly bytes: number;
   /** The number of files that were rewritten without erased content. */
@@ -117,7 +118,7 @@ async function bringUpToDate(
   };
 }
 
-/** The source at the limited rate, with reports of its progress since `start`. */
+/** Returns the source at the limited rate, with reports of its progress since `start`. */
 function paced(source: ArchiveSource, start: number, signal: AbortSignal, options: BackupOptions): ArchiveSource {
   const { clock, bytesPerSecond, onProgress } = options;
   const bucket = bytesPerSecond === null ? null : new TokenBucket(bytesPerSecond, clock.monotonicMillis());

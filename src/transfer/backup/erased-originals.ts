@@ -34,7 +34,10 @@ export interface Relative {
   readonly shared: number;
 }
 
-/** Also searches a relative, because its successor may have reclaimed the originals. */
+/**
+ * Finds the originals of the erased events. It also searches a relative, because its successor may
+ * have reclaimed the originals.
+ */
 export async function originalsOf(
   erased: ErasedRevisions,
   archive: Archive,

@@ -14,7 +14,7 @@ import type { Gap } from './format/gaps.ts';
 import type { RecordFile } from './format/names.ts';
 import { endsTransaction } from './format/record-file.ts';
 
-/** `time`: of the last event below the position, in microseconds. */
+/** `time` is the time of the last event below the position, in microseconds. */
 export interface Moment {
   readonly position: number;
   readonly time: number;
@@ -28,12 +28,15 @@ export interface RestorableWindow {
   readonly toTime: number;
 }
 
-/** Ascending and disjoint. */
+/** Returns the gaps of the archive, ascending and disjoint. */
 export function gapsOf({ links }: Archive): readonly Gap[] {
   return joinGaps(links.map(({ file }) => file));
 }
 
-/** Ascending. Reads a file only for a window that begins inside it. */
+/**
+ * Returns the restorable windows in ascending order. Reads a file only for a window that begins
+ * inside it.
+ */
 export function restorableWindows(archive: Archive): Promise<readonly RestorableWindow[]> {
   return archive.retrying(async () => {
     const windows: RestorableWindow[] = [];
@@ -44,9 +47,9 @@ export function restorableWindows(archive: Archive): Promise<readonly Restorable
 }
 
 /**
- * The moment with all events up to a time, or with the whole transactions below a position. Null:
- * the newest one. Rejects with BEYOND_END, which names the nearest moments, if the archive cannot
- * reproduce it, and with STORAGE_CORRUPT if it lies behind a missing file.
+ * Returns the moment with all events up to a time, or with the whole transactions below a position.
+ * Null selects the newest moment. Rejects with BEYOND_END, which names the nearest moments, if the
+ * archive cannot reproduce it, and with STORAGE_CORRUPT if it lies behind a missing file.
  */
 export function resolveMoment(
   archive: Archive,
@@ -70,7 +73,7 @@ export function resolveMoment(
   });
 }
 
-/** The last restorable position without events after the time; 0: there is none. */
+/** Returns the last restorable position without events after the time, or 0 if there is none. */
 export async function lastRestorableAt(archive: Archive, time: number): Promise<number> {
   const { position } = await momentAt(archive, Math.min(archive.end, await positionAt(archive, time)));
   return Math.min(position, spansOf(archive).findLast(({ from }) => from <= position)?.to ?? 0);
@@ -106,13 +109,15 @@ async function windowOf(archive: Archive, span: Span, read?: ReadItems): Promise
   return { ...span, fromTime, toTime: Math.max(fromTime, span.toTime) };
 }
 
-/** Up to this time of the store, in microseconds, the archive is known to have all events. */
+/**
+ * Returns the store's time, in microseconds, up to which the archive is known to have all events.
+ */
 export function currentAt(archive: Archive): number {
   const mark = archive.mark('end');
   return Math.max(archive.lastTime, mark !== undefined && mark.position <= archive.end ? mark.time : 0);
 }
 
-/** Says so if the files show that the store had events beyond the last of them. */
+/** Returns a message if the files show that the store had events beyond the last file. */
 export function shortfallOf({ files, reach }: Archive): readonly string[] {
   // A backup sets `erasedBelow` of each new file to the end of the store.
   const known = files.reduce((end, { erasedBelow }) => Math.max(end, erasedBelow), 0);
@@ -122,7 +127,10 @@ export function shortfallOf({ files, reach }: Archive): readonly string[] {
   ];
 }
 
-/** The position of the first event after the time. Infinity: the archive does not reach so far. */
+/**
+ * Returns the position of the first event after the time, or Infinity if the archive does not reach
+ * so far.
+ */
 async function positionAt(archive: Archive, time: number): Promise<number> {
   const { end } = archive;
   const file = archive.links.find((link) => link.to <= end && link.file.lastTime > time)?.file;
@@ -131,7 +139,7 @@ async function positionAt(archive: Archive, time: number): Promise<number> {
   return (await archive.io.items(file)).find(({ createdAt }) => createdAt > time)?.firstPosition ?? file.to;
 }
 
-/** The last end of a transaction at or below a position, which the archive must have. */
+/** Returns the last end of a transaction at or below a position, which the archive must have. */
 async function momentAt(archive: Archive, position: number, read = rememberingLast(archive)): Promise<Moment> {
   const file = archive.links[linkAt(archive.links, position - 1)]?.file;
   if (position === 0 || file === undefined) return { position: 0, time: 0 };

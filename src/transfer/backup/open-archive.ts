@@ -1,5 +1,5 @@
 /**
- * Finds, opens and creates the archives of a target. What is refused changes nothing.
+ * Finds, opens and creates the archives of a target. A refused call changes nothing.
  */
 import { ArchiveFiles, readChecked } from './archive-files.ts';
 import { Archive } from './archive.ts';
@@ -64,14 +64,14 @@ export async function surveyTarget(target: BackupTarget): Promise<Survey> {
   return { manifests, unusable };
 }
 
-/** The manifests of the archives in the target. Rejects if it has only damaged archives. */
+/** Returns the manifests of the archives in the target. Rejects if it has only damaged archives. */
 export async function listLineages(target: BackupTarget): Promise<readonly Manifest[]> {
   const { manifests, unusable } = await surveyTarget(target);
   if (manifests.length === 0 && unusable[0] !== undefined) throw unusable[0].error;
   return manifests;
 }
 
-/** The files of records in a folder, whether it has a manifest or not. */
+/** Returns the files of records in a folder, whether it has a manifest or not. */
 export async function recordFilesIn(target: BackupTarget, folder: string): Promise<readonly RecordFile[]> {
   return (await target.list(`${folder}/${RECORDS}`)).files.flatMap((file) => parseRecordFile(file) ?? []);
 }
@@ -111,7 +111,7 @@ export async function openOrCreateArchive(
   return archive;
 }
 
-/** Null: the store has no archive here yet. */
+/** Returns null if the store has no archive here yet. */
 async function ownManifest(
   target: BackupTarget,
   identity: ArchiveIdentity,
@@ -130,7 +130,10 @@ async function ownManifest(
   }
 }
 
-/** For a salvage. The cluster id and the ancestors are unknown, and nothing is written. */
+/**
+ * Opens an archive without its manifest, for a salvage. The cluster id and the ancestors are
+ * unknown, and nothing is written.
+ */
 export async function openWithoutManifest(
   target: BackupTarget,
   lineage: string,
@@ -178,7 +181,7 @@ async function create(target: BackupTarget, identity: ArchiveIdentity, key: Uint
   );
 }
 
-/** Null: the folder is no archive. */
+/** Returns null if the folder is no archive. */
 export async function manifestIn(target: BackupTarget, folder: string): Promise<Manifest | null> {
   const where = `${target.url}/${folder}`;
   const { files, folders } = await target.list(folder);

@@ -10,7 +10,7 @@ import { isBackupError, MissingFile, MixedHistories } from './backup-error.ts';
 import { linkAt } from './chain.ts';
 import type { RecordFile } from './format/names.ts';
 
-/** For each file of a listing, the higher ones that agree with it. */
+/** For each file of a listing, the higher files that agree with it. */
 const agreeing = new WeakMap<RecordFile, Set<string>>();
 
 /** Rejects with IDENTITY_CONFLICT if files differ below `end`. Reads only those that overlap. */

@@ -27,9 +27,9 @@ const CHUNK_BYTES = 256 * 1024;
 type FileFilter = (file: RecordFile) => boolean | Promise<boolean>;
 
 /**
- * The records below `end`, without the content that any erasure in the archive covers, even a later
- * one. `end` is a restorable position, or Infinity for all files, even behind missing ones. Reading
- * rejects with BEYOND_END if the moment is pruned meanwhile, and with MixedHistories.
+ * Returns the records below `end`, without the content that any erasure in the archive covers, even
+ * a later one. `end` is a restorable position, or Infinity for all files, even behind missing ones.
+ * Reading rejects with BEYOND_END if the moment is pruned meanwhile, and with MixedHistories.
  */
 export function readArchive(archive: Archive, end = archive.end): RecordSource {
   const isWrong = (file: RecordFile): boolean => gapAt(file, end) !== undefined;
@@ -43,7 +43,8 @@ export function readArchive(archive: Archive, end = archive.end): RecordSource {
     async *records(from) {
       const erased = await pendingErasures(archive);
       const continuity = new Continuity(archive.target.url);
-      // From the start, so that a restore which was refused does not succeed when it is repeated.
+      // The archive is read from its start, so that a restore which was refused does not succeed
+      // when it is repeated.
       for await (const chunk of itemsUpTo(archive, 0, end, checked)) {
         continuity.check(chunk);
         const items = from === 0 ? chunk : itemsWithin(chunk, from, end);
@@ -54,7 +55,9 @@ export function readArchive(archive: Archive, end = archive.end): RecordSource {
   };
 }
 
-/** The records and stubs of some streams, like {@link readArchive}. Skips files without them. */
+/**
+ * Yields the records and stubs of some streams, like {@link readArchive}. Skips files without them.
+ */
 export async function* recordsOfStreams(
   archive: Archive,
   streamIds: readonly string[],
@@ -69,21 +72,21 @@ export async function* recordsOfStreams(
   }
 }
 
-/** The erasures at or above a position. Reads only the files that have some. */
+/** Yields the erasures at or above a position. Reads only the files that have some. */
 export async function* erasuresFrom(archive: Archive, position: number): AsyncGenerator<AppliedErasure> {
   for await (const items of itemsUpTo(archive, position, Infinity, (file) => file.erasuresEnd > position)) {
     yield* erasuresIn(recordsIn(items).filter(({ streamId }) => streamId === ERASURES_STREAM));
   }
 }
 
-/** What the erasures at or above a position cover. */
+/** Returns what the erasures at or above a position cover. */
 export async function erasedFrom(archive: Archive, position: number): Promise<ErasedRevisions> {
   const erased = new ErasedRevisions();
   for await (const { streamId, ranges } of erasuresFrom(archive, position)) erased.add(streamId, ranges);
   return erased;
 }
 
-/** What readers must leave out, because the files may still have it. */
+/** Returns what readers must leave out, because the files may still have it. */
 async function pendingErasures(archive: Archive): Promise<ErasedRevisions> {
   const erased = await erasedFrom(archive, archive.erasedBelow);
   erased.addAll(await originalsOf(erased, archive));
@@ -103,7 +106,7 @@ async function* itemsUpTo(
   for (const link of behind) yield* storedItems(archive, Math.max(from, link.from), link.to, isWanted);
 }
 
-/** The items from the one that contains `from` to `to`, as stored, in chunks. */
+/** Yields the items from the one that contains `from` to `to`, as stored, in chunks. */
 export async function* storedItems(
   archive: Archive,
   from: number,
@@ -119,7 +122,7 @@ export async function* storedItems(
         const link = archive.links[linkAt(archive.links, at)];
         if (link === undefined || link.from > at) break;
         const chunks = read(link);
-        // It is awaited later.
+        // The promise is awaited later, so its error is not lost.
         chunks.catch(() => undefined);
         ahead.push({ to: link.to, chunks });
         at = link.to;

@@ -29,7 +29,10 @@ type Forgotten = Map<string, { readonly position: number; readonly revision: num
 
 /** The records of a store that may reclaim while it is read. */
 export interface ReclaimingSource extends RecordSource {
-  /** The same store, up to its end at the time of the call. A stopped store needs none. */
+  /**
+   * Returns the same store, up to its end at the time of the call. A stopped store does not need
+   * this method.
+   */
   renewed?(): RecordSource | Promise<RecordSource>;
 }
 
@@ -75,7 +78,10 @@ async function compareFromEnd(archive: Archive, source: RecordSource): Promise<F
   return forgotten;
 }
 
-/** The index of the last archived item that the source has too, or -1. Rejects if one differs. */
+/**
+ * Returns the index of the last archived item that the source has too, or -1. Rejects if one
+ * differs.
+ */
 async function compare(archive: Archive, archived: readonly Placed[], source: RecordSource): Promise<number> {
   let next = 0;
   let lastEqual = -1;
@@ -103,7 +109,7 @@ function differentAt({ target }: Archive, position: number): BackupError {
   return rolledBack(`the store and its archive in ${target.url} have different events at position ${position}`);
 }
 
-/** The error for a store that lacks events of its archive. */
+/** Returns the error for a store that lacks events of its archive. */
 export function rolledBack(finding: string): BackupError {
   const cause = 'the store was rolled back, or is another one with the same name';
   const advice = 'give it a new lineage with "graveyar cluster fork", or use a new target';

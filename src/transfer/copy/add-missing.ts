@@ -17,7 +17,10 @@ export interface AddOptions {
   readonly groupBytes?: number | undefined;
 }
 
-/** No write is in progress when it settles. Rejects with the signal's reason too. */
+/**
+ * Adds the missing records. No write is in progress when the call settles. Rejects with the
+ * signal's reason too.
+ */
 export async function addMissing(source: RecordSource, target: CopyTarget, options: AddOptions): Promise<void> {
   const { signal, onProgress, groupBytes = target.groupsEndAt.bytes } = options;
   const from = target.tail().nextPosition;
@@ -38,7 +41,7 @@ export async function addMissing(source: RecordSource, target: CopyTarget, optio
       writing = target.add(itemsBehind(group, nextPosition, lastCreatedAt)).then(() => {
         onProgress(target.tail().nextPosition - from, source.end - from);
       });
-      // It is awaited later.
+      // The promise is awaited later, so its error is not lost.
       writing.catch(() => undefined);
     }
   } finally {

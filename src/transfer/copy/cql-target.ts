@@ -29,8 +29,8 @@ import type { CopyPurpose, CopyTarget } from './ports.ts';
 import { storedView } from './stored-items.ts';
 
 /**
- * Below the size at which the database needs several writes for a group. A long removed range ends
- * its group, because the log finds a page by the start of its group.
+ * Groups stay below the size at which the database needs several writes for a group. A long removed
+ * range ends its group, because the log finds a page by the start of its group.
  */
 const GROUPS_END_AT = { bytes: 384 * 1024, positions: 4096 };
 

@@ -81,7 +81,10 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
   }
 }
 
-/** What the directory holds. That of a rejoining member counts as a store. Takes no lock. */
+/**
+ * Returns what the directory holds. The directory of a rejoining member counts as a store. Takes no
+ * lock.
+ */
 export async function contentAt(path: string): Promise<PlaceContent> {
   if (!(await nodeFileSystem.exists(`${path}/${IDENTITY_FILE}`))) {
     return (await awaitsSuccessor(nodeFileSystem, path)) ? 'store' : 'nothing';

@@ -25,8 +25,9 @@ export interface CopySource {
   /** Whether other members may have later events. */
   readonly mayLag: boolean;
   /**
-   * For a source whose servers may be reclaiming: the number of events that explain all that was
-   * missing in the pages read so far. It may be above `end`. 0: no page was rewritten.
+   * This method is for a source whose servers may be reclaiming. It returns the number of events
+   * that explain everything that was missing in the pages read so far. The number may be above
+   * `end`, and is 0 if no page was rewritten.
    */
   readonly rewrittenAt?: () => number;
   /** Rejects with CopyRefused if this replica has events beyond `end`, or may get them. */
@@ -54,7 +55,7 @@ export interface CopyTarget extends RecordSink {
 export interface CopyPurpose {
   /** See `CopySource.replica`. */
   readonly replica: string;
-  /** The identity for a new target. Null: a random one. */
+  /** The identity for a new target. With null, the target gets a random identity. */
   readonly kept: StoreIdentity | null;
   /** The only member of a directory; see `ForkOptions`. Default: `node-1`, without an owner. */
   readonly member?: { readonly name: string; readonly owner: string | null } | undefined;

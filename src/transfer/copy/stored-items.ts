@@ -24,7 +24,7 @@ export function storedView(keyValue: KeyValueReader, end: number): StateView {
   };
 }
 
-/** The forks that led to the source, oldest first. */
+/** Returns the forks that led to the source, oldest first. */
 export async function forksOf({ reader, end }: CopySource): Promise<readonly ForkPoint[]> {
   const [head = null] = await readHeads(reader, [LINEAGE_STREAM]);
   return head === null
@@ -33,7 +33,7 @@ export async function forksOf({ reader, end }: CopySource): Promise<readonly For
 }
 
 /**
- * The records of the source. Erased content is left out, even if it is still on disk. See
+ * Returns the records of the source. Erased content is left out, even if it is still on disk. See
  * `ArchiveSource` for `consistentFrom`.
  */
 export function recordsOf({ reader, end, rewrittenAt }: CopySource): RecordSource & { consistentFrom(): number } {

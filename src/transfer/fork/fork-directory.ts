@@ -51,7 +51,7 @@ export interface Fork {
   readonly clusterId: string;
   readonly lineage: string;
   readonly memberId: number;
-  /** Count of the events that it has of the original. */
+  /** The number of the original's events that the fork has. */
   readonly events: number;
 }
 
@@ -219,8 +219,9 @@ async function rewrite(
 }
 
 /**
- * Where the fork leaves its parent: after the committed entries, because the original may have
- * replaced the others. The first run saves this, because its next steps overwrite both facts.
+ * Returns where the fork leaves its parent: after the committed entries, because the original may
+ * have replaced the others. The first attempt saves this, because its next steps overwrite both
+ * facts.
  */
 async function originOf({ path, identity }: DataDirectory, state: EventState): Promise<z.output<typeof ORIGIN>> {
   const file = textFile(nodeFileSystem, path, ORIGIN_FILE);

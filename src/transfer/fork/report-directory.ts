@@ -10,18 +10,21 @@ import { nodeFileSystem as files } from '../../storage/files/node-file-system.ts
 import { assertForkable, refuseOldData, summariseDirectory } from './fork-directory.ts';
 import type { DirectorySummary } from './fork-directory.ts';
 
-/** Operators of other versions read it, so fields may only be added. */
+/** Operators of other versions read this report, so fields may only be added. */
 export type DirectoryReport =
   | { readonly clusterId: null }
   | (Pick<DirectorySummary, 'memberId' | 'term' | 'lastIndex' | 'voters'> & {
       readonly clusterId: string;
-      /** It may lack entries that its member has acknowledged. */
+      /** Whether the directory may lack entries that its member has acknowledged. */
       readonly quarantined: boolean;
-      /** Why it cannot be forked; null: it can. */
+      /** Why the directory cannot be forked, or null if it can. */
       readonly defect: string | null;
     });
 
-/** Rejects as {@link summariseDirectory} does, and if the content is unknown. */
+/**
+ * Describes the directory. Rejects as {@link summariseDirectory} does, and also if the directory's
+ * content is unknown.
+ */
 export async function reportDirectory(path: string): Promise<DirectoryReport> {
   if (!(await files.exists(`${path}/${IDENTITY_FILE}`))) {
     await refuseContent(files, path);

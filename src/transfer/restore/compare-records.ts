@@ -9,11 +9,13 @@ import { RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import { isSame } from '../../storage/state/repeated-records.ts';
 
-/** The result of a comparison. */
 export interface Comparison {
   /** The number of events that both have, and whose bytes were compared. */
   readonly compared: number;
-  /** The first position where they differ, or that one lacks. Null: there is none. */
+  /**
+   * The first position at which the replicas differ, or that one of them lacks. It is null if they
+   * agree.
+   */
   readonly difference: number | null;
 }
 
@@ -56,7 +58,7 @@ class Cursor {
     this.#chunks = source.records(0)[Symbol.asyncIterator]();
   }
 
-  /** Undefined: it is not in the current chunk. */
+  /** Returns undefined if the position is not in the current chunk. */
   at(position: number): PageItem | undefined {
     for (let item = this.#items[this.#next]; item !== undefined; item = this.#items[++this.#next]) {
       if (endOf(item) > position) return item;
@@ -64,7 +66,7 @@ class Cursor {
     return undefined;
   }
 
-  /** Undefined: the source ends before it. */
+  /** Resolves with undefined if the source ends before the position. */
   async fetch(position: number): Promise<PageItem | undefined> {
     for (;;) {
       const chunk = await this.#chunks.next();

@@ -1,6 +1,6 @@
 /**
- * Reads one stream out of an archive as its readers saw it at a moment, less later erasures. Its
- * memory does not depend on the length of the stream.
+ * Reads one stream out of an archive as its readers saw it at a moment. Events that were erased
+ * later stay erased. The memory that this needs does not depend on the length of the stream.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../domain/removal/retention.ts';
@@ -18,13 +18,16 @@ import type { WantedMoment } from './restore-store.ts';
 export interface ExtractedStream {
   readonly moment: Moment;
   readonly exists: boolean;
-  /** Its newest metadata event then, and at the end of the archive. Null: it had none. */
+  /**
+   * The stream's newest metadata event at that moment, and at the end of the archive. Each is null
+   * if the stream had none.
+   */
   readonly metadata: { readonly then: RecordedEvent | null; readonly now: RecordedEvent | null };
   /** Its visible events, in bounded chunks. */
   events(): AsyncIterable<readonly RecordedEvent[]>;
 }
 
-/** Rejects with BackupError. */
+/** Returns the stream as it was at the moment. Rejects with BackupError. */
 export async function extractStream(
   archive: Archive,
   streamId: string,
@@ -58,7 +61,7 @@ export async function extractStream(
   return { moment, exists: lastRevision >= 0 && streamExists(retention, lastRevision), metadata, events };
 }
 
-/** What a metadata event removes. */
+/** Returns what a metadata event removes. */
 export function retentionOf(metadata: RecordedEvent | null): Retention {
   return metadata === null ? KEEP_ALL : decodeRetention(metadata.metadata);
 }

@@ -38,7 +38,7 @@ export async function keepErasures(later: ReadOwn, store: OpenStore, signal: Abo
     );
     if (ranges.length === 0) continue;
     count += 1;
-    // A copy, because a view would keep its whole file in memory.
+    // The bytes are copied, because a view would keep its whole file in memory.
     events.push({
       ...ownEvent(ERASURE_EVENT_TYPE, encodeErasure({ ...erasure, ranges })),
       metadata: Buffer.from(metadata),

@@ -22,7 +22,7 @@ import type { PageItem, RecordStub } from '../../record/removed-records.ts';
 
 interface Stream {
   readonly number: number;
-  /** Its next revision in the archive. */
+  /** The stream's next revision in the archive. */
   next: number;
   /** The archived revisions that the new store does not get, ascending. */
   readonly skipped: RevisionRange[];
@@ -98,7 +98,7 @@ export class Renumbering {
     if ((this.incomplete.get(streamId) ?? 0) < below) this.incomplete.delete(streamId);
   }
 
-  /** The new revision of the first event that is kept from this archived revision on. */
+  /** Returns the new revision of the first event that is kept from this archived revision on. */
   #revisionOf(streamId: string, archived: number): number {
     const { next = 0, skipped = [] } = this.#streams.get(streamId) ?? {};
     const below = Math.min(archived, next);

@@ -2,8 +2,9 @@
  * Restores a moment of an archive into a target of a copy. Must not know the engines.
  *
  * The target gets the records below the moment, then its fork, then the erasures and restrictions
- * that came later. Invariants: it is completed only after all of these. A run may end at any time:
- * the next one adds the missing records, and repeats the later changes, which are idempotent.
+ * that came later. Invariants: the target is completed only after all of these. A restore may be
+ * interrupted at any time. The next attempt adds the missing records, and repeats the later
+ * changes, which are idempotent.
  */
 import { randomUUID } from 'node:crypto';
 import { forksIn, LINEAGE_STREAM } from '../../domain/store-identity.ts';
@@ -22,12 +23,15 @@ import { appendFork, forkedAt } from '../own-events.ts';
 import { keepErasures, keepRestrictions } from './later-changes.ts';
 import type { Restriction } from './restrictions.ts';
 
-/** The events up to a time in microseconds, or below a position. Null: the newest moment. */
+/**
+ * Selects the events up to a time in microseconds, or below a position. Null selects the newest
+ * moment.
+ */
 export type WantedMoment = Parameters<typeof resolveMoment>[1];
 
 export interface RestoreOptions extends AddOptions, Pick<CopyPurpose, 'member'> {
   readonly moment: WantedMoment;
-  /** Default: that of the archive. The lineage is new in any case. */
+  /** The default is the archive's cluster id. The lineage is new in any case. */
   readonly clusterId?: string | undefined;
 }
 
@@ -36,7 +40,7 @@ export interface RestoreReport extends StoreIdentity {
   readonly parent: StoreIdentity;
   /** The store has the parent's events below this position. */
   readonly position: number;
-  /** When the last of them was created, in microseconds since the epoch. */
+  /** When the last of those events was created, in microseconds since the epoch. */
   readonly time: number;
   /** How many of them this run has added. */
   readonly restored: number;
@@ -45,10 +49,13 @@ export interface RestoreReport extends StoreIdentity {
   /** How many later erasures concern restored events. */
   readonly erasures: number;
   readonly restrictions: readonly Restriction[];
-  /** The users with the role of administrators. Null: the store never had users. */
+  /** The users with the role of administrators. Null means that the store never had users. */
   readonly administrators: readonly string[] | null;
   readonly warnings: readonly string[];
-  /** Only after a salvage that found positions lost. `time` is then that of its last event. */
+  /**
+   * This is set only after a salvage that found positions lost. `time` is then that of its last
+   * event.
+   */
   readonly salvage?: Salvage;
 }
 
@@ -80,7 +87,7 @@ export async function restoreStore(
   try {
     const forked = await forkedAt(target.state, parent);
     const resumedAt = forked ?? target.state.appliedEnd;
-    // The archive may have grown since an earlier run chose its newest moment.
+    // The archive may have grown since an earlier attempt chose its newest moment.
     if (forked !== null && options.moment === null) moment = await resolveMoment(archive, { position: forked });
     const { position } = moment;
     if (position < resumedAt || (forked !== null && position > forked)) {
@@ -113,7 +120,7 @@ export function ownRecords(archive: Archive, from: number) {
   };
 }
 
-/** The forks of the parent whose events are cut off. Its ancestors are ours too. */
+/** Returns the forks of the parent whose events are cut off. Its ancestors are ours too. */
 async function forksBehind(archive: Archive, position: number): Promise<readonly ForkPoint[]> {
   return forksIn(ownRecords(archive, position)([LINEAGE_STREAM]));
 }

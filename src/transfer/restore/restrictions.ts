@@ -18,7 +18,7 @@ export interface Restriction {
     | 'roles-taken'
     | 'role-removed'
     | 'grants-taken';
-  /** Of the user or role, or the id of the token. */
+  /** The name of the user or role, or the id of the token. */
   readonly name: string;
   /** The user of the token, or the roles or grants that were taken. */
   readonly details: readonly string[];
@@ -30,7 +30,7 @@ export interface Restricting {
   readonly listed: readonly Restriction[];
 }
 
-/** The changes that take from `then` what `now` lacks. */
+/** Returns the changes that take from `then` what `now` lacks. */
 export function restrictionsBetween(then: Directory, now: Directory): readonly Restricting[] {
   const tokens = then.tokens
     .filter(({ id, user }) => now.token(id) === null || (then.user(user) !== null && now.user(user) === null))
@@ -87,7 +87,7 @@ function allows({ actions }: Grant, action: Action): boolean {
   return actions.includes(action) || (action === 'group-consume' && actions.includes('group-admin'));
 }
 
-/** Whether one pattern matches every stream that the other does. */
+/** Returns whether one pattern matches every stream that the other does. */
 function covers(pattern: string, other: string): boolean {
   return other.endsWith('*') ? matchesAll(pattern, other.slice(0, -1)) : matches(pattern, other);
 }

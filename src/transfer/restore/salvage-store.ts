@@ -25,7 +25,10 @@ import type { RestoreOptions, RestoreReport, Salvage } from './restore-store.ts'
 
 const NAMED_STREAMS_MAX = 20;
 
-/** Like `restoreStore` to the newest moment, which it calls if no position is lost. */
+/**
+ * Restores all that the archive still has. If no position is lost, it calls `restoreStore` for the
+ * newest moment.
+ */
 export async function salvageStore(
   archive: Archive,
   openTarget: (purpose: CopyPurpose) => Promise<CopyTarget>,
@@ -87,7 +90,7 @@ async function findLost(archive: Archive, { onProgress }: RestoreOptions): Promi
   }));
 }
 
-/** Its `end` is only an upper bound. */
+/** Returns the renumbered records. The `end` of this source is only an upper bound. */
 function renumbered(archive: Archive, renumbering: Renumbering): RecordSource {
   return {
     end: archive.reach,

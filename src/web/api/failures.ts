@@ -28,11 +28,14 @@ const BY_CANONICAL_CODE: Partial<Record<Code, number>> = {
   [Code.DEADLINE_EXCEEDED]: 504,
 };
 const BY_CODE: Partial<Record<string, number>> = { STREAM_TOMBSTONED: 410, DISK_FULL: 507 };
-/** After these, the events may have been appended. */
+/** After these errors, the events may have been appended. */
 const UNCERTAIN = new Set(['OUTCOME_UNKNOWN', 'DEADLINE_EXCEEDED', 'CANCELLED']);
 const WITHOUT_IDS = '; the events had no ids, so sending them again may append them twice';
 
-/** `madeIds`: whether the server has chosen the ids of the request's events. */
+/**
+ * Converts a failure to an HTTP refusal. `madeIds` says whether the server has chosen the ids of
+ * the request's events.
+ */
 export function refusalOf({ code: canonical, message, status }: EncodedFailure, madeIds = false): Refusal {
   const info = readErrorInfo(status) ?? { code: Code[canonical], retryable: false, details: undefined };
   const { code, details } = info;
@@ -48,7 +51,7 @@ export function refusalOf({ code: canonical, message, status }: EncodedFailure, 
   };
 }
 
-/** The refusal with the name in JSON for a field that a method has found invalid. */
+/** Returns the refusal with the name in JSON for a field that a method has found invalid. */
 export function withJsonName(refusal: Refusal): Refusal {
   const { code, message, details } = refusal;
   const field = details?.['field'];

@@ -42,7 +42,7 @@ const password = text(limits.passwordBytesMin, limits.passwordBytes);
 const aclNames = { maxItems: limits.aclNames, items: text(1, limits.aclNameBytes) };
 const UUID = '[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}';
 
-/** The bounds in requests. A name without a message stands for that field in all others. */
+/** The bounds in requests. A name without a message stands for that field in all other messages. */
 const BOUNDS: Readonly<Record<string, Schema>> = {
   streamId: text(1, limits.streamIdBytes),
   group: groupName,
@@ -115,17 +115,17 @@ const TEXTS: Readonly<Record<string, string>> = {
   'RevisionRange.to': 'The last revision, not below from. Not set: 0.',
 };
 
-/** Whether a request is refused if it has the field's message, but not the field. */
+/** Returns whether a request is refused if it has the field's message, but not the field. */
 export function isRequired(field: DescField): boolean {
   return REQUIRED.has(nameOf(field));
 }
 
-/** The keywords that narrow the schema of the field in a request. */
+/** Returns the keywords that narrow the schema of the field in a request. */
 export function boundsOf(field: DescField): Schema {
   return BOUNDS[nameOf(field)] ?? BOUNDS[field.jsonName] ?? {};
 }
 
-/** The field's comment in the protos, with names and times as JSON has them. */
+/** Returns the field's comment in the protos, with names and times as JSON has them. */
 export function descriptionOf(field: DescField): string {
   const own = TEXTS[nameOf(field)] ?? fieldComments[nameOf(field)] ?? '';
   const [, other = ''] = /^(?:See|As in) (\w+)\.$/.exec(own) ?? [];

@@ -24,7 +24,7 @@ export async function answerRevision(served: ServedRequest): Promise<void> {
   let found = last !== undefined && last.createdAt >= time ? last.revision : undefined;
   for (let [low, high] = [0, found ?? 0]; low < high;) {
     const middle = Math.floor((low + high) / 2);
-    // It has a later revision if the one asked for was removed.
+    // The event has a later revision if the one asked for was removed.
     const event = await readOne(served, middle);
     if (event !== undefined && event.createdAt < time) low = event.revision + 1;
     else {
@@ -35,7 +35,7 @@ export async function answerRevision(served: ServedRequest): Promise<void> {
   sendJson(served.response, JSON.stringify({ revision: found }));
 }
 
-/** The revision of the last event of the request's stream; -1 if it has none. */
+/** Returns the revision of the last event of the request's stream; -1 if it has none. */
 export async function lastRevision(served: ServedRequest): Promise<number> {
   try {
     return (await readOne(served, null))?.revision ?? -1;
@@ -45,7 +45,7 @@ export async function lastRevision(served: ServedRequest): Promise<number> {
   }
 }
 
-/** `from` null: the last event. */
+/** Reads one event. If `from` is null, it reads the last event. */
 async function readOne(served: ServedRequest, from: number | null): Promise<RecordedEvent | undefined> {
   const request: ReadStreamRequest = {
     streamId: readText(served.parameters.get('streamId') ?? '', 'streamId'),

@@ -11,7 +11,7 @@ const PATTERNS = ROUTES.map((route) => ({
   pattern: new RegExp(`^${API_PREFIX}${route.path.replace(/\{\w+\}/g, '([^/]+)')}$`),
 }));
 
-/** The route with the encoded values in its path, or why there is none. */
+/** Returns the route with the encoded values in its path, or why there is none. */
 export function findRoute(verb: string, path: string): { readonly route: Route; readonly values: string[] } | Refusal {
   const verbs: string[] = [];
   for (const { route, pattern } of PATTERNS) {

@@ -32,7 +32,6 @@ import { hasBody } from './routes.ts';
 import type { Route } from './routes.ts';
 import type { ServedRequest } from './served-request.ts';
 
-/** What the API works with. */
 export interface ApiParts extends MemberFacts {
   readonly handlers: CallHandlers;
   /** The largest request that the server's memory allows. */

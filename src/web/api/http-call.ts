@@ -28,7 +28,7 @@ import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** In milliseconds since the epoch; Infinity: none. */
+  /** The deadline in milliseconds since the epoch, or Infinity if there is none. */
   readonly deadline: number;
   /** Aborted with a StoreError when the deadline has passed, or the client has gone. */
   readonly signal: AbortSignal;

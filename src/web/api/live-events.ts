@@ -32,7 +32,9 @@ interface Kind {
 /** Proxies close connections that are silent for long. */
 const HEARTBEAT_MILLIS = 15_000;
 const EVENT_ID = /^(-1|\d{1,15})(?::(.+):([^:]*))?$/s;
-/** Each line of an event gets a prefix. With more of them, its JSON is sent as text. */
+/**
+ * Each line of an event gets a prefix. With more lines than this, the event's JSON is sent as text.
+ */
 const LINES_MAX = 65_536;
 const RESPONSE = messageType('SubscribeResponse');
 const EVENT = messageType('RecordedEvent');
@@ -87,7 +89,10 @@ function eventLines(event: StoredEvent, served: ServedRequest): string {
     : lines.join('\ndata: ');
 }
 
-/** The request, and the place after which it starts; undefined: at the end of all events. */
+/**
+ * Returns the request, and the place after which it starts. The place is undefined for a start at
+ * the end of all events.
+ */
 async function subscription(served: ServedRequest): Promise<{ request: SubscribeRequest; after: number | undefined }> {
   const input = withParameters(served.route, served.parameters);
   if (!input.has('stream') && !input.has('all')) input.set('all', new Map());
@@ -107,7 +112,7 @@ async function subscription(served: ServedRequest): Promise<{ request: Subscribe
   return { request, after };
 }
 
-/** The place in `Last-Event-ID`. Puts its store into the request. */
+/** Returns the place in `Last-Event-ID`. Puts its store into the request. */
 function resumption({ request: { headers } }: ServedRequest, request: SubscribeRequest): number | undefined {
   const id = Buffer.from(String(headers['last-event-id'] ?? ''), 'latin1').toString();
   if (id === '') return undefined;

@@ -89,7 +89,9 @@ export const MEMBER_RESPONSES: Readonly<Record<string, z.ZodType>> = {
   [MEMBER_SERVICE.history.path]: history,
 };
 
-/** The methods. A request is the text of a number, which only the history uses: its `after`. */
+/**
+ * Returns the methods. A request is the text of a number, which only the history uses: its `after`.
+ */
 export function memberMethods(facts: MemberFacts, context: CallContext): DirectMethod[] {
   const method = (answer: (call: ServedCall, after: number) => unknown): CallFactory =>
     unary({

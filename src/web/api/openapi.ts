@@ -38,7 +38,7 @@ const SUB_PATH = /^(?:\/[\w.~%-]+)*/;
 
 let described: object | undefined;
 
-/** The description as JSON. `prefix`: the path under which a proxy serves this server. */
+/** Returns the description as JSON. `prefix` is the path under which a proxy serves this server. */
 export function openApiJson(prefix = ''): string {
   described ??= describe();
   const url = (SUB_PATH.exec(prefix)?.[0] ?? '') + API_PREFIX;

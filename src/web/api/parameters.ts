@@ -23,7 +23,10 @@ const IN_QUERY = '-';
 /** A parameter of a route. */
 export interface Accepted {
   readonly schema: Schema;
-  /** The fields that lead to it in the request. None: it is for the HTTP API itself. */
+  /**
+   * The fields that lead to the parameter in the request. The list is empty if the parameter is for
+   * the HTTP API itself.
+   */
   readonly fields: readonly DescField[];
 }
 
@@ -31,7 +34,7 @@ export type Parameters = ReadonlyMap<string, Parameter>;
 
 const accepted = new WeakMap<Route, ReadonlyMap<string, Accepted>>();
 
-/** The parameters of the route by name, with those of its path. */
+/** Returns the parameters of the route by name, with those of its path. */
 export function parametersOf(route: Route): ReadonlyMap<string, Accepted> {
   const found = accepted.get(route) ?? new Map([...fieldParameters(route), ...ownParameters(route)]);
   accepted.set(route, found);

@@ -8,13 +8,18 @@ import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { Exchange } from './http-call.ts';
 
-/** The largest event fits in base64. More would hold up the event loop while it is parsed. */
+/**
+ * The largest event fits into this size, even in base64. A larger body would hold up the event loop
+ * while it is parsed.
+ */
 export const BODY_BYTES_MAX = 24 * MiB;
 /** The problem of a body that is too long, by which `failures.ts` knows it. */
 export const TOO_LARGE = 'body: is too large';
-/** As bytes, as text for the scanner, and encoded for the method. */
+/**
+ * A body is in memory three times: as bytes, as text for the scanner, and encoded for the method.
+ */
 const COPIES = 3;
-/** The objects around a chunk, however small it is. */
+/** The memory of the objects around a chunk, however small the chunk is. */
 const CHUNK_BYTES = 256;
 
 /**

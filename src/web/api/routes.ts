@@ -13,7 +13,7 @@ export const API_PREFIX = '/api/v1';
 
 export interface Route {
   readonly verb: string;
-  /** Below {@link API_PREFIX}. `{name}` is a parameter. */
+  /** The path below {@link API_PREFIX}. `{name}` is a parameter. */
   readonly path: string;
   /** The path of the method in the table. */
   readonly method: string;
@@ -93,12 +93,12 @@ export const ROUTES: readonly Route[] = [
   route('GET /history', Member.history, 'Get the last hour of this member', { answer: 'member' }),
 ];
 
-/** Whether requests of the route have a body. */
+/** Returns whether requests of the route have a body. */
 export function hasBody({ verb }: Route): boolean {
   return verb !== 'GET' && verb !== 'DELETE';
 }
 
-/** The names of the parameters in the route's path. */
+/** Returns the names of the parameters in the route's path. */
 export function pathNames({ path }: Route): string[] {
   return [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
 }

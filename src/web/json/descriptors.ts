@@ -9,12 +9,12 @@ import { descriptorSet } from '../../wire/gen/descriptor-set.ts';
 
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, Buffer.from(descriptorSet, 'base64')));
 
-/** The message of this name in `graveyar.v1`. */
+/** Returns the message of this name in `graveyar.v1`. */
 export function messageType(name: string): DescMessage {
   return defined(registry.getMessage(`graveyar.v1.${name}`), `the message ${name}`);
 }
 
-/** The method with this gRPC path. */
+/** Returns the method with this gRPC path. */
 export function methodAt(path: string): DescMethod {
   const [, service = '', name] = path.split('/');
   const method = registry.getService(service)?.methods.find((one) => one.name === name);

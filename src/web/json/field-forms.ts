@@ -17,9 +17,9 @@ export type Schema = Readonly<Record<string, unknown>>;
 /** The form of one value; a repeated field is a list of them. */
 export interface Form {
   readonly schema: Schema;
-  /** Undefined: the field is not set. Throws INVALID_ARGUMENT. */
+  /** Returns undefined if the field is not set. Throws INVALID_ARGUMENT. */
   read(input: Input, path: string): unknown;
-  /** A value for `JSON.stringify`. */
+  /** Returns a value for `JSON.stringify`. */
   write(value: never): unknown;
 }
 
@@ -70,12 +70,15 @@ const SCALARS: Partial<Record<ScalarType, Form>> = {
 const CHOICES = new Set(['ExpectedVersion', 'ReadConsistency']);
 const forms = new WeakMap<DescField, Form>();
 
-/** Whether the field is an event's data or metadata, which `payload.ts` maps. */
+/** Returns whether the field is an event's data or metadata, which `payload.ts` maps. */
 export function isPayload(field: DescField): boolean {
   return field.scalar === ScalarType.BYTES;
 }
 
-/** The form of a field that is no payload; or its message, if that is an ordinary object. */
+/**
+ * Returns the form of a field that is not a payload. If the field holds an ordinary object, returns
+ * its message type instead.
+ */
 export function formOf(field: DescField): Form | DescMessage {
   const form = forms.get(field) ?? findForm(field);
   if ('schema' in form) forms.set(field, form);

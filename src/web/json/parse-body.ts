@@ -22,7 +22,7 @@ const DEPTH_MAX = 16;
 const BYTE_ORDER_MARK = Buffer.from('\ufeff');
 const PAYLOAD = /(?:^|\.)events\[\d+\]\.(?:data|metadata)$/;
 
-/** The object in `bytes`; an empty one for no bytes. Throws INVALID_ARGUMENT. */
+/** Parses the object in `bytes`. An empty body gives an empty object. Throws INVALID_ARGUMENT. */
 export function parseBody(bytes: Buffer): InputObject {
   if (bytes.length === 0) return new Map();
   if (!isUtf8(bytes)) throw invalidArgument('body', 'is not UTF-8', 'JSON, with binary data in dataBase64');
@@ -35,7 +35,7 @@ export function parseBody(bytes: Buffer): InputObject {
 
 class BodyParser {
   readonly #bytes: Buffer;
-  /** One character for each byte. */
+  /** This text has one character for each byte. */
   readonly #text: string;
   #at: number;
   #values = 0;

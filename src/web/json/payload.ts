@@ -26,7 +26,7 @@ const JSON_TYPE = /^$|[/+]json\s*(?:;|$)/i;
 /** JSON writes each of these as six characters, and they rarely occur in text. */
 const CONTROL = /[\0-\x08\v\f\x0e-\x1f]/;
 
-/** The bytes of a payload in the form with this suffix. Throws INVALID_ARGUMENT. */
+/** Returns the bytes of a payload in the form with this suffix. Throws INVALID_ARGUMENT. */
 export function readPayload(value: Input, suffix: string, path: string): Uint8Array {
   if (value instanceof Buffer) return value;
   const text = readText(value, path);
@@ -36,7 +36,10 @@ export function readPayload(value: Input, suffix: string, path: string): Uint8Ar
   return bytes;
 }
 
-/** The members of a JSON object for the payload called `name`; none if it is empty. */
+/**
+ * Returns the members of a JSON object for the payload called `name`, or no members if the payload
+ * is empty.
+ */
 export function writePayload(name: string, whole: Uint8Array, contentType: string, options: PayloadOptions): string[] {
   if (whole.length === 0) return [];
   const { payloads, payloadBytesMax } = options;
@@ -51,7 +54,7 @@ export function writePayload(name: string, whole: Uint8Array, contentType: strin
   return [`"${name}Text":${JSON.stringify(text)}`, ...length];
 }
 
-/** Null: the bytes are not text. A character that continues in `whole` is left out. */
+/** Returns null if the bytes are not text. A character that continues in `whole` is left out. */
 function textOf(bytes: Buffer, whole: Uint8Array): string | null {
   let end = bytes.length;
   while (end > Math.max(0, bytes.length - 3) && (whole[end] ?? 0) >> 6 === 0b10) end--;

@@ -39,7 +39,7 @@ export function readMessage(type: DescMessage, input: InputObject): ReadMessage 
   return { bytes: toBinary(type, create(type, readObject(type, input, '', notes))), ...notes };
 }
 
-/** The names that an object of this type may have. */
+/** Returns the names that an object of this type may have. */
 export function namesOf(type: DescMessage): ReadonlyMap<string, Named> {
   let names = known.get(type);
   if (names === undefined) {

@@ -8,7 +8,7 @@ import type { Input } from './parse-body.ts';
 
 const TIME = /^(\d{4}-\d\d-(\d\d))T(\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/i;
 
-/** The text of a parameter, or else the value itself. */
+/** Returns the text of a parameter, or else the value itself. */
 export function single(value: Input, path: string): Input {
   if (!(value instanceof Parameter)) return value;
   if (value.values.length > 1) throw invalidArgument(path, 'is given twice');
@@ -41,7 +41,7 @@ export function readInteger(input: Input, path: string, min = 0, max = Number.MA
   throw invalidArgument(path, problem, `${countText(min)} to ${countText(max)}`);
 }
 
-/** One of `words`. `others`: what else the field may be, for the error. */
+/** Reads one of `words`. `others` tells the error message what else the field may be. */
 export function readWord<W extends string>(input: Input, path: string, words: readonly W[], others = ''): W {
   const value = single(input, path);
   const word = words.find((one) => one === value);
@@ -50,7 +50,7 @@ export function readWord<W extends string>(input: Input, path: string, words: re
   throw invalidArgument(path, problem, words.map((one) => `"${one}"`).join(', ') + others);
 }
 
-/** An RFC 3339 time, in microseconds since the epoch. */
+/** Reads an RFC 3339 time, and returns it in microseconds since the epoch. */
 export function readTime(input: Input, path: string): number {
   const value = single(input, path);
   const [, date = '', day, time = '', fraction = '', zone = ''] =
@@ -63,7 +63,10 @@ export function readTime(input: Input, path: string): number {
   throw invalidArgument(path, 'is not a time', allowed);
 }
 
-/** Microseconds since the epoch as RFC 3339, always with six digits so that texts sort by time. */
+/**
+ * Formats microseconds since the epoch as RFC 3339, always with six digits so that texts sort by
+ * time.
+ */
 export function writeTime(micros: number): string {
   const millis = Math.floor(micros / 1000);
   return `${new Date(millis).toISOString().slice(0, -1)}${String(micros - millis * 1000).padStart(3, '0')}Z`;

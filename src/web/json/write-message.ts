@@ -10,13 +10,13 @@ import type { PayloadOptions } from './payload.ts';
 
 export const WHOLE_PAYLOADS: PayloadOptions = { payloads: 'json', payloadBytesMax: Infinity };
 
-/** Whether every message has the field in JSON. */
+/** Returns whether every message has the field in JSON. */
 export function isAlwaysWritten(field: DescField): boolean {
   if (field.fieldKind === 'list') return true;
   return field.fieldKind === 'scalar' && !field.proto.proto3Optional && field.oneof === undefined && !isPayload(field);
 }
 
-/** The JSON text of the message. */
+/** Returns the JSON text of the message. */
 export function writeMessage(type: DescMessage, message: Message, options: PayloadOptions): string {
   const values = message as unknown as Readonly<Record<string, unknown>>;
   const members: string[] = [];

@@ -46,7 +46,7 @@ const DETAILS = new Map<string, View>([
   ['append', Append],
 ]);
 
-/** The frame. `gone` says that the member does not answer. */
+/** Shows the current view inside the frame. `gone` says that the member does not answer. */
 export function Frame({ gone }: { gone: ComponentChildren }): VNode {
   const session = useSession();
   const route = useRoute();

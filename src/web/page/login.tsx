@@ -8,7 +8,7 @@ import { Field, Form } from './parts/form.tsx';
 import type { Values } from './parts/form.tsx';
 import { Heading } from './parts/heading.tsx';
 
-/** The login. The address stays, so a link leads to its view afterwards. */
+/** Shows the login form. The address stays, so a link leads to its view afterwards. */
 export function Login(): VNode {
   const [byToken, setByToken] = useState(false);
   const submit = async (values: Values): Promise<void> => {

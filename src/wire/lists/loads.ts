@@ -7,13 +7,16 @@ import { varintLength, writeVarint } from '../../lib/varint.ts';
 import { AppendFailure } from '../gen/graveyar/v1/event_store.ts';
 import { RequestReader, skip } from '../request-reader.ts';
 
-/** A serialized ReadResponse with all events of a read. Null: the read needs a call of its own. */
+/**
+ * A serialized ReadResponse with all events of a read. Null means that the read needs a call of its
+ * own.
+ */
 export type Loaded = Uint8Array | null;
 
 /** The outcome of a request in a list. */
 export interface ListedAnswer<Result> {
   readonly correlationId: number;
-  /** Undefined: the answer is invalid. */
+  /** Undefined means that the answer is invalid. */
   readonly result:
     | { readonly $case: 'success'; readonly success: Result }
     | { readonly $case: 'failure'; readonly failure: AppendFailure }
@@ -35,17 +38,17 @@ export interface EncodedAnswer {
   readonly content: Uint8Array;
 }
 
-/** The answer with these events, or the advice to use another call. */
+/** Returns the answer with these events, or the advice to use another call. */
 export function loadedAnswer(correlationId: number, loaded: Loaded): EncodedAnswer {
   return { correlationId, tag: loaded === null ? TOO_LONG : EVENTS, content: loaded ?? NO_BYTES };
 }
 
-/** The answer to a load that failed. */
+/** Returns the answer to a load that failed. */
 export function failedAnswer(correlationId: number, failure: AppendFailure): EncodedAnswer {
   return { correlationId, tag: FAILURE, content: AppendFailure.encode(failure).finish() };
 }
 
-/** The LoadResponse message with these answers. */
+/** Returns the LoadResponse message with these answers. */
 export function encodeLoadAnswers(answers: readonly EncodedAnswer[]): Buffer {
   let length = 0;
   for (const answer of answers) {
@@ -71,7 +74,7 @@ function answerLength({ correlationId, content }: EncodedAnswer): number {
   return 1 + varintLength(correlationId) + 1 + varintLength(content.length) + content.length;
 }
 
-/** The answers of a LoadResponse message, with views into it. Throws when it is invalid. */
+/** Returns the answers of a LoadResponse message, with views into it. Throws when it is invalid. */
 export function decodeLoadAnswers(message: Uint8Array): ListedAnswer<Loaded>[] {
   const reader = new RequestReader(message);
   const answers: ListedAnswer<Loaded>[] = [];

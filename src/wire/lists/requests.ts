@@ -8,12 +8,11 @@ import { varintLength, writeVarint } from '../../lib/varint.ts';
 /** Tag bytes (field number << 3 | wire type) of the list, and of its items. */
 export const LIST = { items: 0x1a, correlationId: 0x08, request: 0x12, otherRequest: 0x22 } as const;
 
-/** A request to send. */
 export interface ListedRequest {
   readonly correlationId: number;
-  /** Serialized. */
+  /** The serialized request. */
   readonly request: Uint8Array;
-  /** The field of the item that has it. Default: `request`. */
+  /** The field of the list item that carries the request. The default is `request`. */
   readonly tag?: number;
 }
 
@@ -41,7 +40,7 @@ export function* messagesOf(requests: Iterable<ListedRequest>): Generator<Buffer
   if (list.length > 0) yield encodeList(list);
 }
 
-/** The message with these requests, in a buffer of its own. */
+/** Returns the message with these requests, in a buffer of its own. */
 export function encodeList(items: readonly ListedRequest[]): Buffer {
   let length = 0;
   for (const item of items) {

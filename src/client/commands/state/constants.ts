@@ -9,7 +9,10 @@ import { hold } from './held-state.ts';
 import type { Held } from './held-state.ts';
 import { StateImage } from './state-image.ts';
 
-/** For the number of an object in a state, breadth first: its index among the initial constants. */
+/**
+ * Maps the number of an object in a state, counted breadth first, to its index among the initial
+ * constants.
+ */
 export type Places = Readonly<Record<number, number>>;
 
 /** The constants of one decider. */
@@ -35,7 +38,7 @@ export class Constants {
     throw invalid('state', problem, 'text or a copy in its place, such as structuredClone(constant)');
   }
 
-  /** Where the state has constants of the initial state. */
+  /** Returns where the state has constants of the initial state. */
   placesIn(held: Held<unknown>): Places {
     const indexes = new Map(this.#initial.map((object, index) => [object, index]));
     const places: Record<number, number> = {};
@@ -46,7 +49,7 @@ export class Constants {
     return places;
   }
 
-  /** Replaces the copies in a parsed state. Null: the decider now has other constants. */
+  /** Replaces the copies in a parsed state. Returns null if the decider now has other constants. */
   putBack<State>(state: State, places: Places): Held<State> | null {
     if (Object.keys(places).length === 0) return hold(state);
     const { objects } = new StateImage(state);

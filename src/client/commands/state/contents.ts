@@ -13,7 +13,10 @@ export interface Contents {
   readonly properties: readonly unknown[];
 }
 
-/** Of an object that is not plain, the contents are only what can be seen. */
+/**
+ * Returns the contents of an object. If the object is not plain, they include only what can be
+ * seen.
+ */
 export function contentsOf(object: object): Contents {
   if (types.isProxy(object)) return { isPlain: false, items: [], properties: [] };
   const items = itemsOf(object);
@@ -30,13 +33,13 @@ export function contentsOf(object: object): Contents {
   return { isPlain, items: items ?? [], properties };
 }
 
-/** Whether the object still has the very same members, in the same order. */
+/** Returns whether the object still has the very same members, in the same order. */
 export function hasContents(object: object, { items, properties }: Contents): boolean {
   const now = contentsOf(object);
   return isSameList(now.items, items) && isSameList(now.properties, properties);
 }
 
-/** A new object of the same kind and realm as a plain one. */
+/** Returns a new object of the same kind and realm as a plain one. */
 export function emptyLike(object: object): object {
   const prototype = Reflect.getPrototypeOf(object);
   if (prototype === null || prototypesOf(object) === 1) return Object.create(prototype) as object;
@@ -68,7 +71,7 @@ export function fill(object: object, { items, properties }: Omit<Contents, 'isPl
   }
 }
 
-/** Whether the object's own contents can change. Freezing protects no map, set or date. */
+/** Returns whether the object's own contents can change. Freezing protects no map, set or date. */
 export function isMutable(object: object): boolean {
   return !Object.isFrozen(object) || types.isMap(object) || types.isSet(object) || types.isDate(object);
 }

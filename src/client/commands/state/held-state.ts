@@ -10,13 +10,16 @@ import { changedIn, StateImage, undoChanges } from './state-image.ts';
 
 /** A state that is kept for later. */
 export interface Held<State> {
-  /** If false, only one `lend` is possible, and then one `after` or `take`. Load it to retry. */
+  /**
+   * If false, only one `lend` is possible, and then one `after` or `take`. Load the state again to
+   * retry.
+   */
   readonly isReusable: boolean;
-  /** Calls `use` with the state, and discards what it changes. It may be called twice. */
+  /** Calls `use` with the state, and discards what it changes. `use` may be called twice. */
   lend<T>(use: (state: State) => T): T;
-  /** The state that `fold` makes of this one. It may be called several times. */
+  /** Returns the state that `fold` makes of this one. `fold` may be called several times. */
   after(fold: (state: State) => State): Held<State>;
-  /** The state for the caller to keep and change. */
+  /** Returns the state for the caller to keep and change. */
   take(): State;
 }
 
@@ -75,7 +78,7 @@ class PlainState<State> implements Held<State> {
   }
 }
 
-/** A state with instances or functions. A second one, for `lend`, is folded one step behind. */
+/** A state with instances or functions. A second state, for `lend`, is folded one step behind. */
 class OpaqueState<State> implements Held<State> {
   readonly isReusable = false;
   readonly #state: State;

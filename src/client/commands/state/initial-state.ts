@@ -38,13 +38,16 @@ export class InitialState<State> {
     this.#copied = isCopied ? constants : [];
   }
 
-  /** The state without events. */
+  /** Returns the state without events. */
   held(): Held<State> {
     const state = this.#make();
     return hold(this.#copied.length === 0 ? state : new StateImage(state).copy(this.#copied), this.#make);
   }
 
-  /** The state for the caller. One that cannot be copied whole gets copies of its constants. */
+  /**
+   * Returns the state for the caller. A state that cannot be copied whole gets copies of its
+   * constants.
+   */
   take(held: Held<State>): State {
     const state = held.take();
     if (held.isReusable || this.#checked.length === 0) return state;
@@ -64,8 +67,8 @@ export class InitialState<State> {
   }
 
   /**
-   * Folds events. When one changes a constant, the fold goes on with a copy. Throws
-   * InvalidArgumentError if none can be made.
+   * Folds events. When an event changes a constant, the fold goes on with a copy. Throws
+   * InvalidArgumentError if no copy can be made.
    */
   fold<Event>(start: State, events: readonly Event[], evolve: (state: State, event: Event) => State): State {
     return this.guard((constants) =>

@@ -1,5 +1,5 @@
 /**
- * Records a state, so that it can be had again after the application's code has changed it.
+ * Records a state, so that it can be restored after the application's code has changed it.
  *
  * Invariant: a copy has the same shared objects, cycles and order of keys as the recorded state.
  */
@@ -37,8 +37,8 @@ export class StateImage<State> {
   }
 
   /**
-   * The recorded state, with copies of the given objects and of those that reach them. All others
-   * keep their identity, and must be unchanged. Default: all are copied.
+   * Returns the recorded state, with copies of the given objects and of those that reach them. All
+   * others keep their identity, and must be unchanged. By default, all objects are copied.
    */
   copy(objects?: readonly object[]): State {
     if (objects?.length === 0) return this.state;
@@ -66,7 +66,7 @@ export class StateImage<State> {
   }
 }
 
-/** The objects that no longer have their recorded contents. */
+/** Returns the objects that no longer have their recorded contents. */
 export function changedIn(recorded: ReadonlyMap<object, Contents>): object[] {
   const changed: object[] = [];
   for (const [object, contents] of recorded) if (!hasContents(object, contents)) changed.push(object);
@@ -78,7 +78,7 @@ export function undoChanges(recorded: ReadonlyMap<object, Contents>): void {
   for (const [object, contents] of recorded) if (!hasContents(object, contents)) fill(object, contents);
 }
 
-/** The members that are objects. */
+/** Returns the members that are objects. */
 export function objectsIn({ items, properties }: Contents): object[] {
   return items.concat(properties).filter(isObject);
 }

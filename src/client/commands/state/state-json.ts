@@ -19,7 +19,7 @@ export interface StateJson<State> {
 
 const RULE = 'a state that JSON keeps unchanged';
 
-/** The state must be plain. Throws InvalidArgumentError. */
+/** Converts a state for a snapshot. The state must be plain. Throws InvalidArgumentError. */
 export function stateToJson<State>(state: State): StateJson<State> {
   const image = new StateImage(state);
   const members = [...image.objects.values()].flatMap(objectsIn);
@@ -35,7 +35,7 @@ export function stateToJson<State>(state: State): StateJson<State> {
   return { state, keys };
 }
 
-/** The state, made of the objects of its parsed JSON. */
+/** Returns the state, made of the objects of its parsed JSON. */
 export function stateFromJson<State>({ state, keys = {} }: StateJson<State>): State {
   if (Object.keys(keys).length === 0) return state;
   for (const [number, object] of [...new StateImage(state).objects.keys()].entries()) {
@@ -48,7 +48,7 @@ export function stateFromJson<State>({ state, keys = {} }: StateJson<State>): St
   return state;
 }
 
-/** What JSON would lose of an object, although it may be the data of an event. */
+/** Returns what JSON would lose of an object, although it may be the data of an event. */
 function lostOf(object: object, { items, properties }: Contents): string | null {
   if (Reflect.getPrototypeOf(object) === null) return 'an object without a prototype';
   if (Array.isArray(object) && properties.length > 0) return 'an array with properties';

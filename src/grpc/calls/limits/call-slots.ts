@@ -30,7 +30,7 @@ export class CallSlots {
     this.max = max;
   }
 
-  /** Calls that have a slot. */
+  /** The number of calls that have a slot. */
   get count(): number {
     return this.#count;
   }
@@ -40,7 +40,9 @@ export class CallSlots {
     return this.#count >= this.max * (1 - RESERVED.streaming.few);
   }
 
-  /** Whether this caller has no slot for another call. Without `kind`, none is reserved. */
+  /**
+   * Returns whether this caller has no slot for another call. Without `kind`, no slot is reserved.
+   */
   isFullFor(caller: Caller, kind?: CallKind): boolean {
     const held = this.#byCaller.get(caller) ?? 0;
     const reserved = kind === undefined ? 0 : RESERVED[kind][held < MANY_CALLS ? 'few' : 'many'];

@@ -33,7 +33,10 @@ export class StalledCalls {
     this.#calls.delete(call);
   }
 
-  /** Frees the slot of the call that has waited longest. False: none has waited long enough. */
+  /**
+   * Frees the slot of the call that has waited longest. Returns false if no call has waited long
+   * enough.
+   */
   freeOne(): boolean {
     const oldest = this.#calls.first;
     if (oldest === undefined || this.#clock.monotonicMillis() - oldest.since < STALLED_MILLIS) return false;

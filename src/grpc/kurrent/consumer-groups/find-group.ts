@@ -22,8 +22,8 @@ export async function findGroup(
 }
 
 /**
- * Our name for the consumer group. Another client may have created it under a name without the
- * stream. Rejects when there is none.
+ * Returns our name for the consumer group. Another client may have created it under a name without
+ * the stream. Rejects when there is none.
  */
 export async function groupName(groups: ConsumerGroups, target: GroupTarget): Promise<string> {
   for (const name of [nameOf(target), target.group]) {

@@ -9,7 +9,10 @@ import { derivedFilter } from '../read/derived-stream.ts';
 import { annotatedStart, givenSettings } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
 
-/** `lastPlace`: that of the last event of its source; null: there is none. */
+/**
+ * Describes a consumer group as a persistent subscription. `lastPlace` is the place of the last
+ * event of its source, or null if the source has no events.
+ */
 export function subscriptionInfo(
   status: GroupStatus,
   lastPlace: number | null,
@@ -62,8 +65,8 @@ export function subscriptionInfo(
 }
 
 /**
- * Clients take the distance from here to the last event for the lag. So it passes over events that
- * were removed, or that the filter does not match.
+ * Clients compute the lag as the distance from this place to the last event. So the place passes
+ * over events that were removed, or that the filter does not match.
  */
 function doneUntil({ waiting, settledUntil }: GroupStatus, lastPlace: number | null): number | null {
   const place = Math.max(settledUntil ?? -1, waiting === null ? (lastPlace ?? -1) : waiting.first - 1);
@@ -90,7 +93,7 @@ export function printFirst(stream: string, first: FirstPlace): string {
   return printNumber(stream, ENDS[first]);
 }
 
-/** Our place as a {@link FirstPlace}. */
+/** Converts a revision or position of this store to a {@link FirstPlace}. */
 function named(stream: string, place: number, positions: Positions): number {
   return hasPositions(stream) ? positions.write(place) - 1 : place;
 }

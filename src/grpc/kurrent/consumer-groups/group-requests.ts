@@ -59,9 +59,9 @@ export function readUpdate(message: Uint8Array): Asked {
 }
 
 /**
- * Decides an update. Another start takes effect until the consumer group has begun. After that, its
- * checkpoint counts. The end never moves the start, because clients also send it when their user
- * names none.
+ * Decides an update. A changed start takes effect only until the consumer group has begun. After
+ * that, its checkpoint counts. The end never moves the start, because clients also send it when
+ * their user names none.
  */
 export function redefinition(
   { target, first, given }: Asked,
@@ -131,7 +131,10 @@ function startAt(first: FirstPlace, source: GroupSource): GroupStart {
   return { kind: 'revision', revision: first };
 }
 
-/** The start with our position for the client's. Throws if that is of another lineage. */
+/**
+ * Converts the client's position in a start to the store's position. Throws if the position belongs
+ * to another lineage.
+ */
 export function startInStore(start: GroupStart, positions: Positions): GroupStart {
   if (start.kind !== 'after') return start;
   const first = positions.first(start.value + 1);

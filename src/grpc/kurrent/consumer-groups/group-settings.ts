@@ -93,7 +93,10 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
   };
 }
 
-/** The settings to store. They keep those of `before` for which clients have no word. */
+/**
+ * Returns the settings to store. Settings that KurrentDB clients cannot express keep their values
+ * from `before`.
+ */
 export function toGroupSettings(settings: SubscriptionSettings, before: GroupSettings | null): GroupSettings {
   const consumersMax = storedValue('consumersMax', settings.maxSubscriberCount);
   const timeout = settings.messageTimeoutMillis;
@@ -115,18 +118,23 @@ export function toGroupSettings(settings: SubscriptionSettings, before: GroupSet
   };
 }
 
-/** The annotation of a consumer group. `startFrom`: where it began, as clients read it. */
+/**
+ * Returns the annotation of a consumer group. `startFrom` says where it began, as clients read it.
+ */
 export function writeAnnotation(settings: SubscriptionSettings, startFrom: string): string {
   return JSON.stringify({ ...settings, startFrom });
 }
 
-/** The `startFrom` of the annotation; null: another client has created the consumer group. */
+/**
+ * Returns the `startFrom` of the annotation, or null if another client has created the consumer
+ * group.
+ */
 export function annotatedStart({ annotation = '' }: GroupDefinition): string | null {
   const startFrom = parseObject(annotation)?.['startFrom'];
   return typeof startFrom === 'string' ? startFrom : null;
 }
 
-/** The settings as they were given, by whichever client. Never throws. */
+/** Returns the settings as they were given, by whichever client. Never throws. */
 export function givenSettings(definition: GroupDefinition): SubscriptionSettings {
   const { annotation = '', settings: own } = definition;
   const name = STRATEGY_NAMES.find((one) => STRATEGIES[one] === own.strategy) ?? own.strategy;

@@ -42,7 +42,7 @@ export class EventAnswers {
 
   /**
    * Yields a message for each event, in bounded chunks, because small links may point to large
-   * events. `preceding`: the messages to send before the event at a position.
+   * events. `preceding` gives the messages to send before the event at a position.
    */
   async *encode(
     { wire, count }: EventBatch,

@@ -70,7 +70,7 @@ async function* metadataAnswers(
   const form = { ...request, resolveLinks: false };
   for await (const { wire } of unguarded.readStream(request.read, signal)) {
     for (const { event } of wireEvents(wire)) {
-      // An inherited event is no metadata, and the right to read metadata does not cover it.
+      // An inherited event is not metadata, and the right to read metadata does not cover it.
       if (!isSystemEvent(event)) continue;
       const shown = isLive ? withoutDeletion(event) : event;
       yield answer({ $case: 'event', event: await resolvedEvent(shown, form, unguarded, signal) });
@@ -111,7 +111,10 @@ async function* derivedAnswers(
   if (!exists) yield notFound(read.streamId);
 }
 
-/** The read with our position for the client's. Only a forwards read could skip events. */
+/**
+ * Converts the client's position in a read to the store's position. Only a forwards read could skip
+ * events.
+ */
 function inStore(read: AllRead, positions: Positions): AllRead {
   if (read.from?.kind !== 'position') return read;
   const named = read.from.position;

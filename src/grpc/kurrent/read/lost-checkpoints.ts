@@ -10,7 +10,7 @@ import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import type { SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import { CompatibleError } from '../compatible-error.ts';
 
-/** Beyond these, the oldest are forgotten. */
+/** Beyond these limits, the oldest entries are forgotten. */
 export const LOST_STREAMS_MAX = 4096;
 export const LOST_REVISIONS_MAX = 16;
 

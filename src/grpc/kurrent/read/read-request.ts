@@ -19,7 +19,7 @@ interface ReadForm extends Omit<EventForm, 'positions'> {
   readonly wantsLastRevision: boolean;
 }
 
-/** Its positions are the client's, counted from 0. */
+/** The positions in this request are the client's positions, counted from 0. */
 export type ReadRequest = ReadForm &
   (
     | { readonly kind: 'stream'; readonly read: StreamRead }
@@ -103,7 +103,7 @@ function positionOf({ allOption }: AllOption): number | 'start' | 'end' {
   if (allOption === undefined) throw invalidArgument('options.all.all_option', 'has no field set');
   if (allOption.$case !== 'position') return allOption.$case;
   const { commitPosition, preparePosition } = allOption.position;
-  // Applications that store only the commit position send 0 for the other.
+  // Applications that store only the commit position send 0 for the prepare position.
   if (preparePosition !== commitPosition && preparePosition !== 0n) {
     const problem = 'is not a position of this store, whose commit and prepare positions are equal';
     throw invalidArgument('options.all.position', problem);
@@ -145,7 +145,10 @@ function filterOf({ filterOption }: Options): Filter | null {
   return filterOption?.$case === 'filter' ? { ...readFilter(filterOption.filter.filter), showsTombstones: true } : null;
 }
 
-/** Undefined without a filter: each event has its position. A number that is 0 was not set. */
+/**
+ * Returns undefined without a filter, because each event then tells its position. A number that is
+ * 0 was not set.
+ */
 function intervalOf({ filterOption }: Options): number | undefined {
   if (filterOption?.$case !== 'filter') return undefined;
   const { window, checkpointIntervalMultiplier } = filterOption.filter;

@@ -55,8 +55,8 @@ export function eventMessage(event: RecordedEvent, structured: boolean, position
 }
 
 /**
- * The document with the truncation that took effect. Clients write back what they have read, and a
- * `$tb` beyond the end would then remove the events that were appended since.
+ * Returns the document with the truncation that took effect. Clients write back what they have
+ * read, and a `$tb` beyond the end would then remove the events that were appended since.
  */
 function inEffect(document: Buffer, removedBelow: number): Buffer {
   const { truncateBefore, deletes } = readMetadataRules(document);

@@ -19,7 +19,10 @@ import type { ReadRequest } from './read-request.ts';
 type AskedSubscription = Extract<ReadRequest, { kind: 'subscription' }>;
 type SubscriptionRequest = AskedSubscription & { readonly positions: Positions };
 
-/** More intervals than this at once were skipped rather than searched, and get one checkpoint. */
+/**
+ * If more intervals than this pass at once, they were skipped rather than searched. They then share
+ * one checkpoint.
+ */
 const CHECKPOINTS_MAX = 1024;
 
 /** The messages of a subscription, those of a batch together. Ends only with an error. */
@@ -40,7 +43,8 @@ export async function* subscriptionAnswers(
   const target = { ...request.target, start, linearizable: true };
   try {
     for await (const message of pipeline.subscribe(target, signal)) {
-      // Not earlier, because the pipeline checks the caller's rights.
+      // This check waits for the confirmation, because the pipeline must check the caller's rights
+      // first.
       if (message.kind === 'confirmed' && target.kind !== 'all') lost.admit(target.streamId, start);
       yield* answers.encode(message);
     }
@@ -109,7 +113,9 @@ class SubscriptionAnswers {
     return contents.length === 0 ? [] : [Buffer.concat(contents.map(answer))];
   }
 
-  /** A checkpoint for each interval that ends at or before `position`, which was examined. */
+  /**
+   * Returns a checkpoint for each interval that ends at or before `position`, which was examined.
+   */
   #checkpointsUpTo(position: number): ReadResp['content'][] {
     const every = this.#interval;
     if (every === undefined || position - this.#reported < every) return [];

@@ -72,7 +72,8 @@ export class SourceStore {
    * store may silently hide streams and their ACLs.
    */
   async checkAdministrator(): Promise<void> {
-    // A system stream in both kinds of store: here, `$settings` is none.
+    // This name is a system stream both in KurrentDB and in this store. `$settings` is not a system
+    // stream here.
     const stream = { streamIdentifier: writeStreamName('$graveyar-import'), revisionOption: END };
     try {
       await Array.fromAsync(this.#events(() => request({ $case: 'stream', stream }, 'newest')));
@@ -90,7 +91,10 @@ export class SourceStore {
     return 0;
   }
 
-  /** The revision of the first event that a read of the stream returns; null if there is none. */
+  /**
+   * Returns the revision of the first event that a read of the stream returns; null if there is
+   * none.
+   */
   async firstRevision(streamId: string): Promise<number | null> {
     const stream = { streamIdentifier: writeStreamName(streamId), revisionOption: START };
     for await (const { revision } of this.#events(() => request({ $case: 'stream', stream }, 'oldest')))

@@ -1,6 +1,7 @@
 /**
  * Converts positions. To clients, position 0 means "before the first event"; here, it is the first
- * event. So each of their positions is ours plus one. Commit and prepare position are always equal.
+ * event. So clients see positions that are one higher than the store's. Commit and prepare position
+ * are always equal.
  *
  * Clients do not say which lineage a position is from. So from a fork on, their positions continue
  * at the time of the fork in microseconds. No store takes a million events a second for long, so
@@ -28,7 +29,7 @@ const FIRST: Section = { from: -1, shift: 0 };
 export class Positions {
   readonly #sections: readonly Section[];
 
-  /** `forks`: those that led to the store, oldest first. */
+  /** `forks` are the forks that led to the store, oldest first. */
   constructor(forks: readonly ForkPoint[]) {
     this.#sections = forks.reduce(
       (sections, { position, at }) => {
@@ -50,34 +51,43 @@ export class Positions {
     return position + 1 + (this.#sections.findLast(({ from }) => from <= position) ?? FIRST).shift;
   }
 
-  /** Our last position that is not beyond the named one. */
+  /** Returns our last position that is not beyond the named one. */
   atOrBefore(named: number): number {
     const at = this.#sections.findLastIndex(({ from, shift }) => from + shift <= named);
     const { shift } = this.#sections[at] ?? FIRST;
     return Math.min(named - shift, (this.#sections[at + 1]?.from ?? Infinity) - 1);
   }
 
-  /** Our position for one that the client has seen. Throws if it is of another lineage. */
+  /**
+   * Converts a position that the client has seen to the store's position. Throws if it belongs to
+   * another lineage.
+   */
   seen(named: number): number {
     const position = this.atOrBefore(named);
     if (this.write(position) !== named + 1) throw lostPosition(named, this.write(position));
     return position;
   }
 
-  /** Like {@link seen}, for an inclusive start. Clients also name the number after a seen one. */
+  /**
+   * Like {@link seen}, for an inclusive start. Clients also name the number after a position that
+   * they have seen.
+   */
   first(named: number): number {
     const position = this.atOrBefore(named);
     return this.write(position) === named ? position + 1 : this.seen(named);
   }
 }
 
-/** Both numbers of a position, from a result of {@link Positions.write}. */
+/** Returns both numbers of a position, from a result of {@link Positions.write}. */
 export function wirePosition(written: number): WirePosition {
   const number = BigInt(written);
   return { commitPosition: number, preparePosition: number };
 }
 
-/** The client's position, counted from 0 as ours are. -1: before the first event. */
+/**
+ * Returns the client's position, counted from 0 as ours are. The value -1 means before the first
+ * event.
+ */
 export function readPosition({ commitPosition }: WirePosition): number {
   return Number(commitPosition) - 1;
 }

@@ -2,10 +2,10 @@
  * Decodes append requests directly to domain objects. No other decoding runs as often, so it is
  * written by hand on the library's reader and creates no intermediate objects. It knows the field
  * numbers of AppendEventRequest and AppendTransactionRequest (event_store.proto); a test checks
- * that it agrees with the generated code. Data and metadata are views into the message. The
- * requests of sessions: `session-request.ts`. Most requests take the fast path in `canonical/`. The
- * generated code would also replace invalid UTF-8 silently, and miss a nested message that exceeds
- * its parent.
+ * that it agrees with the generated code. Data and metadata are views into the message.
+ * `session-request.ts` decodes the requests of sessions. Most requests take the fast path in
+ * `canonical/`. The generated code would also replace invalid UTF-8 silently, and miss a nested
+ * message that exceeds its parent.
  */
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';

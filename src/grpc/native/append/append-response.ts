@@ -34,7 +34,7 @@ function transactionResponse({ append, results }: AnsweredTransaction): AppendTr
   return { appends, deletions };
 }
 
-/** The answer to a transaction in a list that succeeded. */
+/** Returns the answer to a transaction in a list that succeeded. */
 export function transactionAnswer(correlationId: number, answered: AnsweredTransaction): SessionAnswer {
   return { correlationId, result: { $case: 'transaction', transaction: transactionResponse(answered) } };
 }

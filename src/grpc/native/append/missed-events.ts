@@ -7,10 +7,16 @@ import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import { fieldEnd } from '../../../lib/varint.ts';
 import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
 
-/** The most bytes of missed events. Trailers, with all of the error, must stay below 8 KiB. */
+/**
+ * A conflict carries at most this many bytes of missed events. Trailers, with all of the error,
+ * must stay below 8 KiB.
+ */
 export const MISSED_BYTES_MAX = { inTrailers: 1_536, inAnswer: 16 * 1024 } as const;
 
-/** The error with the missed events, if it is a conflict and they can be given; else `error`. */
+/**
+ * Returns the error with the missed events, if it is a conflict and they can be given. Otherwise it
+ * returns `error` unchanged.
+ */
 export async function withMissedEvents(
   error: unknown,
   { streamId, expectedVersion }: StreamAppend,
@@ -23,7 +29,7 @@ export async function withMissedEvents(
   // The last event that the caller has seen is read too. If it is gone, the stream was deleted or
   // truncated, and what the caller has folded is no longer its state.
   const fromRevision = seen ?? 0;
-  // The append that it lost against may not be applied yet.
+  // The append that caused the conflict may not be applied yet.
   const consistency = { kind: 'linearizable' } as const;
   let batch;
   try {

@@ -168,7 +168,7 @@ export class SessionRequest {
   }
 }
 
-/** A large one would hold up the event loop, and gains nothing from sharing a call. */
+/** A large transaction would hold up the event loop, and gains nothing from sharing a call. */
 function readTransaction(message: Uint8Array, hasAppend: boolean): Append | Error {
   if (hasAppend) return invalidArgument('transaction', 'is set together with append', 'only one of them');
   if (message.length >= LARGE_REQUEST_BYTES) {

@@ -13,7 +13,7 @@ import { RequestStreamCall } from '../../calls/request-stream-call.ts';
 
 export abstract class ConsumingCall extends RequestStreamCall {
   protected readonly groups: ConsumerGroups;
-  /** Null until the call has joined. */
+  /** The consumer is null until the call has joined. */
   protected consumer: GroupConsumer | null = null;
   /** Whether the request that joins has arrived. */
   protected hasRequest = false;

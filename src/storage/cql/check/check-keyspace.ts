@@ -97,7 +97,7 @@ async function checkTables(
   return checkState(keys, { onProgress, entries: checkStreams });
 }
 
-/** The epoch of a store that no server leads. */
+/** Returns the epoch of the store. No server may lead the store. */
 async function idleEpoch({ control }: CqlTables, ask: Ask, keyspace: string): Promise<number> {
   const record = await ask(() => control.read());
   if (record === null) throw new UnfitDatabase(`the keyspace ${keyspace} has no store: no server has used it`);

@@ -47,7 +47,8 @@ export function explainConnectFailure(error: unknown): string {
 
 /**
  * Resolves if this version can use the tables, and the database keeps what it has acknowledged.
- * `acceptsUnsynced` leaves out the latter. Rejects with UnfitDatabase and STORAGE_FORMAT_TOO_NEW.
+ * `acceptsUnsynced` leaves out the second check. Rejects with UnfitDatabase and
+ * STORAGE_FORMAT_TOO_NEW.
  */
 export async function checkDatabase(session: CheckedSession, acceptsUnsynced: boolean): Promise<FitDatabase> {
   const grants = `GRANT SELECT and GRANT MODIFY ON KEYSPACE ${session.keyspace}`;
@@ -85,7 +86,7 @@ async function checkCommitLogs(session: CheckedSession, scylla: boolean): Promis
   const table = scylla ? 'system.config' : 'system_views.settings';
   const reading = session.readEach(`SELECT value FROM ${table} WHERE name = 'commitlog_sync'`);
   for (const [server, row] of await needing(`GRANT SELECT ON ${table}${OR_ACCEPT}`, reading)) {
-    // ScyllaDB quotes the value, and takes every other one for "periodic", "group" too.
+    // ScyllaDB quotes the value. It treats every value but "batch" as "periodic", even "group".
     if ((scylla ? /^"?batch"?$/ : /^(batch|group)$/).test(String(row['value']))) continue;
     const wanted = scylla ? 'batch in scylla.yaml' : 'group or batch in cassandra.yaml';
     throw new UnfitDatabase(

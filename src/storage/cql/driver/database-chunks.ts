@@ -14,11 +14,11 @@ const TOKEN = 'token(store, pos, grp, n)';
 const LIST = `SELECT ${TOKEN} AS place, store, pos, grp, n FROM chunks WHERE ${TOKEN} > ? LIMIT ?`;
 /** No partition has this token. */
 const BEFORE_ALL = -(2n ** 63n);
-/** The database may read the data of each. */
+/** Few chunks are listed at once, because the database may read the data of each listed chunk. */
 const LISTED_AT_ONCE = 64;
 const NOTHING = Buffer.alloc(0);
 
-/** The chunks of the store with this name. */
+/** Returns the chunks of the store with this name. */
 export function databaseChunks(
   session: CqlConnection,
   store: string,
@@ -27,14 +27,14 @@ export function databaseChunks(
   return {
     async addChunk(chunk) {
       const { row } = await session.swap([{ query: ADD, params: [...keyOf(chunk), asBuffer(chunk.data)] }]);
-      // With a row, it was stored before.
+      // If the row exists, the chunk was stored before, unless its place was emptied.
       return row === null || (bytesIn(row, 'data')?.length ?? 0) > 0;
     },
 
     async emptyChunk(place) {
       const replace = { query: REPLACE, params: [NOTHING, ...keyOf(place)] };
       const add = { query: ADD, params: [...keyOf(place), NOTHING] };
-      // A late write may arrive between the first two.
+      // A late write may arrive between the first two statements, so the first is tried again.
       for (const statement of [replace, add, replace]) if ((await session.swap([statement])).applied) return;
     },
 

@@ -16,7 +16,7 @@ const GET = 'SELECT part, row, value FROM state WHERE store = ?';
 const ONE_PART = { rowsMax: 128, bytesMax: 256 * 1024 };
 /** Limits of one statement for several partitions. Beyond them, Cassandra logs a warning. */
 const SEVERAL_PARTS = { partsMax: 10, bytesMax: 4096 };
-/** What the database counts for a row besides its bytes. */
+/** The bytes that the database counts for a row in addition to the row's content. */
 const ROW_BYTES = 48;
 const EMPTY = new Uint8Array(0);
 
@@ -65,13 +65,16 @@ export function databaseState(session: CqlConnection, store: string, layout: Lay
   };
 }
 
-/** What follows `part = ?` for a range, and the values from that of `part` on. */
+/**
+ * Returns the conditions that follow `part = ?` for a range. The parameters begin with the value of
+ * `part`.
+ */
 function boundsOf({ part, gte, lt }: PartRange): Statement {
   const query = lt === null ? ' AND row >= ?' : ' AND row >= ? AND row < ?';
   return { query, params: (lt === null ? [part, gte] : [part, gte, lt]).map(asBuffer) };
 }
 
-/** The queries for these rows, without the value of `store`. */
+/** Returns the queries for these rows, without the value of `store`. */
 function* readsOf(places: readonly RowPlace[]): Generator<Statement> {
   const alone: RowPlace[] = [];
   for (const some of Map.groupBy(places, ({ part }) => keyText(part)).values()) {

@@ -15,7 +15,7 @@ const NODE_SECONDS = 30;
 const NODES = 'SELECT id, name, endpoint, beat FROM nodes WHERE store = ?';
 const FORMAT = 'INSERT INTO format (id, version) VALUES (?, ?)';
 
-/** The tables of the store with this name. `schema`: see `layoutSchema`. */
+/** Returns the tables of the store with this name. `schema` comes from `layoutSchema`. */
 export function databaseTables(
   session: CqlConnection,
   store: string,
@@ -30,8 +30,9 @@ export function databaseTables(
 }
 
 function databaseControl(session: CqlConnection, store: string): ControlTable {
-  // What nodes show is in the column `beat` of a second partition, because servers may not add a
-  // column. It is written first and read last, so that a listed node has it unless it is older.
+  // The number of events that a node shows is kept in the column `beat` of a second partition,
+  // because servers may not add a column. That row is written first and read last, so every listed
+  // node has one, unless the node runs an older release.
   const shownIn = `${store}/shown`;
   return {
     async read() {
@@ -75,7 +76,7 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
     },
 
     async excludeOlder() {
-      // Without a row for the layout, it is that of schema 2: see `schema.ts`.
+      // A keyspace without a row for its layout has the layout of schema 2. See `schema.ts`.
       await session.write([{ query: FORMAT, params: [0, SCHEMA_VERSION] }]);
     },
   };

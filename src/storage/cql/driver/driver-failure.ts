@@ -20,7 +20,8 @@ export function asFailure(error: unknown): unknown {
   const code = 'code' in error && typeof error.code === 'number' ? error.code : 0;
   // Cassandra says this while too few replicas of its own table of permissions answer.
   const isUndecided = code === UNAUTHORIZED && message.includes('Unable to perform authorization');
-  // ScyllaDB has a code for this only towards its own drivers. Some replicas may have the write.
+  // ScyllaDB sends its error code for throttling only to its own drivers. Some replicas may have
+  // applied the write.
   const isThrottled = code === CONFIGURATION && message.includes('rate limit reached');
   if (!isUndecided && !isThrottled && (code === BAD_CREDENTIALS || code >= REJECTED_FROM)) {
     const details = { path: 'the database', reason: message };

@@ -9,9 +9,9 @@ import { numberIn } from './columns.ts';
 import { UnfitDatabase } from './unfit-database.ts';
 
 /**
- * Increased with every change that older code cannot use; row 0 of `format` has it. Row 1 has the
- * version that created the keyspace, which decides its layout for good: see `keys/layout.ts`.
- * Version 2 wrote no such row, and version 1 was never released.
+ * The version increases with every change that older code cannot use. Row 0 of `format` stores it.
+ * Row 1 has the version that created the keyspace, which decides its layout for good: see
+ * `keys/layout.ts`. Version 2 wrote no such row, and version 1 was never released.
  */
 export const SCHEMA_VERSION = 3;
 const OLDEST_VERSION = 2;
@@ -41,7 +41,7 @@ const NODES = `CREATE TABLE IF NOT EXISTS nodes (
 /** By default, ScyllaDB ignores the grace period, and keeps tombstones until a repair. */
 const BY_GRACE_PERIOD = " AND tombstone_gc = {'mode': 'timeout'}";
 
-/** Whether the database is a ScyllaDB. */
+/** Returns whether the database is a ScyllaDB. */
 export async function isScylla(session: Pick<CqlConnection, 'read'>): Promise<boolean> {
   const query = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'system' AND table_name = ?";
   return (await session.read(query, ['scylla_local'])).length > 0;
@@ -67,9 +67,10 @@ export async function createKeyspace(
   const replication = `{'class': 'NetworkTopologyStrategy', '${datacenter.replaceAll("'", "''")}': ${replicas}}`;
   const create = `CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`;
   if (!(await isScylla(system))) return system.define(create);
-  // Before 2025.4, ScyllaDB has no conditional writes on tablets, and a keyspace keeps them.
+  // Before 2025.4, ScyllaDB has no conditional writes on tablets, and a keyspace cannot give up
+  // tablets later.
   await system.define(`${create} AND tablets = {'enabled': false}`).catch((error: unknown) => {
-    // The database enforces tablets, or is older than they are.
+    // The database enforces tablets, or is too old to know them.
     if (isStoreError(error) && error.message.includes('tablets')) return system.define(create);
     throw error;
   });
@@ -83,13 +84,13 @@ export async function createTables(session: CqlConnection): Promise<void> {
   if ((await schemaVersion(session)) !== null) return;
   for (const query of TABLES) await session.define(query);
   await session.define((await isScylla(session)) ? NODES + BY_GRACE_PERIOD : NODES);
-  // Row 0 is the last: it says that the rest exists.
+  // Row 0 is written last, because it says that the rest of the schema exists.
   for (const id of [1, 0]) {
     await session.write([{ query: 'INSERT INTO format (id, version) VALUES (?, ?)', params: [id, SCHEMA_VERSION] }]);
   }
 }
 
-/** The schema whose layout the keyspace has. Its tables must exist. */
+/** Returns the schema whose layout the keyspace has. The tables must exist. */
 export async function layoutSchema(session: Pick<CqlConnection, 'read'>): Promise<Layout['schema']> {
   const rows = await session.read('SELECT version FROM format WHERE id = 1', []);
   return rows.length === 0 ? OLDEST_VERSION : SCHEMA_VERSION;

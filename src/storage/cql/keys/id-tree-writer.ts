@@ -10,7 +10,7 @@ import { idTreeOf } from './layout.ts';
 import { childFor, countOf, linkTo } from './spill-tree.ts';
 import type { AskedTable, TreeNode } from './spill-tree.ts';
 
-/** Nodes whose count is in memory; about 200 bytes each. */
+/** The counts of at most this many tree nodes stay in memory. Each takes about 200 bytes. */
 const COUNTS_MAX = 16_384;
 const EMPTY = new Uint8Array(0);
 
@@ -22,14 +22,17 @@ interface Arrival {
 
 export class IdTreeWriter {
   readonly #asked: AskedTable;
-  /** By partition. This writer has linked each of these nodes. */
+  /** The counts of tree nodes, by partition. This writer has linked each of these nodes. */
   readonly #counts = new Map<string, number>();
 
   constructor(asked: AskedTable) {
     this.#asked = asked;
   }
 
-  /** The rows to write for these keys. Do not call it again before all of them are written. */
+  /**
+   * Returns the rows to write for these keys. Do not call it again before all those rows are
+   * written.
+   */
   async rowsFor(keys: readonly Uint8Array[]): Promise<RowChange[]> {
     if (this.#counts.size >= COUNTS_MAX) this.#counts.clear();
     const changes: RowChange[] = [];

@@ -1,6 +1,6 @@
 /**
  * Writes and deletes keys of the event state in the table of the state, as `layout.ts` lays them
- * out. Not for pages, large records and `meta` entries.
+ * out. It does not handle pages, large records and `meta` entries.
  *
  * All calls reject like `ask`. Any of their rows may have been written then. After a failed
  * {@link KeyWriter.put}, only a new writer may continue, with the same keys.
@@ -17,7 +17,7 @@ import { childFor, childrenIn, linkTo, placesInTree } from './spill-tree.ts';
 import type { AskedTable, TreeRow } from './spill-tree.ts';
 import { writeRows } from './write-rows.ts';
 
-/** The positions in a child of a type's or tag's tree. */
+/** A child in the tree of a type or tag covers this many positions. */
 const PERIOD = 2 ** 16;
 const COUNTERS = 2 ** 16;
 const ANY_ROW = { limit: 1, reverse: false, keysOnly: true };
@@ -26,8 +26,9 @@ export class KeyWriter {
   readonly #asked: AskedTable;
   readonly #ids: IdTreeWriter;
   /**
-   * Pages of the current period, by a hash of their type or tag. Words that share a counter only
-   * spill sooner. A new leader starts at 0, and so adds `pagesMax` rows to a root at most.
+   * Counts the pages of the current period, by a hash of their type or tag. Types and tags that
+   * share a counter only spill sooner. A new leader starts at 0, and so adds `pagesMax` rows to a
+   * root at most.
    */
   readonly #pages = new Uint32Array(COUNTERS);
   #period = 0;
@@ -40,8 +41,8 @@ export class KeyWriter {
   /**
    * Writes entries. One call at a time may have heads or retentions.
    *
-   * @param from The heads of all streams that began below this position were written before. Null:
-   * that is unknown, because the first records of streams may be missing.
+   * @param from The heads of all streams that began below this position were written before. Null
+   * means that that is unknown, because the first records of streams may be missing.
    */
   async put(entries: readonly KeyValueEntry[], stamp: number, from: number | null): Promise<void> {
     const { layout } = this.#asked.table;
@@ -59,7 +60,7 @@ export class KeyWriter {
       if (from === null || key[0] === keyKinds.retention) doubtful.push(key);
       else if (decodeHead(value).streamNumber >= from) fresh.push(key);
     }
-    // These ids go first: once its value is there, a key counts as listed.
+    // These ids are written first, because a key counts as listed as soon as its value exists.
     if (doubtful.length > 0)
       await writeRows(this.#asked, await this.#ids.rowsFor(await this.#missing(doubtful)), stamp);
     await writeRows(this.#asked, [...rows, ...links.values(), ...(await this.#ids.rowsFor(fresh))], stamp);

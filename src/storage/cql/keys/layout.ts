@@ -34,17 +34,19 @@ const ID_TREE = 0xf3;
 const NUMBER = 8;
 const ONLY_ROW = Uint8Array.of(0);
 
-/** Whether the key is a stream's id after its kind: a head or a retention. */
+/** Returns whether the key is a stream's id after its kind: a head or a retention. */
 export function isIdKey(key: Uint8Array): boolean {
   return key[0] === keyKinds.streamHead || key[0] === keyKinds.retention;
 }
 
-/** Whether the key says that a page has a type or a tag. */
+/** Returns whether the key says that a page has a type or a tag. */
 export function isWordKey(key: Uint8Array): boolean {
   return key[0] === keyKinds.type || key[0] === keyKinds.tag;
 }
 
-/** The row of a key. That of a type or tag may be in a child of this partition instead. */
+/**
+ * Returns the row of a key. The row of a type or tag may be in a child of this partition instead.
+ */
 export function placeOf(key: Uint8Array, layout: Layout): RowPlace {
   if (isIdKey(key) && layout.schema === 3) return { part: key, row: ONLY_ROW };
   // 256 buckets of a run share a partition.
@@ -60,36 +62,41 @@ export function streamsPartOf(streamNumber: number): number {
   return Math.floor(streamNumber / 256);
 }
 
-/** Bytes at the start of a key that its partition implies; a scanned row has the others. */
+/**
+ * Returns how many bytes at the start of a key its partition implies. A scanned row holds the
+ * remaining bytes.
+ */
 export function impliedLength(key: Uint8Array): number {
   if (isIdKey(key) || key[0] === keyKinds.erasure) return 1;
-  // The kind, and a stream's number without its last byte.
+  // The partition implies the kind, and the stream's number without its last byte.
   if (key[0] === keyKinds.streamIndex) return NUMBER;
   return key[0] === keyKinds.tag ? 1 + NUMBER : textEnd(key);
 }
 
-/** The rows that a scan of a range of one kind looks for, in whichever partition. */
+/** Returns the rows that a scan of a range of one kind looks for, in whichever partition. */
 export function rowsOf({ gte, lt }: KeyRange): Omit<PartRange, 'part'> {
   const length = impliedLength(gte);
   return { gte: gte.subarray(length), lt: lt[0] === gte[0] ? lt.subarray(length) : null };
 }
 
-/** In schema 2, the partitions with the heads, or with the retentions. */
+/** Returns the partitions that hold the heads, or the retentions, in schema 2. */
 export function shardsOf(key: Uint8Array): readonly Uint8Array[] {
   return Array.from({ length: SHARDS }, (_, shard) => Uint8Array.of(key[0] ?? 0, shard));
 }
 
-/** In schema 3, the root of the tree with the ids of all heads, or of all retentions. */
+/** Returns the root of the tree with the ids of all heads, or of all retentions, in schema 3. */
 export function idTreeOf(key: Uint8Array): TreeNode {
   return { part: Uint8Array.of(ID_TREE, key[0] ?? 0), prefix: new Uint8Array(0), levels: Infinity };
 }
 
-/** The root of the tree in this partition of a type or tag. A child has 65,536 positions. */
+/**
+ * Returns the root of the tree in this partition of a type or tag. A child has 65,536 positions.
+ */
 export function wordTreeOf(part: Uint8Array, layout: Layout): TreeNode {
   return { part, prefix: Uint8Array.of(0, ...part.subarray(-4)), levels: layout.schema === 3 ? 1 : 0 };
 }
 
-/** The partitions of a range within one stream's index, one type or one tag, in order. */
+/** Yields the partitions of a range within one stream's index, one type or one tag, in order. */
 export function* partsOf({ gte, lt }: KeyRange, layout: Layout, reverse = false): Generator<Uint8Array> {
   const at = gte[0] === keyKinds.streamIndex ? 1 + NUMBER : impliedLength(gte);
   assert(
@@ -101,7 +108,7 @@ export function* partsOf({ gte, lt }: KeyRange, layout: Layout, reverse = false)
   for (let i = 0; i <= last - first; i += 1) yield partWith(gte, reverse ? last - i : first + i, layout);
 }
 
-/** The number of the partition, from the revision or position at `at`. */
+/** Returns the number of the partition, from the revision or position at `at`. */
 function numberOf(key: Uint8Array, at: number, { schema }: Layout): number {
   return Math.floor(readU64(key, at) / (key[0] === keyKinds.streamIndex ? REVISIONS[schema] : POSITIONS));
 }

@@ -1,6 +1,6 @@
 /**
- * Reads keys of the event state from the table of the state, as `layout.ts` lays them out. It has
- * no pages, large records and `meta` entries. All calls reject like `ask`.
+ * Reads keys of the event state from the table of the state, as `layout.ts` lays them out. That
+ * table has no pages, large records or `meta` entries. All calls reject like `ask`.
  */
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, keyKinds } from '../../state/keys.ts';
@@ -14,11 +14,14 @@ import type { AskedTable } from './spill-tree.ts';
 
 /** The table, with what the reader has in memory. */
 export interface ScannedTable extends AskedTable {
-  /** The value of a key, if it is known. A scan of ids otherwise reads a partition for each. */
+  /**
+   * Returns the value of a key, if it is known. A scan of ids otherwise reads a partition for each
+   * id.
+   */
   readonly known?: (key: Uint8Array) => Uint8Array | undefined;
 }
 
-/** The values of the keys, in the same order; null for a missing one. */
+/** Returns the values of the keys, in the same order; null for a missing one. */
 export async function getKeys(
   { table, ask }: AskedTable,
   keys: readonly Uint8Array[],
@@ -35,7 +38,9 @@ export async function getKeys(
   return indexes.map((at) => at && (values[at[0]] ?? values[at[1]] ?? null));
 }
 
-/** The first entries of a range of one kind and, if its keys end in a number, of one prefix. */
+/**
+ * Returns the first entries of a range of one kind and, if its keys end in a number, of one prefix.
+ */
 export async function scanKeys(asked: ScannedTable, range: KeyRange, options: PartScan): Promise<KeyValueEntry[]> {
   if (isIdKey(range.gte) && asked.table.layout.schema === 3) return scanIds(asked, range, options);
   const implied = range.gte.subarray(0, impliedLength(range.gte));
@@ -65,7 +70,7 @@ async function scanRows(asked: AskedTable, range: KeyRange, options: PartScan): 
   return found;
 }
 
-/** Leaves out ids without a value: it is deleted, or not written yet. */
+/** Leaves out ids without a value. Such a value is deleted, or not written yet. */
 async function scanIds(asked: ScannedTable, range: KeyRange, options: PartScan): Promise<KeyValueEntry[]> {
   const found: KeyValueEntry[] = [];
   const kind = range.gte.subarray(0, 1);

@@ -19,7 +19,7 @@ const ALL_LINKS = { limit: 256, keysOnly: true };
 export interface TreeNode {
   readonly part: Uint8Array;
   readonly prefix: Uint8Array;
-  /** How many levels may be below it. */
+  /** How many levels may be below this node. */
   readonly levels: number;
 }
 
@@ -35,23 +35,23 @@ export interface TreeRow {
   readonly row: Uint8Array;
 }
 
-/** The next node on the path of a row; null if the path ends. */
+/** Returns the next node on the path of a row; null if the path ends. */
 export function childFor({ node, row }: TreeRow): TreeNode | null {
   const byte = row[node.prefix.length];
   return byte === undefined || node.levels === 0 ? null : childOf(node, byte);
 }
 
-/** The row that tells readers of a child. */
+/** Returns the row that tells readers of a child. */
 export function linkTo({ part }: TreeNode): RowChange {
   return { part: part.subarray(0, -1), row: Uint8Array.of(OWN, part.at(-1) ?? 0), value: EMPTY };
 }
 
-/** Where a writer may keep the number of rows that a node has taken. */
+/** Returns where a writer may keep the number of rows that a node has taken. */
 export function countOf({ part }: TreeNode): RowPlace {
   return { part, row: Uint8Array.of(OWN) };
 }
 
-/** The children that may have rows of the range, in the order of a scan. */
+/** Returns the children that may have rows of the range, in the order of a scan. */
 export async function childrenIn(
   { table, ask }: AskedTable,
   node: TreeNode,
@@ -67,7 +67,10 @@ export async function childrenIn(
   return links.map(({ row }) => childOf(node, row[1] ?? 0));
 }
 
-/** The first rows of a range in a node and below it, or the last ones if the scan is reversed. */
+/**
+ * Returns the first rows of a range in a node and below it, or the last ones if the scan is
+ * reversed.
+ */
 export async function scanTree(
   asked: AskedTable,
   node: TreeNode,
@@ -95,8 +98,8 @@ export async function scanTree(
 }
 
 /**
- * All places that have one of the rows. Deleting only these keeps the tombstones of a node within
- * the number of its rows.
+ * Returns all places that have one of the rows. Deleting only these keeps the tombstones of a node
+ * within the number of its rows.
  */
 export async function placesInTree({ table, ask }: AskedTable, wanted: readonly TreeRow[]): Promise<RowPlace[]> {
   const found: RowPlace[] = [];

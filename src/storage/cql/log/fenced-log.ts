@@ -97,7 +97,7 @@ export class FencedLog {
     return this.#tail.mark;
   }
 
-  /** Whether no later epoch had begun when it was called. Rejects like the table. */
+  /** Returns true if no later epoch had begun at the time of the call. Rejects like the table. */
   async holds(): Promise<boolean> {
     return (await newestTail(this.#table, this.#tail.start))?.epoch === this.epoch;
   }

@@ -36,12 +36,12 @@ export function rowsOf(group: ItemGroup, id: string): RowGroup {
 /** A page that is stored in chunks. */
 export type ChunkedPage = Omit<LogRow, 'data'>;
 
-/** The places of a page's chunks. */
+/** Returns the places of a page's chunks. */
 export function chunkPlaces({ position, group, size }: ChunkedPage): ChunkPlace[] {
   return Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, number) => ({ position, group, number }));
 }
 
-/** The chunks of a page, as views. */
+/** Returns the chunks of a page, as views. */
 export function chunksOf(position: number, group: string, bytes: Uint8Array): LogChunk[] {
   return chunkPlaces({ position, group, size: bytes.length }).map((place) => {
     return { ...place, data: bytes.subarray(place.number * CHUNK_BYTES, (place.number + 1) * CHUNK_BYTES) };

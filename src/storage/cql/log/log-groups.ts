@@ -13,8 +13,8 @@ import type { Ask } from '../until-answered.ts';
 const ROWS_AT_ONCE = 256;
 
 /**
- * The groups between two positions, which must both be the end of a group. Throws STORAGE_CORRUPT
- * if anything between them is missing, or was rewritten.
+ * Yields the groups between two positions, which must both be the end of a group. Throws
+ * STORAGE_CORRUPT if anything between them is missing, or was rewritten.
  */
 export async function* readGroups(
   { pages, table, ask }: { readonly pages: LogPages; readonly table: Pick<LogTable, 'chunks'>; readonly ask: Ask },

@@ -24,7 +24,10 @@ export interface PageScan {
   readonly reverse: boolean;
 }
 
-/** Awaited before a rewritten row is returned, with the number of events that explain it. */
+/**
+ * A reader awaits this listener before it returns a rewritten row. `end` is the number of events on
+ * which the rewrite was decided.
+ */
 export type RewriteListener = (end: number) => Promise<void> | void;
 
 export class LogPages {
@@ -43,7 +46,9 @@ export class LogPages {
     this.#ask = ask;
   }
 
-  /** The same pages with the same memory, for a reader that must know of rewritten ones. */
+  /**
+   * Returns the same pages with the same memory, for a reader that must know of rewritten pages.
+   */
   watched(onRewritten: RewriteListener): LogPages {
     const pages = new LogPages(this.#table, this.#ask, this.recent);
     pages.#starts = this.#starts;
@@ -76,8 +81,8 @@ export class LogPages {
   }
 
   /**
-   * The bytes of a page, or of a later version if its chunks are gone. Empty: it has become part of
-   * a removed range. Throws STORAGE_CORRUPT.
+   * Returns the bytes of a page, or of a later version if its chunks are gone. The result is empty
+   * if the page has become part of a removed range. Throws STORAGE_CORRUPT.
    */
   async bytes(row: LogRow): Promise<Uint8Array> {
     if (row.data !== null) return row.data;

@@ -33,7 +33,6 @@ export interface LogRow {
   readonly data: Uint8Array | null;
 }
 
-/** Where a chunk is. */
 export interface ChunkPlace {
   readonly position: number;
   readonly group: string;
@@ -46,7 +45,7 @@ export interface LogChunk extends ChunkPlace {
   readonly data: Uint8Array;
 }
 
-/** Some chunks of a store. `next` continues the list; null: it is complete. */
+/** Some chunks of a store. `next` continues the list, and is null when the list is complete. */
 export interface ChunkList {
   readonly chunks: readonly ChunkPlace[];
   readonly next: string | null;
@@ -103,7 +102,7 @@ export interface LogTable {
 
   /**
    * Atomically changes rows and sets the bucket's epoch, unless the bucket is missing or has a
-   * later epoch, or the expected row differs. Returns whether this call did.
+   * later epoch, or the expected row differs. Returns whether this call made the change.
    */
   rewrite(bucket: number, epoch: number, change: RowRewrite): Promise<boolean>;
 
@@ -116,7 +115,10 @@ export interface LogTable {
   /** The rows at these positions, in any order. Leaves out missing ones. */
   rowsAt(bucket: number, positions: readonly number[]): Promise<readonly LogRow[]>;
 
-  /** Stores a chunk durably, unless it is stored already. False: its place was emptied. */
+  /**
+   * Stores a chunk durably, unless it is stored already. Returns false if the chunk's place was
+   * emptied.
+   */
   addChunk(chunk: LogChunk): Promise<boolean>;
 
   /** Leaves a chunk without bytes in this place for good, so that no late write can fill it. */

@@ -12,7 +12,7 @@ const END_AT = 24;
 const REWRITTEN = '8';
 const END_MAX = 2 ** 48 - 1;
 
-/** A new id for a row that has the id `group`. `random` returns fractions. */
+/** Returns a new id for a row that has the id `group`. `random` returns fractions. */
 export function rewrittenId(group: string, end: number, random: () => number): string {
   for (let nonce = Math.floor(random() * 2 ** 28); ; nonce = (nonce + 1) % 2 ** 28) {
     const middle = hex(nonce, 7);
@@ -22,12 +22,15 @@ export function rewrittenId(group: string, end: number, random: () => number): s
   }
 }
 
-/** The number of events that explain what the row has lost; 0 if it is as it was committed. */
+/**
+ * Returns the number of events on which the row's rewrite was decided, or 0 if the row was never
+ * rewritten.
+ */
 export function rewrittenAt(group: string): number {
   return group[ORIGIN] === REWRITTEN ? Number.parseInt(group.slice(END_AT), 16) : 0;
 }
 
-/** Whether a row with the id `group` was committed with this id. */
+/** Returns whether a row with the id `group` was committed with this id. */
 export function isOfGroup(group: string, committed: string): boolean {
   return rewrittenAt(group) === 0 ? group === committed : committed.startsWith(group.slice(0, ORIGIN));
 }

@@ -130,8 +130,9 @@ export class CqlAdmin implements ClusterAdmin {
   }
 
   /**
-   * A member is done when the database is, and it shows the erasure: its memory is then without the
-   * content too. Nodes that have long been silent are left out, because they refuse reads.
+   * A member has finished an erasure when the database has finished it and the member shows it. The
+   * content has then left the member's memory too. Nodes that have long been silent are left out,
+   * because they refuse reads.
    */
   async erasure(position: number, signal: AbortSignal): Promise<ErasureStatus> {
     const { store, election, id: own } = this.#parts;

@@ -25,7 +25,7 @@ export interface LeadershipParts extends Omit<TermParts, 'show' | 'showUpTo'> {
   readonly ask: Ask;
   readonly logger: Logger;
   readonly removal: RemovalSettings;
-  /** Between two calls of {@link CqlLeadership.look}. */
+  /** The time between two calls of {@link CqlLeadership.look}. */
   readonly lookMillis: number;
   /** Aborted when closing begins: this node no longer takes over. */
   readonly closing: AbortSignal;

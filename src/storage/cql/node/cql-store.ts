@@ -55,7 +55,7 @@ export interface CqlStoreParts extends Omit<TermParts, 'show' | 'showUpTo'> {
   readonly leaseMillis: number;
   readonly name: string;
   readonly removal: RemovalSettings;
-  /** Memory of the erasures that are not carried out, at which further ones are refused. */
+  /** Further erasures are refused when the pending erasures take this much memory. */
   readonly erasureBytesMax: number;
   /** How long a grant waits for a leader. */
   readonly leaderWaitMillis: number;
@@ -192,7 +192,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return bytes < erasureBytesMax ? null : tooManyErasures(name, bytes, erasureBytesMax);
   }
 
-  /** The position below which no row has erased content. Only for the leader. */
+  /** Returns the position below which no row has erased content. Only the leader may call this. */
   async erasedThrough(): Promise<number> {
     const { ask, tables } = this.#parts;
     return Math.max(await ask(() => readErased(tables.state)), this.#leadership.term?.state.erasedThrough ?? 0);
@@ -269,7 +269,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return this.#parts.ask(() => this.#parts.election.verify());
   }
 
-  /** The end of the log. Rejects if the log lacks events that this node has shown. */
+  /** Reads the end of the log. Rejects if the log lacks events that this node has shown. */
   async #readEnd(): Promise<number> {
     const shown = this.appliedEnd;
     const end = await this.#follower.readEnd();

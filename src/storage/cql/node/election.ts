@@ -17,7 +17,6 @@ export const LEFT = Number.MAX_SAFE_INTEGER;
 export interface ElectionParts {
   readonly control: ControlTable;
   readonly retries: Retries;
-  /** This node. */
   readonly node: Omit<NodeRecord, 'beat' | 'shown'>;
   /** The number of events that this node shows. */
   readonly shown: () => number;
@@ -57,7 +56,10 @@ export class Election {
     return this.#nodes;
   }
 
-  /** Whether a listed node's heartbeat has changed within the last leases. */
+  /**
+   * Returns whether the heartbeat of a listed node has changed within the last `leases` lease
+   * periods.
+   */
   isAlive(id: number, leases = 1): boolean {
     return this.#now - (this.#beats.get(id)?.at ?? -Infinity) < leases * this.#parts.leaseMillis;
   }
@@ -124,7 +126,7 @@ export class Election {
     return this.#claim(this.#parts.node.id, signal);
   }
 
-  /** Lets another node lead at once, if this one does. Nobody waits for this one afterwards. */
+  /** Lets another node lead at once, if this node leads. No node waits for this node afterwards. */
   async resign(signal: AbortSignal): Promise<void> {
     const { control, retries, node } = this.#parts;
     if (this.#record.leader === node.id) {

@@ -1,20 +1,23 @@
 /**
  * Decides whether a node may serve reads. An erasure does not wait for a node that is silent for
- * long, and that node's memory may still have the content. So it refuses reads until it has shown a
- * sign of life again, and has followed the log after that.
+ * long, and that node's memory may still have the content. So the node refuses reads until it has
+ * written a heartbeat again, and has followed the log after that.
  */
 import { notServing } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 
-/** After so many leases without a sign of life, a node refuses reads. */
+/** A node refuses reads after this many lease periods without a heartbeat. */
 export const STALE_LEASES = 2;
 
 export class Freshness {
   readonly #clock: Clock;
   readonly #millis: number;
-  /** When the last successful look began. */
+  /** The time at which the last successful call of {@link look} began. */
   #lookedAt: number;
-  /** Silences that have ended, and those after which this node has followed the log. */
+  /**
+   * These count the silences that have ended, and the silences after which this node has followed
+   * the log.
+   */
   #silences = 0;
   #overcome = 0;
 
@@ -24,7 +27,7 @@ export class Freshness {
     this.#lookedAt = clock.monotonicMillis();
   }
 
-  /** Runs `work`, which writes a sign of life. */
+  /** Runs `work`, which writes a heartbeat. */
   async look(work: () => Promise<void>): Promise<void> {
     const began = this.#clock.monotonicMillis();
     await work();
@@ -39,7 +42,9 @@ export class Freshness {
     this.#overcome = silences;
   }
 
-  /** Throws NOT_SERVING. */
+  /**
+   * Throws NOT_SERVING if the node is silent, or has not followed the log since its last silence.
+   */
   assertFresh(): void {
     if (this.#overcome === this.#silences && !this.#isSilent) return;
     throw notServing('this server is out of contact with the database: ask another one, or try again later');

@@ -33,7 +33,10 @@ export class HistoryWatch {
     return found;
   }
 
-  /** The same for the end of the log. A snapshot of the database brings back the same record. */
+  /**
+   * Checks that the end of the log has not moved back. The record cannot show this, because a
+   * restored snapshot of the database has the same record.
+   */
   checkEnd(known: number, found: number): void {
     if (found < known) this.#replace(`its log went back from ${known} events to ${found}`);
   }

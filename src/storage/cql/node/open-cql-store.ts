@@ -42,7 +42,10 @@ export interface CqlStoreOptions {
   readonly answerMillis?: number;
   /** Between two looks at the log by a node that does not lead. */
   readonly followMillis?: number;
-  /** Between two signs of life, which also say what the node shows. Default: a quarter lease. */
+  /**
+   * The time between two heartbeats, which also say what the node shows. The default is a quarter
+   * of the lease.
+   */
   readonly lookMillis?: number;
   readonly removal?: RemovalSettings;
   /** See `CqlStoreParts`. */

@@ -17,14 +17,19 @@ const NUMBER = 8;
 const SPAN = { revisions: 2 ** 10, positions: 2 ** 16 };
 /** The first revisions of a stream get a tombstone each, which saves two scans for most streams. */
 const SINGLE_REVISIONS = 64;
-/** A scan finds at least so many live entries, and with them all ranges in a step of a pass. */
+/**
+ * A scan reads at least this many live entries, so that it finds all ranges for one step of a pass.
+ */
 const LIVE_AT_ONCE = 64;
 const CALLS_AT_ONCE = 16;
 
 export interface EntryDeletion {
   readonly reader: KeyValueReader;
   readonly writer: KeyWriter;
-  /** All entries with this or a lower stamp must be written: a range deletes no others. */
+  /**
+   * All entries with this or a lower stamp must already be written. A range tombstone deletes no
+   * entries with a higher stamp.
+   */
   readonly stamp: number;
 }
 
@@ -43,7 +48,7 @@ export async function deleteEntries(
   await Promise.all(ranges.flat().map((range) => limit.run(() => writer.deleteRange(range, stamp))));
 }
 
-/** The ranges between live entries that have these keys, which are of one span. */
+/** Returns the ranges between live entries that contain these keys. All keys belong to one span. */
 async function rangesOf(reader: KeyValueReader, keys: readonly Uint8Array[]): Promise<KeyRange[]> {
   const key = defined(keys[0], 'a key in each span');
   const span = spanOf(key);
@@ -56,7 +61,10 @@ async function rangesOf(reader: KeyValueReader, keys: readonly Uint8Array[]): Pr
   const doomed = new Set(keys.map(positionOfKey));
   const limit = doomed.size + LIVE_AT_ONCE;
   const ranges: KeyRange[] = [];
-  /** Live entries, or the edges of the span, with only doomed ones between neighbours. */
+  /**
+   * Holds live entries, or the edges of the span. All entries between two neighbours are to be
+   * deleted.
+   */
   let live: number[] = [];
   let end = span.from;
   for (const number of [...doomed].sort((a, b) => a - b)) {

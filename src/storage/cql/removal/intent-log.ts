@@ -19,7 +19,10 @@ import type { Ask } from '../until-answered.ts';
 /** No key of the event state begins with this byte. */
 const PART = Uint8Array.of(0xf1);
 const LANES = { commit: 0, rewrite: 1 };
-/** Above the stamps of entries, and in the past as a time: ScyllaDB refuses future ones. */
+/**
+ * This stamp is above the stamps of all entries. Read as a time, it lies in the past, because
+ * ScyllaDB refuses future timestamps.
+ */
 const CLEARED = 2 ** 50;
 const ROWS_MAX = 2 ** 31 - 1;
 
@@ -27,7 +30,7 @@ const WHOLE = z.int().nonnegative();
 const ENTRY = z.object({
   /** The buckets whose rows are rewritten. */
   buckets: z.array(WHOLE),
-  /** The pages in chunks, before and after. */
+  /** The pages that are stored in chunks, both before and after the write. */
   pages: z.array(z.object({ position: WHOLE, group: z.string(), size: WHOLE })),
   /** Stream number and first revision of the records that become removed ranges. */
   records: z.array(z.tuple([WHOLE, WHOLE])),
@@ -50,13 +53,13 @@ export class IntentLog {
     this.#parts = parts;
   }
 
-  /** Whether the group may be committed. Most groups have no chunks, and need no entry. */
+  /** Returns whether the group may be committed. Most groups have no chunks, and need no entry. */
   async allowsCommit({ rows }: RowGroup): Promise<boolean> {
     const pages = rows.flatMap(({ data, ...page }) => (data === null ? page : []));
     return pages.length === 0 || this.#note('commit', { buckets: [], pages, records: [] });
   }
 
-  /** Whether the rewrite may be done. False: a later leader has begun. */
+  /** Returns whether the rewrite may be done. False means that a later leader has begun. */
   allowsRewrite(entry: Intent): Promise<boolean> {
     return this.#note('rewrite', entry);
   }

@@ -21,7 +21,7 @@ export async function emptyUnused({ term, tables, pages }: Removal, chunks: read
   await Promise.all(unused.map((place) => limit.run(() => term.ask(() => tables.log.emptyChunk(place)))));
 }
 
-/** The keys of the stream index that these records still have, although they are gone. */
+/** Returns the keys of the stream index that these records still have, although they are gone. */
 export async function danglingKeys(view: StateView, records: Intent['records']): Promise<Uint8Array[]> {
   const keys = records.map(([streamNumber, firstRevision]) => streamIndexKey(streamNumber, firstRevision));
   const values = await view.keyValue.getMany(keys);

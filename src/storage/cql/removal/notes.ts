@@ -17,7 +17,7 @@ export const NOTES = {
   sweep: { part: PART, row: Uint8Array.of(2) },
 } as const satisfies Record<string, RowPlace>;
 
-/** The position below which no row has the content of any erasure. */
+/** Returns the position below which no row has the content of any erasure. */
 export async function readErased(table: StateTable): Promise<number> {
   const [value = null] = await table.get([NOTES.erased]);
   return value === null ? 0 : decodePosition(value);

@@ -2,9 +2,9 @@
  * Keeps servers of releases before 0.2.0 away from a rewritten log, which they would take for
  * damage. They run only on keyspaces of schema 2.
  *
- * Nothing is rewritten while one is listed. Before the first rewrite, the keyspace gets a version
- * with which they refuse to start. They kept no intent log, so all chunks are then searched once
- * for those of their failed commits.
+ * Nothing is rewritten while such a server is listed. Before the first rewrite, the keyspace gets a
+ * version with which they refuse to start. They kept no intent log, so all chunks are then searched
+ * once for the leftovers of their failed commits.
  */
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
@@ -18,7 +18,9 @@ import { NOTES } from './notes.ts';
 import { deposed } from './removal-key-value.ts';
 import type { Removal } from './removing-term.ts';
 
-/** Within so many looks, a server that has just passed its check of the version is listed. */
+/**
+ * A server that has just passed its version check is listed within this many updates of `nodes`.
+ */
 const START_LOOKS = 10;
 
 export interface OlderServersParts extends Removal {
@@ -26,7 +28,7 @@ export interface OlderServersParts extends Removal {
   readonly logger: Logger;
   readonly pace: Pace;
   readonly nodes: () => readonly NodeRecord[];
-  /** Between two updates of `nodes`. */
+  /** The time between two updates of `nodes`. */
   readonly lookMillis: number;
 }
 
@@ -44,7 +46,10 @@ export class OlderServers {
     this.#parts = parts;
   }
 
-  /** Resolves when none runs or can start, and none has left chunks. Rejects like `term.ask`. */
+  /**
+   * Resolves when no older server runs or can start, and their leftover chunks are gone. Rejects
+   * like `term.ask`.
+   */
   async untilGone(): Promise<void> {
     const { term, tables, clock, logger, lookMillis } = this.#parts;
     if (tables.state.layout.schema !== 2) return;

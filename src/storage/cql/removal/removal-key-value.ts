@@ -69,7 +69,7 @@ export class RemovalKeyValue implements KeyValue {
     const words = [...keysOf(keyKinds.type), ...keysOf(keyKinds.tag)];
     if (pages.size > 0) await this.#rewrite(pages, words, keysOf(keyKinds.streamIndex));
     const progress = changes.get(keyText(metaKeys.reclaim))?.[1] ?? null;
-    // Of equal stamps the greater value wins, and the values of a pass ascend.
+    // If two stamps are equal, the greater value wins, and the values of a pass ascend.
     const stamp = term.log.next;
     if (progress !== null) await term.ask(() => tables.state.write([{ ...NOTES.reclaim, value: progress }], stamp));
     const erased = changes.get(keyText(metaKeys.erased))?.[1] ?? null;
@@ -120,7 +120,7 @@ export class RemovalKeyValue implements KeyValue {
   }
 }
 
-/** The error that ends a term which a later one has overtaken. */
+/** Returns the error that ends a term after a later term has begun. */
 export function deposed(): Error {
   return notServing('another node leads');
 }

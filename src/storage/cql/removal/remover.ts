@@ -31,9 +31,12 @@ import type { Removal, RemovingTerm } from './removing-term.ts';
 import { ONLY_FENCE, rewriteBucket } from './rewrite-log.ts';
 import { WorkClock } from './work-clock.ts';
 
-/** More than on a local disk, because each step takes several round trips. */
+/** A step takes more pages than on a local disk, because each step needs several round trips. */
 const PAGES_MAX = 64;
-/** Checks until the next attempt. Each may read much before it finds the same damage. */
+/**
+ * The number of checks to wait before the next attempt. After damage the wait is longer, because an
+ * attempt may read much before it finds the same damage.
+ */
 const RETRY_CHECKS = { failure: 5, damage: 60 };
 
 /** See `ReclaimerParts`. */
@@ -41,7 +44,7 @@ export interface RemovalSettings {
   readonly bytesPerSecond?: number;
   readonly checkMillis?: number;
   readonly everythingMillis?: number;
-  /** The archive that this server keeps; null: none. */
+  /** The archive that this server keeps, or null if it keeps none. */
   readonly archiveTarget?: string | null;
 }
 

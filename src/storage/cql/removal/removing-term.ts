@@ -16,11 +16,12 @@ export interface RemovingTerm {
   readonly ask: Ask;
   readonly log: Pick<FencedLog, 'epoch' | 'next' | 'holds'>;
   readonly intentLog: IntentLog;
-  /** The id of the group that may still be committed; null: there is none. */
+  /** The id of the group that may still be committed. Null means that there is none. */
   readonly committing: string | null;
   /**
-   * The events that the newest mark saved in this term covers; 0 before the first. No leader writes
-   * their indexes with a higher stamp, and none writes those of later events with such a low one.
+   * The number of events that the newest mark of this term covers, or 0 before the first mark. No
+   * leader writes the indexes of these events with a higher stamp. The indexes of later events
+   * always get a higher stamp.
    */
   readonly markedEnd: number;
   /** Saves a mark if all indexes are written. Otherwise the next commit does. */

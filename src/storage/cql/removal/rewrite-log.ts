@@ -13,21 +13,24 @@ import type { LogChunk, LogRow, RowRewrite } from '../log/log-table.ts';
 import { rewrittenId } from '../log/row-version.ts';
 import type { Removal } from './removing-term.ts';
 
-/** The new bytes of pages, by position. Null: it has become part of the removed range before it. */
+/**
+ * The new bytes of pages, by position. Null means that the page has become part of the removed
+ * range before it.
+ */
 export type PageChanges = ReadonlyMap<number, Uint8Array | null>;
 
 export interface LogRewrite {
   readonly buckets: ReadonlyMap<number, RowRewrite>;
-  /** To be stored first. */
+  /** These chunks must be stored before the rows. */
   readonly chunks: readonly LogChunk[];
-  /** The pages in chunks, before and after. */
+  /** The pages that are stored in chunks, both before and after the rewrite. */
   readonly chunked: readonly ChunkedPage[];
 }
 
-/** Changes no row. */
+/** This rewrite changes no row. It only sets the epoch of a bucket. */
 export const ONLY_FENCE: RowRewrite = { expected: null, rows: [], dropped: [] };
 
-/** Only reads. No other leader may be able to change these pages. */
+/** Plans a rewrite, and writes nothing. No other leader may be able to change these pages. */
 export async function planRewrite(
   { term, pages }: Removal,
   changes: PageChanges,

@@ -24,7 +24,10 @@ export class WorkClock implements Clock {
     return this.#clock.setTimer(millis, callback);
   }
 
-  /** Runs `wait`, and does not count its time. One at a time; nobody reads the clock meanwhile. */
+  /**
+   * Runs `wait`, and does not count its time. Calls must not overlap, and nobody may read the clock
+   * meanwhile.
+   */
   async without(wait: () => Promise<void>): Promise<void> {
     const began = this.#clock.monotonicMillis();
     try {

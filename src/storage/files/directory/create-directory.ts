@@ -125,17 +125,17 @@ export async function removeLeftovers(fileSystem: FileSystem, path: string): Pro
   await fileSystem.syncDirectory(path);
 }
 
-/** Whether a member has discarded the directory, and is about to join its cluster again. */
+/** Returns whether a member has discarded the directory, and is about to join its cluster again. */
 export async function awaitsSuccessor(fileSystem: FileSystem, path: string): Promise<boolean> {
   return (await textFile(fileSystem, path, CREATING_FILE).read()) === SUCCESSOR;
 }
 
-/** Whether the existing directory has no content that matters. */
+/** Returns whether the existing directory has no content that matters. */
 export async function isUnused(fileSystem: FileSystem, path: string): Promise<boolean> {
   return (await fileSystem.list(path)).every((name) => HARMLESS_NAMES.has(name));
 }
 
-/** Whether opening the existing directory would create a data directory in it. */
+/** Returns whether opening the existing directory would create a data directory in it. */
 export async function isCreatable(fileSystem: FileSystem, path: string): Promise<boolean> {
   if (await fileSystem.exists(`${path}/${IDENTITY_FILE}`)) return false;
   return (await fileSystem.exists(`${path}/${CREATING_FILE}`)) || isUnused(fileSystem, path);

@@ -13,7 +13,7 @@ import type { Identity } from './identity.ts';
 
 const PARTS = [LOG_DIRECTORY, STATE_DIRECTORY];
 
-/** Where the data directory at `path` keeps discarded data. */
+/** Returns where the data directory at `path` keeps discarded data. */
 export function discardedPath(path: string): string {
   return `${path}/discarded`;
 }
@@ -24,7 +24,7 @@ export function discardedPath(path: string): string {
  */
 export async function keepDiscarded(path: string, identity: Identity, spareBytes: number): Promise<boolean> {
   const to = discardedPath(path);
-  // This member never caught up, so its predecessor has more.
+  // This member never caught up, so its predecessor has more data.
   if ((await files.exists(`${to}/${IDENTITY_FILE}`)) && (await readIdentity(files, to)).memberId !== identity.memberId)
     return true;
   await removeDiscarded(path);

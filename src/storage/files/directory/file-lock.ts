@@ -15,7 +15,10 @@ export interface FileLock {
   release(): Promise<void>;
 }
 
-/** Loads the addon. Not imported statically: a server without a data directory runs without it. */
+/**
+ * Loads the addon. It is not imported statically, because a server without a data directory runs
+ * without it.
+ */
 export async function loadFileLock(): Promise<(descriptor: number) => boolean> {
   return (await import('fs-native-extensions')).tryLock;
 }

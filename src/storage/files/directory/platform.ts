@@ -22,7 +22,9 @@ export async function requirePlatform(platform: NodeJS.Platform = process.platfo
   }
 }
 
-/** Why an addon did not load, and what to do. The system's loader gives the innermost cause. */
+/**
+ * Returns why an addon did not load, and what to do. The system's loader gives the innermost cause.
+ */
 export function loadProblem(error: unknown): string {
   if (error instanceof Error && error.cause !== undefined) return loadProblem(error.cause);
   const [reason = ''] = errorMessage(error).split('\n');

@@ -41,7 +41,7 @@ export class HotStreams {
     this.#budget = budget;
   }
 
-  /** The records that have these revisions; null unless all are known. */
+  /** Returns the records that have these revisions, or null unless all of them are in memory. */
   get(streamId: string, { first, last }: Revisions): readonly StoredRecord[] | null {
     const young = this.#young.entries.get(streamId);
     const entry = young ?? this.#old.entries.get(streamId);
@@ -113,7 +113,10 @@ function sizeOf({ bytes, streamId }: StoredAppend): number {
   return OVERHEAD_BYTES + bytes.length + 2 * streamId.length;
 }
 
-/** A view would keep its whole page, with records of other streams that may be erased. */
+/**
+ * Copies a record. A view would keep its whole page in memory, with records of other streams that
+ * may be erased.
+ */
 function copyOf({ bytes }: StoredAppend): StoredRecord {
   return new StoredRecord(new Uint8Array(bytes));
 }

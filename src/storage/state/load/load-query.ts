@@ -18,7 +18,10 @@ import { loadPages } from './load-records.ts';
 const BATCHES_MAX = 2;
 const PAGES_MAX = 80;
 
-/** The visible appends with a match, in the direction. Null: they do not fit into a load. */
+/**
+ * Returns the visible appends with a match, in the direction. Returns null if they do not fit into
+ * a load.
+ */
 export async function loadQuery(
   view: StateView,
   query: Query,
@@ -34,7 +37,8 @@ export async function loadQuery(
   if (pages === null) return null;
   const items = [...pages].flatMap(([position, page]) => itemsAt(position, page));
   const compiled = new CompiledQuery(query);
-  // Before the retentions are looked up: most records of a page belong to other streams.
+  // This filter runs before the retentions are looked up, because most records of a page belong to
+  // other streams.
   const found = recordsIn(items).filter(
     (one) => one.firstPosition <= last && one.firstPosition + one.count > first && hasMatch(compiled, one),
   );
@@ -42,8 +46,9 @@ export async function loadQuery(
 }
 
 /**
- * The pages that may have a match at first <= position <= last, ascending. Null: too many. Unless
- * `first` is 0 it scans backwards, which finds the page of `first` without a scan of its own.
+ * Returns the pages that may have a match at first <= position <= last, ascending. Returns null if
+ * there are too many. Unless `first` is 0 it scans backwards, which finds the page of `first`
+ * without a scan of its own.
  */
 async function findPages(view: StateView, query: Query, first: number, last: number): Promise<number[] | null> {
   const direction = first === 0 && last === view.end - 1 ? 'forwards' : 'backwards';

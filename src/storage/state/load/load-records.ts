@@ -2,8 +2,8 @@
  * Fetches a few records of a stream with two multi-gets: one for the stream index, one for the
  * pages. It asks for the key of each revision, because gets can be shared and a scan cannot.
  *
- * Handles only what is plain. A large record, a page that is being reclaimed, and damage give null:
- * the streaming read (`../read/read-stream.ts`) tells them apart.
+ * It handles only the common case. A large record, a page that is being reclaimed, and damage give
+ * null: the streaming read (`../read/read-stream.ts`) tells them apart.
  */
 import type { StreamHead } from '../../../domain/append.ts';
 import { defined } from '../../../lib/assert.ts';
@@ -16,13 +16,13 @@ import { PACK_ENTRIES_MAX, PLACE_BYTES } from '../stream-runs/pack.ts';
 import { decodePlace } from '../values.ts';
 import type { RecordPlace } from '../values.ts';
 
-/** The revisions first <= revision <= last of a stream. Not empty. */
+/** The revisions first <= revision <= last of a stream. The range is never empty. */
 export interface Revisions {
   readonly first: number;
   readonly last: number;
 }
 
-/** The records that have these revisions, oldest first, except those that are reclaimed. */
+/** Returns the records that have these revisions, oldest first, except those that are reclaimed. */
 export async function loadRecords(
   reader: KeyValueReader,
   { streamNumber }: StreamHead,
@@ -42,7 +42,9 @@ export async function loadRecords(
   return records;
 }
 
-/** The bytes of the pages by position, in order. Null if a page is missing or large. */
+/**
+ * Returns the bytes of the pages by position, in order. Returns null if a page is missing or large.
+ */
 export async function loadPages(
   reader: KeyValueReader,
   positions: readonly number[],
@@ -90,7 +92,7 @@ class Places {
     this.#last = last;
   }
 
-  /** Null if a revision is missing. */
+  /** The places of all wanted revisions, or null if a revision is missing. */
   get complete(): RecordPlace[] | null {
     return this.#next > this.#last ? this.#found : null;
   }

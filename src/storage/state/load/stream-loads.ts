@@ -33,7 +33,7 @@ export interface StateMemory {
 }
 
 export interface LoadParts extends StateMemory {
-  /** Shares multi-gets. */
+  /** Concurrent lookups through this reader share a multi-get. */
   readonly reader: KeyValueReader;
   readonly view: () => StateView;
   readonly untilVisible: (position: number) => Promise<void>;
@@ -56,7 +56,9 @@ export class StreamLoads {
     this.#hot ??= new HotStreams(budget);
   }
 
-  /** To be called with each write, in the turn in which it becomes visible. */
+  /**
+   * Call this with each write, in the turn of the event loop in which the write becomes visible.
+   */
   take(appends: readonly StoredAppend[], erased: readonly { readonly streamId: string }[]): void {
     this.#hot?.take(appends, erased);
   }
@@ -93,7 +95,10 @@ export class StreamLoads {
     return fallsShort ? null : { lastRevision, appends };
   }
 
-  /** Reads both, even if one is known: on CQL, the database may be ahead of memory. */
+  /**
+   * Reads both the head and the retention, even if one is known: on CQL, the database may be ahead
+   * of memory.
+   */
   async #lookUp(streamId: string): Promise<{ readonly head: StreamHead | null; readonly retention: Retention }> {
     const { heads, retentions, reader, untilVisible } = this.#parts;
     const { generation } = heads;
@@ -109,7 +114,10 @@ export class StreamLoads {
   }
 }
 
-/** `kept`: the first revision that is not removed. `first` exceeds `last` if there are none. */
+/**
+ * Returns the revisions to load. `kept` is the first revision that is not removed. `first` exceeds
+ * `last` if there is nothing to load.
+ */
 function revisionsOf({ direction, fromRevision, limit }: StreamLoad, kept: number, head: StreamHead): Revisions {
   const more = (limit ?? Infinity) - 1;
   if (direction === 'forwards') {

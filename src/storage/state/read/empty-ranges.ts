@@ -16,7 +16,7 @@ const POSITIONS_MIN = 256;
 const RANGES_MAX = 256;
 
 export class EmptyRanges {
-  /** Each has the positions first <= position < end. No two touch. */
+  /** Each range has the positions first <= position < end. No two ranges touch. */
   #ranges: readonly { readonly first: number; readonly end: number }[] = [];
 
   /** Reads the records of applications, as `read-all.ts` reads all items. Chunks may be empty. */
@@ -55,7 +55,7 @@ export class EmptyRanges {
     return null;
   }
 
-  /** The nearest position in the direction that is in no range. */
+  /** Returns the nearest position in the direction that is in no range. */
   #beyond(position: number, forwards: boolean): number {
     const range = this.#ranges.find(({ first, end }) => first <= position && position < end);
     if (range === undefined) return position;

@@ -53,7 +53,7 @@ const HEADS_AT_ONCE = 1024;
 
 /** Access to the applied state. */
 export interface AppliedReader {
-  /** For lookups of small values: concurrent ones share a multi-get. */
+  /** The reader for lookups of small values. Concurrent lookups share a multi-get. */
   readonly reader: KeyValueReader;
   /** Set if the state gets only new events, and never copies old ones from another member. */
   readonly hasHistory?: boolean;
@@ -189,7 +189,8 @@ export class EventReads {
       passed += count;
       if (ends?.(last, passed - found.length) === true) break;
       const range = hidesSystem && this.#inherited.areAbsent ? SYSTEM_RANGE.exec(last) : null;
-      // Never backwards: an id may go on after the same characters.
+      // The listing must never move backwards, and an id may continue after the characters of
+      // `RANGE_END`.
       if (range !== null && !last.startsWith(range[0] + RANGE_END)) last = range[0] + RANGE_END;
     }
     return found.slice(0, limit);

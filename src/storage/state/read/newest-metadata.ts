@@ -8,7 +8,7 @@ import { readHeads, itemWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 
 /**
- * The newest record of the metadata stream; null if the store has written none. Throws
+ * Returns the newest record of the metadata stream; null if the store has written none. Throws
  * STORAGE_CORRUPT.
  */
 export async function newestMetadata(view: StateView, metadataStreamId: string): Promise<StoredRecord | null> {

@@ -26,8 +26,8 @@ const PAGES_MAX = 32_768;
 
 /**
  * Yields at least the appends of these streams, in chunks that may be empty, starting at the append
- * that contains `from` or the nearest one in the direction. Not for system streams. `chunks` is
- * the scan.
+ * that contains `from` or the nearest one in the direction. Do not use it for system streams.
+ * `chunks` is the scan.
  */
 export async function* readPrefix(
   view: StateView,

@@ -29,7 +29,7 @@ export function readQuery(
   return readPages(view, querySource(view, query, direction), from, direction);
 }
 
-/** The pages that may contain a match. */
+/** Returns the pages that may contain a match. */
 export function querySource(view: StateView, query: Query, direction: ReadDirection): PageSource {
   const items = query.items.map((item) => itemSource(view, direction, item));
   const [only] = items;

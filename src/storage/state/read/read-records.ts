@@ -8,7 +8,10 @@ import type { ErasedForRead } from '../erasures.ts';
 import type { StateView } from '../state-view.ts';
 import { readAllForwards } from './read-all.ts';
 
-/** The items from the one that contains `from` to the end of the view, without erased content. */
+/**
+ * Yields the items from the one that contains `from` to the end of the view, without erased
+ * content.
+ */
 export async function* readRecords(
   view: StateView,
   from: number,

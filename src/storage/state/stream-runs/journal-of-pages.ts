@@ -1,6 +1,7 @@
 /**
  * Encodes the entries of the stream index and the heads of pages straight into the layout of the
- * journal, without an object for each key and value. They equal those of `keys.ts` and `values.ts`.
+ * journal, without an object for each key and value. The bytes equal those of `keys.ts` and
+ * `values.ts`.
  */
 import { Buffer } from 'node:buffer';
 import { readU16, writeU16, writeU32, writeU64 } from '../../../lib/big-endian.ts';
@@ -15,7 +16,7 @@ const INDEX_ENTRY_BYTES = LENGTH_BYTES + INDEX_KEY_BYTES + PLACE_BYTES;
 const APPEND_BYTES = INDEX_ENTRY_BYTES + LENGTH_BYTES + 1 + HEAD_BYTES;
 const STREAM_ID_LENGTH_AT = 2;
 
-/** An entry and a head for each record and stub. Later heads supersede earlier ones. */
+/** Returns an entry and a head for each record and stub. Later heads supersede earlier ones. */
 export function journalOfPages(pages: readonly Page[]): Uint8Array {
   let length = 0;
   for (const { appends } of pages) {

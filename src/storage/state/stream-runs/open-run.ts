@@ -15,9 +15,9 @@ import { keyKinds, keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import { COUNT_AT, INDEX_KEY_BYTES, PLACE_BYTES, STREAM_PREFIX_BYTES } from './pack.ts';
 
-/** Of the length before a key. */
+/** The size of the length field before a key. */
 export const LENGTH_BYTES = 2;
-/** Of the value of a head, which begins with the stream number. */
+/** The size of a head's value, which begins with the stream number. */
 export const HEAD_BYTES = 24;
 
 /** Offsets in an entry of the stream index. */
@@ -37,7 +37,7 @@ export class OpenRun {
   readonly #index = new Map<number, number[]>();
   /** Where the newest head of each stream begins, by its key with one character per byte. */
   readonly #heads = new Map<string, { at: number }>();
-  /** The same by stream number, which saves decoding the key of a known stream. */
+  /** The same heads by stream number, which saves decoding the key of a known stream. */
   readonly #headsByNumber = new Map<number, { at: number }>();
 
   constructor(capacity: number) {
@@ -156,7 +156,7 @@ export class OpenRun {
     }
   }
 
-  /** Whether there is an entry at `at`, and it begins where the one at `before` ends. */
+  /** Returns whether there is an entry at `at`, and it begins where the one at `before` ends. */
   #follows(at: number | undefined, before: number): boolean {
     const bytes = this.#bytes;
     const next = readU64(bytes, before + REVISION_AT) + readU32(bytes, before + PLACE_AT + COUNT_AT);

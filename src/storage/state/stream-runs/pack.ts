@@ -13,7 +13,7 @@ export const STREAM_PREFIX_BYTES = 9;
 export const INDEX_KEY_BYTES = 17;
 export const PLACE_BYTES = 16;
 export const PACK_ENTRIES_MAX = 32;
-/** Where a place has its number of events. */
+/** The offset of the event count within a place. */
 export const COUNT_AT = 12;
 
 /**

@@ -28,15 +28,15 @@ export interface RunLimits {
   /** Entries in one pack. */
   readonly packEntries: number;
   /**
-   * For a state that serves nobody yet. Batches have `putJournal`, and a flush merges the run, so
-   * that a server does not inherit a larger one than its own.
+   * Set this for a state that serves nobody yet. Batches have `putJournal`, and a flush merges the
+   * run, so that a server does not inherit a run that exceeds its own limits.
    */
   readonly isBulk?: boolean;
 }
 
 /** About 14,000 appends. The other limits bound how long a merge blocks the main thread. */
 const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, packEntries: PACK_ENTRIES_MAX };
-/** About 230,000 appends. */
+/** A run of a bulk load holds about 230,000 appends. */
 export const BULK_LIMITS: RunLimits = { ...LIMITS, bytes: 16 * 1024 * 1024, streams: 32_768, isBulk: true };
 /** An upper bound on the writes of a stored run, which may have had other limits. */
 const JOURNAL_MAX = 65_536;

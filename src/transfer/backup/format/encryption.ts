@@ -20,7 +20,7 @@ export interface Seal {
   /** How many bytes `close` adds. */
   readonly overhead: number;
   close(place: string, bytes: Uint8Array): readonly Uint8Array[];
-  /** Null: the section was altered or moved. */
+  /** Returns null if the section was altered or moved. */
   open(place: string, sealed: Buffer): Buffer | null;
 }
 
@@ -50,12 +50,12 @@ function textOf(bytes: Uint8Array): string {
   }
 }
 
-/** A key for one purpose in one lineage. */
+/** Derives a key for one purpose in one lineage. */
 export function deriveKey(key: Uint8Array, lineage: string, purpose: 'records' | 'manifest'): Buffer {
   return Buffer.from(hkdfSync('sha256', key, lineage, `graveyar archive ${purpose}`, KEY_BYTES));
 }
 
-/** AES-256-GCM with a key, and a CRC-32 without one. */
+/** Returns a seal that uses AES-256-GCM if there is a key, and a CRC-32 otherwise. */
 export function sealOf(key: Uint8Array | null, lineage: string): Seal {
   return key === null ? CHECKSUM : encryption(deriveKey(key, lineage, 'records'));
 }

@@ -23,7 +23,10 @@ const startOf = ({ firstPosition, createdAt }: PageItem): Start => ({ firstPosit
 export class FileDraft {
   #raw: Buffer;
   #length = 0;
-  /** One for each record: sorting them costs less than a set. Signed, so that they are small. */
+  /**
+   * Holds one stream hash for each record, because sorting them costs less than a set. The hashes
+   * are signed, so that V8 stores them as small integers.
+   */
   readonly #hashes: number[] = [];
   #distinct: Uint32Array | null = null;
   #first: Start | null = null;
@@ -34,7 +37,10 @@ export class FileDraft {
   #opening: Start | null = null;
   #gap: Start | null = null;
 
-  /** `memory`: a number of bytes, or a draft that is no longer used. It grows if need be. */
+  /**
+   * `memory` is a number of bytes to allocate, or a finished draft whose buffer is reused. The
+   * buffer grows as needed.
+   */
   constructor(memory: number | FileDraft) {
     this.#raw = typeof memory === 'number' ? Buffer.allocUnsafeSlow(memory) : memory.#raw;
   }

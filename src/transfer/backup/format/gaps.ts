@@ -5,7 +5,7 @@
  */
 import { readU64, writeU64 } from '../../../lib/big-endian.ts';
 
-/** No restore can end at from < position < to. `time`: of the item at `from`. */
+/** No restore can end at from < position < to. `time` is the time of the item at `from`. */
 export interface Gap {
   readonly from: number;
   readonly to: number;
@@ -15,12 +15,12 @@ export interface Gap {
 const GAP_BYTES = 24;
 const COUNT_BYTES = 4;
 
-/** The gap of a file that keeps a restore from ending at the position. */
+/** Returns the gap of a file that keeps a restore from ending at the position. */
 export function gapAt({ gaps }: { readonly gaps: readonly Gap[] }, position: number): Gap | undefined {
   return gaps.find(({ from, to }) => from < position && position < to);
 }
 
-/** The gaps of all these files, ascending and disjoint. */
+/** Returns the gaps of all these files, ascending and disjoint. */
 export function joinGaps(files: readonly { readonly gaps: readonly Gap[] }[]): readonly Gap[] {
   const joined: Gap[] = [];
   for (const gap of files.flatMap(({ gaps }) => gaps).sort((a, b) => a.from - b.from)) {
@@ -31,7 +31,7 @@ export function joinGaps(files: readonly { readonly gaps: readonly Gap[] }[]): r
   return joined;
 }
 
-/** The table for the end of a stream index. It is empty if the name says everything. */
+/** Returns the table for the end of a stream index. It is empty if the name says everything. */
 export function encodeGapTable(gaps: readonly Gap[]): Buffer {
   if (gaps.length <= 1) return Buffer.alloc(0);
   const table = Buffer.alloc(GAP_BYTES * gaps.length + COUNT_BYTES);
@@ -40,7 +40,7 @@ export function encodeGapTable(gaps: readonly Gap[]): Buffer {
   return table;
 }
 
-/** Null: the stream index does not end with a table. */
+/** Returns null if the stream index does not end with a table. */
 export function decodeGapTable(index: Buffer): readonly Gap[] | null {
   const end = index.length - COUNT_BYTES;
   const length = end < 0 ? 0 : index.readUInt32BE(end);

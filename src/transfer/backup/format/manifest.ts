@@ -17,12 +17,17 @@ export const MANIFEST_NAME = /^manifest\.[\da-f]{32}$/;
 
 /** A store, and where its history came from. */
 export interface ArchiveIdentity extends StoreIdentity {
-  /** The parent first. `position`: the number of events that the store shares with that lineage. */
+  /**
+   * The parent comes first. `position` is the number of events that the store shares with that
+   * lineage.
+   */
   readonly ancestors: readonly { readonly lineage: string; readonly position: number }[];
 }
 
 export interface Manifest extends ArchiveIdentity {
-  /** Proves the key, and that its holder wrote the manifest. Null: nothing is encrypted. */
+  /**
+   * Proves the key, and that its holder wrote the manifest. Null means that nothing is encrypted.
+   */
   readonly keyCheck: string | null;
 }
 
@@ -33,7 +38,7 @@ const MANIFEST = z.object({
   keyCheck: z.string().nullable(),
 });
 
-/** The value of {@link Manifest.keyCheck}. */
+/** Returns the value of {@link Manifest.keyCheck}. */
 export function keyCheckOf({ clusterId, lineage, ancestors }: ArchiveIdentity, key: Uint8Array): string {
   const facts = [clusterId, lineage, ...ancestors.flatMap((one) => [one.lineage, one.position])];
   return createHmac('sha256', deriveKey(key, lineage, 'manifest'))
@@ -41,30 +46,33 @@ export function keyCheckOf({ clusterId, lineage, ancestors }: ArchiveIdentity, k
     .digest('hex');
 }
 
-/** The file of a new archive. */
+/** Returns the file of a new archive. */
 export function encodeManifest(identity: ArchiveIdentity, key: Uint8Array | null): { name: string; content: Buffer } {
   const manifest = MANIFEST.parse({ ...identity, keyCheck: key === null ? null : keyCheckOf(identity, key) });
   const content = Buffer.from(`${JSON.stringify({ format: ARCHIVE_FORMAT, ...manifest }, null, 2)}\n`);
   return { name: nameOf(identity.lineage, 'manifest', content), content };
 }
 
-/** Null: it is damaged. Throws STORAGE_FORMAT_TOO_NEW, which names the archive as `where`. */
+/**
+ * Returns null if the manifest is damaged. Throws STORAGE_FORMAT_TOO_NEW, which names the archive
+ * as `where`.
+ */
 export function decodeManifest(where: string, name: string, content: Buffer): Manifest | null {
   const found = parseObject(content.toString());
   const format = found?.['format'];
-  // First, because a newer format may have other fields and digests.
+  // The format is checked first, because a newer format may have other fields and digests.
   if (typeof format === 'number' && format > ARCHIVE_FORMAT) throw tooNew(where, format);
   const { data } = MANIFEST.safeParse(found);
   return data !== undefined && isIntact(data.lineage, name, content) ? data : null;
 }
 
-/** The error for something of a newer format. */
+/** Returns the error for something of a newer format. */
 export function tooNew(what: string, format: number): BackupError {
   const message = `${what} has format ${format}, but this release reads formats up to ${ARCHIVE_FORMAT}: upgrade graveyar`;
   return new BackupError('STORAGE_FORMAT_TOO_NEW', message);
 }
 
-/** The number of events at the start of two lineages that are the same. -1: they are unrelated. */
+/** Returns how many events two lineages share at their start, or -1 if they are unrelated. */
 export function sharedEvents(a: ArchiveIdentity, b: ArchiveIdentity): number {
   const line = ({ lineage, ancestors }: ArchiveIdentity): ArchiveIdentity['ancestors'] => [
     { lineage, position: Infinity },

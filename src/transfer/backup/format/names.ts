@@ -8,25 +8,25 @@ import type { Gap } from './gaps.ts';
 
 /** What a file of records says about itself. Times are in microseconds. */
 export interface FileFacts {
-  /** It has the positions from <= position < to. */
+  /** The file has the positions from <= position < to. */
   readonly from: number;
   readonly to: number;
-  /** Above that of every file that it replaces. */
+  /** The generation is higher than that of every file that this file replaces. */
   readonly generation: number;
   readonly firstTime: number;
   readonly lastTime: number;
   /**
-   * It has removed records, so a restore that ends at gapFrom < end < gapTo may be wrong.
-   * `gapTime` is the time of the item at `gapFrom`. All are 0 if nothing is removed.
+   * If the file has removed records, a restore that ends at gapFrom < end < gapTo may be wrong.
+   * `gapTime` is the time of the item at `gapFrom`. All three are 0 if nothing is removed.
    */
   readonly gapFrom: number;
   readonly gapTo: number;
   readonly gapTime: number;
   /** The exact gaps within those bounds. It is one gap until the file's gap table is read. */
   readonly gaps: readonly Gap[];
-  /** The position after its last `$erasure` event; 0: it has none. */
+  /** The position after the file's last `$erasure` event, or 0 if it has none. */
   readonly erasuresEnd: number;
-  /** It has no content that an event below this position erases. */
+  /** The file has no content that an event below this position erases. */
   readonly erasedBelow: number;
   /** The size of its stream index, in entries of 4 bytes. */
   readonly streams: number;
@@ -34,7 +34,6 @@ export interface FileFacts {
   readonly rawBytes: number;
 }
 
-/** A stored file. */
 export interface Named {
   readonly name: string;
   readonly bytes: number;
@@ -45,17 +44,22 @@ export interface Named {
 export type RecordFile = FileFacts & Named;
 
 /**
- * `end`: the archive had the positions below `position`, and the store no more at `time`.
- * `erased`: the erasures below `position` are carried out in the files that the mark lists. Its
- * `time` counts these marks.
- * `retired`: while the archive ends at `position`, the erasures of the lineage that the mark names
- * reach it. Those below `erased` are carried out. Its `time` counts the retirements.
+ * What a mark records depends on its kind:
+ * - `end`: the archive had the positions below `position`, and the store had no further events at
+ *   `time`.
+ * - `erased`: the erasures below `position` are carried out in the files that the mark lists. Its
+ *   `time` counts these marks.
+ * - `retired`: while the archive ends at `position`, the erasures of the lineage that the mark
+ *   names apply to the archive. The erasures below `erased` are carried out. Its `time` counts the
+ *   retirements.
  */
 export interface MarkFacts {
   readonly kind: 'end' | 'erased' | 'retired';
   readonly position: number;
   readonly time: number;
-  /** In other kinds than `retired`: the position of the newest `erased` mark that was known. */
+  /**
+   * Unless the kind is `retired`, this is the position of the newest `erased` mark that was known.
+   */
   readonly erased: number;
 }
 
@@ -81,12 +85,12 @@ const FIELDS = [
 const DIGEST_LENGTH = 32;
 const padded = (position: number): string => String(position).padStart(16, '0');
 
-/** The folder of a lineage, whatever its text. */
+/** Returns the folder of a lineage, whatever its text. */
 export function folderOf(lineage: string): string {
   return lineage.replace(/[^\w-]/gu, (character) => `=${Buffer.from(character).toString('hex')}`);
 }
 
-/** The name of a file of records, without its digest. */
+/** Returns the name of a file of records, without its digest. */
 export function stemOf(facts: FileFacts): string {
   return FIELDS.map((field, i) => (i < 2 ? padded(facts[field]) : facts[field])).join('-');
 }
@@ -101,28 +105,28 @@ export function hasGapTable({ name }: Named): boolean {
   return /-0\d+-\d+\./.test(name);
 }
 
-/** The name of a mark, without its digest. */
+/** Returns the name of a mark, without its digest. */
 export function markStemOf({ kind, position, time, erased }: MarkFacts): string {
   return `${kind}-${padded(position)}-${time}-${erased}`;
 }
 
-/** The name of a file with this stem and content. */
+/** Returns the name of a file with this stem and content. */
 export function nameOf(lineage: string, stem: string, content: Uint8Array): string {
   const digest = createHash('sha256').update(`${lineage}/${stem}\n`).update(content).digest('hex');
   return `${stem}.${digest.slice(0, DIGEST_LENGTH)}`;
 }
 
-/** Whether the content is what its name says. */
+/** Returns whether the content is what its name says. */
 export function isIntact(lineage: string, name: string, content: Uint8Array): boolean {
   return nameOf(lineage, name.slice(0, -DIGEST_LENGTH - 1), content) === name;
 }
 
-/** The digest in a name. */
+/** Returns the digest in a name. */
 export function digestOf({ name }: Named): string {
   return name.slice(-DIGEST_LENGTH);
 }
 
-/** Null: it is not the name of a file of records. */
+/** Returns null if the name is not that of a file of records. */
 export function parseRecordFile({ name, bytes, modifiedAt }: Named): RecordFile | null {
   const numbers = /^(\d+(?:-\d+){11})\.[\da-f]{32}$/.exec(name)?.[1]?.split('-').map(Number);
   if (numbers?.every(Number.isSafeInteger) !== true) return null;
@@ -134,7 +138,7 @@ export function parseRecordFile({ name, bytes, modifiedAt }: Named): RecordFile 
   return facts.from < facts.to ? { ...facts, gaps, name, bytes, modifiedAt } : null;
 }
 
-/** Null: it is not the name of a mark. */
+/** Returns null if the name is not that of a mark. */
 export function parseMark({ name, bytes }: Named): Mark | null {
   const [, kind, position, time, erased] = /^(\w+)-(\d{16})-(\d+)-(\d+)\.[\da-f]{32}$/.exec(name) ?? [];
   if (kind !== 'end' && kind !== 'erased' && kind !== 'retired') return null;

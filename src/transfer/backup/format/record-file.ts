@@ -25,7 +25,7 @@ const HASH_BYTES = 4;
 /** Higher levels take twice the time, and gain little on events. */
 const FASTEST = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
 
-/** Whose files they are. */
+/** The lineage to which files belong, and the seal that protects them. */
 export interface Sealing {
   readonly lineage: string;
   readonly seal: Seal;
@@ -39,12 +39,12 @@ export interface Provenance extends Pick<FileFacts, 'generation' | 'erasedBelow'
   readonly gaps?: readonly Gap[];
 }
 
-/** Whether a restore may end after the item. A removed one may be inside a transaction. */
+/** Returns whether a restore may end after the item. A removed one may be inside a transaction. */
 export function endsTransaction(item: PageItem): boolean {
   return !(item instanceof StoredRecord && item.continues);
 }
 
-/** The entry of a stream in the index: 32-bit FNV-1a of its id in UTF-8. */
+/** Returns the entry of a stream in the index: 32-bit FNV-1a of its id in UTF-8. */
 export function streamHash(bytes: Uint8Array, from = 0, to = bytes.length): number {
   let hash = 0x811c9dc5;
   for (let at = from; at < to; at += 1) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
@@ -75,18 +75,21 @@ export async function encodeRecordFile(
   return { file: { ...facts, name, bytes: content.length }, content };
 }
 
-/** How many bytes at the start of a file {@link decodeStreamIndex} needs. */
+/** Returns how many bytes at the start of a file {@link decodeStreamIndex} needs. */
 export function indexEndOf({ seal }: Sealing, { streams }: FileFacts): number {
   return HEADER_BYTES + seal.overhead + HASH_BYTES * streams;
 }
 
-/** The hashes of the file's streams, and maybe other numbers. Null: they are damaged. */
+/**
+ * Returns the hashes of the file's streams, and maybe other numbers. Returns null if they are
+ * damaged.
+ */
 export function decodeStreamIndex(sealing: Sealing, file: FileFacts, start: Buffer): readonly number[] | null {
   const index = openIndex(sealing, file, start);
   return index && Array.from({ length: file.streams }, (_, i) => index.readUInt32BE(HASH_BYTES * i));
 }
 
-/** The gaps of a file that has a gap table. Null: the table is damaged. */
+/** Returns the gaps of a file that has a gap table. Returns null if the table is damaged. */
 export function decodeGaps(sealing: Sealing, file: FileFacts, start: Buffer): readonly Gap[] | null {
   const index = openIndex(sealing, file, start);
   return index && decodeGapTable(index);
@@ -98,7 +101,10 @@ function openIndex(sealing: Sealing, file: FileFacts, start: Buffer): Buffer | n
   return index?.length === HASH_BYTES * file.streams ? index : null;
 }
 
-/** The bytes of the items. Null: the file is damaged. Rejects with STORAGE_FORMAT_TOO_NEW. */
+/**
+ * Returns the bytes of the items. Returns null if the file is damaged. Rejects with
+ * STORAGE_FORMAT_TOO_NEW.
+ */
 export async function unpackRecordFile(sealing: Sealing, file: RecordFile, content: Buffer): Promise<Buffer | null> {
   const { lineage, seal } = sealing;
   if (content.length < HEADER_BYTES || !isIntact(lineage, file.name, content)) return null;
@@ -110,8 +116,9 @@ export async function unpackRecordFile(sealing: Sealing, file: RecordFile, conte
 }
 
 /**
- * The items of an unpacked file, as views, in chunks of about `chunkBytes`. Each is decoded when it
- * is asked for, so that its objects die young. Throws `damaged()` instead of a wrong chunk.
+ * Yields the items of an unpacked file, as views, in chunks of about `chunkBytes`. Each chunk is
+ * decoded when it is asked for, so that its objects die young. Throws `damaged()` instead of a
+ * wrong chunk.
  */
 export function* chunksIn(
   file: FileFacts,

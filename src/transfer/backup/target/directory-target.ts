@@ -10,7 +10,7 @@ import { BackupError } from '../backup-error.ts';
 import { inFileProcess } from './file-process.ts';
 import type { BackupTarget, TargetOptions } from './target.ts';
 
-/** Touches nothing yet. */
+/** Creates the target object. It does not touch the directory yet. */
 export function directoryTarget(root: string, options: TargetOptions): BackupTarget {
   const { signal } = options;
   const attempt = async <T>(operation: string, path: string, work: (file: string) => Promise<T>): Promise<T> => {

@@ -21,7 +21,7 @@ const operations = {
   sweep,
 };
 
-/** As the methods of `BackupTarget`, with absolute paths. */
+/** The operations match the methods of `BackupTarget`, but take absolute paths. */
 export type FileOperations = typeof operations;
 
 export interface FileRequest {
@@ -105,7 +105,7 @@ async function write(path: string, bytes: Uint8Array): Promise<void> {
   await syncDirectory(directory);
 }
 
-/** Durable, so that erased content does not return after a crash. */
+/** Removes a file durably, so that erased content does not return after a crash. */
 async function remove(path: string): Promise<void> {
   if ((await fs.unlink(path).catch(unless('ENOENT'))) !== null) await syncDirectory(dirname(path));
 }

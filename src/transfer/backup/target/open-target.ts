@@ -8,16 +8,19 @@ import type { BackupTarget, S3Place, TargetOptions, TargetPlace } from './target
 
 const PARAMETERS = ['endpoint', 'region', 'path-style'];
 
-/** Sends no request. Rejects as {@link parseTarget} throws. */
+/** Opens a target without sending a request. Rejects with the errors of {@link parseTarget}. */
 export async function openTarget(url: string, options: TargetOptions): Promise<BackupTarget> {
   const place = parseTarget(url);
   if (place.kind === 'directory') return directoryTarget(place.path, options);
-  // The SDK takes 32 MiB of memory.
+  // The AWS SDK is loaded only when it is needed, because it takes 32 MiB of memory.
   const { s3Target } = await import('./s3-target.ts');
   return s3Target(place, options);
 }
 
-/** Pure. Throws INVALID_ARGUMENT, without the text, which may have a password. */
+/**
+ * Parses a path or URL, without I/O. Throws INVALID_ARGUMENT. The error does not quote the text,
+ * which may contain a password.
+ */
 export function parseTarget(url: string): TargetPlace {
   if (/^s3:\/\//i.test(url)) return s3Place(url.slice('s3://'.length));
   if (/^file:\/\/\//i.test(url) && !/[?#]|%(?![\da-f]{2})|%2f/i.test(url)) {

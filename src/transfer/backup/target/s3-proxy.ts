@@ -7,17 +7,20 @@ import { isExcluded } from '../../../net/proxy.ts';
 import type { Environment } from '../../../net/proxy.ts';
 import { BackupError } from '../backup-error.ts';
 
-/** As in the SDK's own agents. */
+/** The AWS SDK's own agents have the same limit. */
 const SOCKETS_MAX = 50;
 
 export interface S3Proxy {
-  /** For messages. It has no password. */
+  /** The proxy's host, for messages. It contains no password. */
   readonly host: string;
-  /** Agents, and not their options: given options, the SDK sends large uploads past the proxy. */
+  /**
+   * The AWS SDK must get agents. If it gets only their options, it sends large uploads past the
+   * proxy.
+   */
   readonly agents: { readonly httpAgent: http.Agent; readonly httpsAgent: https.Agent };
 }
 
-/** The proxy for an endpoint. Null: connect directly. Throws INVALID_ARGUMENT. */
+/** Returns the proxy for an endpoint, or null for a direct connection. Throws INVALID_ARGUMENT. */
 export function s3Proxy(endpoint: URL, environment: Environment): S3Proxy | null {
   // A proxy may be set for other programs, and be unable to reach a target that works without it.
   if (environment['NODE_USE_ENV_PROXY'] !== '1') return null;

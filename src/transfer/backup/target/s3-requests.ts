@@ -14,11 +14,14 @@ import type { TargetOptions } from './target.ts';
 export type Ask = <T>(operation: string, bytes: number, send: (signal: AbortSignal) => Promise<T>) => Promise<T>;
 
 const REQUEST_MILLIS = 30_000;
-/** A request gets its time once more for so many bytes: 140 kB/s by default. */
+/**
+ * The time limit of a request grows with its size: this many bytes add one more period. With the
+ * default limit, that requires 140 kB/s.
+ */
 const BYTES_PER_DEADLINE = 4 * 1024 * 1024;
 const ATTEMPTS_MAX = 6;
 const BACKOFF = { first: 100, longest: 3_000 };
-/** Errors with a status of 400 that are caused on the way. */
+/** These errors have the status 400, but they arise in transit, so a retry may help. */
 const PASSING = /^(BadDigest|InvalidDigest|IncompleteBody|RequestTimeout|\w*SHA256Mismatch|ExpiredToken)$/;
 const WRONG_KEYS = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidSecurity|InvalidToken)$/;
 
@@ -29,7 +32,7 @@ interface SdkError extends Error {
   readonly $metadata?: { readonly httpStatusCode?: number };
 }
 
-/** `url` and `bucket` are for messages. */
+/** Returns the function that sends requests. `url` and `bucket` are used in messages. */
 export function s3Requests(url: string, bucket: string, options: TargetOptions): Ask {
   const { clock, signal, requestMillis = REQUEST_MILLIS } = options;
   return async (operation, bytes, send) => {

@@ -18,7 +18,7 @@ import { s3Requests } from './s3-requests.ts';
 import type { Ask } from './s3-requests.ts';
 import type { BackupTarget, Listing, S3Place, TargetOptions } from './target.ts';
 
-/** What a read of a whole file gets time for. */
+/** The deadline for reading a whole file assumes this size. */
 const READ_BYTES = 16 * 1024 * 1024;
 
 const OLD_VERSIONS = 'replaced files, with erased and pruned events, stay readable until their old versions expire';
@@ -29,7 +29,7 @@ interface Connection {
   readonly isGoogle: boolean;
 }
 
-/** Sends no request yet. */
+/** Creates the target object. It sends no request yet. */
 export function s3Target(place: S3Place, options: TargetOptions): BackupTarget {
   const { bucket: Bucket, prefix } = place;
   const url = `s3://${Bucket}/${prefix}`.slice(0, -1);
@@ -66,7 +66,7 @@ export function s3Target(place: S3Place, options: TargetOptions): BackupTarget {
         client
           .send(new DeleteObjectCommand({ Bucket, Key: prefix + path }), { abortSignal })
           .catch((error: unknown) => {
-            // Google answers so for a missing object, where AWS reports success.
+            // Google returns this error for a missing object, where AWS reports success.
             if ((error as Error).name !== 'NoSuchKey') throw error;
           }),
       );

@@ -16,23 +16,28 @@ export interface Listing {
  * BackupError, or with the reason of {@link BackupTarget.signal}.
  */
 export interface BackupTarget {
-  /** For messages. */
+  /** Names the target in messages. */
   readonly url: string;
   /** Ends all work on the target. */
   readonly signal: AbortSignal;
   /** A missing folder is empty. Files that come or go meanwhile may be left out. */
   list(folder: string): Promise<Listing>;
-  /** The file, or at most its first `length` bytes. Null: it does not exist. */
+  /**
+   * Returns the file, or at most its first `length` bytes. Returns null if the file does not exist.
+   */
   read(path: string, length?: number): Promise<Buffer | null>;
   /** Creates the target and a folder in it, where folders must exist. */
   prepare(folder: string): Promise<void>;
-  /** Atomic, and durable when it resolves. It replaces a damaged file with that path. */
+  /**
+   * Writes a file atomically. The file is durable when the call resolves. It replaces a damaged
+   * file with that path.
+   */
   write(path: string, bytes: Uint8Array): Promise<void>;
   /** Does nothing if the file does not exist. */
   remove(path: string): Promise<void>;
   /** Removes what interrupted writes have left in a folder. */
   sweep(folder: string): Promise<void>;
-  /** A warning if removed files may stay readable. */
+  /** Returns a warning if removed files may stay readable. */
   oldVersions(): Promise<string | null>;
   close(): void;
 }
@@ -43,15 +48,18 @@ export interface TargetOptions {
   readonly signal: AbortSignal;
   /** The variables for keys, region, endpoint and proxy. The SDK reads all others itself. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** How long a request may take. Default: 30 s for S3, plus time for its bytes; else 5 minutes. */
+  /**
+   * How long a request may take. The default for S3 is 30 s, plus time for the request's bytes. For
+   * directories it is 5 minutes.
+   */
   readonly requestMillis?: number;
 }
 
-/** A prefix in a bucket. Null: as the AWS SDK is configured. */
+/** A prefix in a bucket. Where a field is null, the configuration of the AWS SDK applies. */
 export interface S3Place {
   readonly kind: 's3';
   readonly bucket: string;
-  /** Empty, or ends with `/`. */
+  /** The prefix is empty, or ends with `/`. */
   readonly prefix: string;
   readonly endpoint: string | null;
   readonly region: string | null;

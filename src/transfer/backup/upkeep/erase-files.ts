@@ -12,15 +12,15 @@ import { provenanceOf, removeCovered, replace } from './replace-files.ts';
 const INDEXES_AT_ONCE = 16;
 
 export interface ErasureReport {
-  /** The number of files. */
+  /** The number of files that were rewritten. */
   readonly rewritten: number;
   /** Where erased content may remain. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Rewrites the files with erased content below the position `shared`. `own`: the positions of the
- * erasures, if they are events of this lineage.
+ * Rewrites the files with erased content below the position `shared`. `own` has the positions of
+ * the erasures, if they are events of this lineage.
  */
 export async function eraseIn(
   archive: Archive,

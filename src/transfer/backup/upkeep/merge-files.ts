@@ -12,7 +12,10 @@ import type { Link } from '../chain.ts';
 import { assertOneHistory } from '../overlaps.ts';
 import { provenanceOf, removeCovered, replace } from './replace-files.ts';
 
-/** So many tiny files are merged. A tiny file has less than this share of a full one. */
+/**
+ * This many tiny files are merged into one. A file is tiny if it is smaller than a full file
+ * divided by this number.
+ */
 const TINY_FILES = 32;
 const READS_MAX = 8;
 
@@ -54,7 +57,10 @@ function nextSequence(archive: Archive, fileBytes: number): readonly Link[] | nu
   );
 }
 
-/** The first sequence of files smaller than `bytesMax` that is full, or that can no longer grow. */
+/**
+ * Returns the first sequence of files smaller than `bytesMax` that is full, or that can no longer
+ * grow.
+ */
 function sequenceOf(
   archive: Archive,
   bytesMax: number,

@@ -3,7 +3,7 @@
  * truncated or expired by then. Every position stays in the chain.
  *
  * Invariant: a file that loses records names the moments that it can no longer serve. So an
- * interrupted run offers no wrong moment, and every later one stays restorable.
+ * interrupted prune offers no wrong moment, and every later moment stays restorable.
  */
 import type { Archive } from '../archive.ts';
 import { MissingFile } from '../backup-error.ts';
@@ -18,21 +18,24 @@ import { removalRules } from './removal-rules.ts';
 import type { RemovalRules } from './removal-rules.ts';
 import { provenanceOf, removeCovered } from './replace-files.ts';
 
-/** Each takes about 1 kB of memory. */
+/** Pruning handles at most this many streams at a time. Each takes about 1 kB of memory. */
 const STREAMS_MAX = 100_000;
 
 export interface PruneOptions {
-  /** Moments from this time on stay restorable. In microseconds. */
+  /** Moments from this time on stay restorable. The time is in microseconds. */
   readonly before: number;
   readonly streamsMax?: number;
-  /** For merges. */
+  /** The size that merged files should reach. */
   readonly fileBytes?: number;
 }
 
 export interface PruneReport {
-  /** What was removed at this moment is freed; 0: the archive has no moment that old. */
+  /**
+   * The events that were removed as of this position are freed. It is 0 if the archive has no
+   * moment that old.
+   */
   readonly position: number;
-  /** The number of files. */
+  /** The number of files that were rewritten. */
   readonly rewritten: number;
   readonly freedBytes: number;
   readonly warnings: readonly string[];
@@ -73,7 +76,7 @@ async function pruneFile(archive: Archive, file: RecordFile, rules: RemovalRules
   const older = rules.apply(itemsWithin(items, 0, position));
   if (older === null) return false;
   const provenance = provenanceOf(archive, [file]);
-  // A file of its own, because it may have a later gap.
+  // The newer items get a file of their own, because they may have a later gap.
   const newer = file.to > position ? [await archive.write(itemsWithin(items, position, file.to), provenance)] : [];
   const consistentFrom = gapAt(file, position)?.to ?? position;
   const written = [...newer, await archive.write(older, { ...provenance, consistentFrom, gaps: [] })];

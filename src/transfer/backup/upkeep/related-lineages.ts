@@ -50,7 +50,7 @@ export async function eraseElsewhere(archive: Archive): Promise<ErasureReport> {
       rewritten += report.rewritten;
       warnings.push(...report.warnings);
     } catch (error) {
-      // What waiting cannot cure must not keep the content in this archive too.
+      // A permanent error in another lineage must not prevent the erasure in this archive.
       if (!(error instanceof BackupError) || error.code === 'UNAVAILABLE') throw error;
       warnings.push(`erased events may remain in lineage ${folder}, until you remove it: ${error.message}`);
     }
@@ -58,7 +58,7 @@ export async function eraseElsewhere(archive: Archive): Promise<ErasureReport> {
   return { rewritten, warnings: [...warnings, ...(await oldVersions(archive))] };
 }
 
-/** Null: the folder has no other archive that shares events with this one. */
+/** Returns null if the folder has no other archive that shares events with this one. */
 async function openRelative({ target, manifest, key }: Archive, folder: string): Promise<Archive | null> {
   const other = folder === folderOf(manifest.lineage) ? null : await manifestIn(target, folder);
   if (other === null || sharedEvents(manifest, other) <= 0) return null;

@@ -22,15 +22,15 @@ type Read = (isWanted: (file: RecordFile) => boolean | Promise<boolean>) => Asyn
 
 /** The rules for some of the streams that have metadata. */
 export interface RemovalRules {
-  /** With their metadata streams. */
+  /** The ids of these streams, and of their metadata streams. */
   readonly streamIds: readonly string[];
-  /** What is left of consecutive items below the moment. Null: all of them. */
+  /** Returns what is left of consecutive items below the moment, or null if they all stay. */
   apply(items: readonly PageItem[]): readonly PageItem[] | null;
 }
 
 /**
- * The rules at a restorable position, for at most `streamsMax` streams at a time. Each part reads
- * the archive again.
+ * Yields the rules at a restorable position, for at most `streamsMax` streams at a time. Each part
+ * reads the archive again.
  */
 export async function* removalRules(archive: Archive, end: number, streamsMax: number): AsyncGenerator<RemovalRules> {
   /** Files that another process has pruned further. Rules from them would remove too much. */
@@ -63,7 +63,9 @@ export async function* removalRules(archive: Archive, end: number, streamsMax: n
   }
 }
 
-/** The states of the streams with these encoded retentions, and of their metadata streams. */
+/**
+ * Returns the states of the streams with these encoded retentions, and of their metadata streams.
+ */
 async function streamStates(
   archive: Archive,
   read: Read,
@@ -95,7 +97,10 @@ async function streamStates(
   );
 }
 
-/** The retentions of the first streams whose ids follow `after`. `last`: null if those are all. */
+/**
+ * Returns the retentions of the first streams whose ids follow `after`. `last` is null if no
+ * further streams follow.
+ */
 async function retentionsAfter(
   read: Read,
   after: string,
@@ -111,7 +116,7 @@ async function retentionsAfter(
   for await (const items of read(() => true)) {
     now = Math.max(now, items.at(-1)?.createdAt ?? 0);
     for (const [streamId, value] of retentionsIn(recordsIn(items))) {
-      // A copy, because the value is a view of the whole file.
+      // The value is copied, because it is a view of the whole file.
       if (streamId > after && (last === null || streamId <= last)) retentions.set(streamId, Uint8Array.from(value));
     }
     if (retentions.size <= streamsMax) continue;

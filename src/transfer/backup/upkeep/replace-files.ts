@@ -9,7 +9,7 @@ import { joinGaps } from '../format/gaps.ts';
 import type { RecordFile } from '../format/names.ts';
 import type { Provenance } from '../format/record-file.ts';
 
-/** What a file that replaces these has from them. */
+/** Returns the provenance that a new file inherits from the files that it replaces. */
 export function provenanceOf(archive: Archive, files: readonly RecordFile[]): Provenance {
   return {
     generation: 1 + Math.max(...files.map(({ generation }) => generation)),
@@ -25,8 +25,8 @@ export async function replace(archive: Archive, items: readonly PageItem[], prov
 }
 
 /**
- * Removes the files that higher ones cover. Reads those first, unless they are `trusted`: a damaged
- * file must not displace an intact one.
+ * Removes the files that higher files cover. Reads the higher files first, unless they are
+ * `trusted`: a damaged file must not displace an intact one.
  */
 export async function removeCovered(archive: Archive, trusted: readonly RecordFile[] = []): Promise<void> {
   const links = [...archive.links];

@@ -20,18 +20,21 @@ const READS_MAX = 3;
 export interface VerifyReport {
   readonly files: number;
   readonly bytes: number;
-  /** Positions up to the first missing one. */
+  /** The number of positions before the first missing position. */
   readonly events: number;
-  /** Damage. */
+  /** Each entry describes damage. */
   readonly problems: readonly string[];
-  /** What is unfinished or unknown, but no damage. */
+  /** Each entry describes something that is unfinished or unknown, but is not damage. */
   readonly notes: readonly string[];
 }
 
 /** Gets the number of events that were read, and their total. */
 type OnProgress = (done: number, total: number) => void;
 
-/** Of an archive without its key, it checks only the digests, and that no file is missing. */
+/**
+ * Verifies an archive. If its key is missing, this checks only the digests, and that no file is
+ * missing.
+ */
 export async function verifyArchive(archive: Archive, onProgress?: OnProgress): Promise<VerifyReport> {
   const { damaged, mixed } = await checkFiles(archive, onProgress);
   const problems = [...damaged.values(), ...(mixed === null ? [] : [mixed.message])];

@@ -50,7 +50,7 @@ interface RemoveProps {
   what: string;
   path: string;
   query: Query;
-  /** What is lost. */
+  /** Explains what the removal will lose. */
   children: ComponentChildren;
 }
 

@@ -27,7 +27,7 @@ const COLUMNS: Column<StoredEvent>[] = [
   ['Outcome', (event) => <Outcome outcome={field(event, 'outcome')} count={field(event, 'count')} />],
 ];
 
-/** The view. */
+/** Shows the audit trail. */
 export function Audit({ params }: Route): VNode {
   return (
     <>

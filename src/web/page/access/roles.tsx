@@ -16,7 +16,7 @@ import { Table } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
 import { Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
 
-/** The view. */
+/** Lists the roles with their grants. */
 export function Roles(): VNode {
   const loaded = useAccess('roles');
   return (

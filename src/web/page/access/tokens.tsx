@@ -17,7 +17,7 @@ import { Text, Time } from '../parts/text.tsx';
 import { NotEnforced, Remove, useAccess } from './access-parts.tsx';
 import type { Token } from './access-parts.tsx';
 
-/** The view. */
+/** Lists the valid tokens. */
 export function Tokens(): VNode {
   const loaded = useAccess('tokens');
   const users = loaded.value?.users ?? [];

@@ -15,7 +15,7 @@ import { Text } from '../parts/text.tsx';
 import { Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
 import type { Access } from './access-parts.tsx';
 
-/** The view. */
+/** Lists the users with their roles. */
 export function Users(): VNode {
   const loaded = useAccess('roles');
   return (

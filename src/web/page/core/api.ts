@@ -30,12 +30,12 @@ export class ApiError extends Error {
   }
 }
 
-/** Whether a read may succeed if it is repeated. */
+/** Returns whether a read may succeed if it is repeated. */
 export function isTransient(error: unknown): boolean {
   return error instanceof ApiError && [0, 429, 502, 503, 504].includes(error.status);
 }
 
-/** For `catch`: turns errors with these codes into null. */
+/** Returns a handler for `catch` that turns errors with these codes into null. */
 export function unless(...codes: string[]): (error: unknown) => null {
   return (error) => {
     if (error instanceof ApiError && codes.includes(error.code)) return null;
@@ -50,12 +50,12 @@ export function setCredentials(header: string | null): void {
   refresh();
 }
 
-/** False if a certificate or a proxy has signed the user in, or nobody is signed in. */
+/** Returns false if a certificate or a proxy has signed the user in, or nobody is signed in. */
 export function hasCredentials(): boolean {
   return sessionStorage.getItem(CREDENTIALS) !== null;
 }
 
-/** The query of a URL with its question mark, or nothing. */
+/** Returns the query of a URL with its question mark, or nothing. */
 export function queryText(query: Query): string {
   const pairs = Object.entries(query).flatMap(([name, values]) =>
     [values ?? ''].flat().flatMap((value) => (value === '' || value === false ? [] : [[name, String(value)]])),
@@ -63,14 +63,15 @@ export function queryText(query: Query): string {
   return pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`;
 }
 
-/** Reads. Rejects with an {@link ApiError}. */
+/** Sends a GET request. Rejects with an {@link ApiError}. */
 export function get<T>(path: string, query: Query, signal?: AbortSignal, authorization?: string): Promise<T> {
   return call(path + queryText(query), { signal: signal ?? null }, authorization);
 }
 
 /**
- * Changes something. Names go into the query, because a path cannot hold "." and "..". A change
- * that is safe to repeat outlasts an election; so one of a stream must have a {@link randomId}.
+ * Sends a request that changes something. Names go into the query, because a path cannot hold "."
+ * and "..". A change that is safe to repeat outlasts an election, so a change of a stream must have
+ * a {@link randomId}.
  */
 export async function send<T>(method: string, path: string, query: Query, body?: object): Promise<T> {
   const isRepeatable = method !== 'POST' || path.startsWith('streams/');
@@ -137,7 +138,7 @@ function noAnswer(): never {
   throw new ApiError(0, '', 'the member does not answer');
 }
 
-/** A UUID of version 4. Browsers have `randomUUID` only with TLS or on loopback. */
+/** Returns a UUID of version 4. Browsers have `randomUUID` only with TLS or on loopback. */
 export function randomId(): string {
   const digit = (): number => (crypto.getRandomValues(new Uint8Array(1))[0] ?? 0) % 16;
   return 'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replace(/[xy]/g, (kind) =>

@@ -12,11 +12,11 @@ export interface Command {
   readonly name?: string | undefined;
   /** A list repeats its flag; empty values and `false` are left out. */
   readonly flags?: Flags;
-  /** For standard input. */
+  /** The text that the command gets on standard input. */
   readonly input?: string | undefined;
 }
 
-/** The command line. With control characters it needs `$'…'`, which bash and zsh have. */
+/** Returns the command line. With control characters it needs `$'…'`, which bash and zsh have. */
 export function commandLine({ verb, name, flags = {}, input }: Command): string {
   const options = Object.entries(flags).flatMap(([flag, values]) =>
     [values ?? ''].flat().flatMap((value) => {

@@ -12,36 +12,39 @@ const AGES = [
   ['minute', 60_000],
 ] as const;
 
-/** With all its digits: `1,234,567`. */
+/** Formats a count with all its digits: `1,234,567`. */
 export function grouped(count: number): string {
   return INTEGER.format(count);
 }
 
-/** A measurement, to three digits but never less than its whole part. */
+/** Formats a measurement with three significant digits, but keeps all digits of its whole part. */
 export function measured(value: number): string {
   return value >= 100 ? grouped(Math.round(value)) : MEASURE.format(value);
 }
 
-/** `1.5 GiB`. */
+/** Formats a number of bytes, such as `1.5 GiB`. */
 export function size(bytes: number): string {
   const unit = Math.max(0, Math.floor(Math.log2(bytes) / 10));
   return unit === 0 ? counted(bytes, 'byte') : `${measured(bytes / 1024 ** unit)} ${SIZES[unit] ?? ''}`;
 }
 
-/** Rounded to a unit that suits it: `3 hours`. */
+/** Formats an age, rounded to a unit that suits it, such as `3 hours`. */
 export function age(millis: number): string {
   if (millis < 1000) return 'less than a second';
   const [name, factor] = AGES.find(([, one]) => millis >= 2 * one) ?? ['second', 1000];
   return counted(Math.round(millis / factor), name);
 }
 
-/** In the browser's time zone: `2026-12-01 10:00:00`. */
+/** Formats a time in the browser's time zone: `2026-12-01 10:00:00`. */
 export function localTime(time: string | number): string {
   const date = new Date(time);
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace('T', ' ');
 }
 
-/** A whole number; undefined for empty text. Throws, naming the field, for anything else. */
+/**
+ * Parses a whole number. Returns undefined for empty text. For any other text, it throws an error
+ * that names the field.
+ */
 export function parseCount(text: string, field: string): number | undefined {
   if (text.trim() === '') return undefined;
   const count = /^(\d+|\d{1,3}(,\d{3})+)$/.test(text.trim()) ? Number(text.replaceAll(',', '')) : NaN;
@@ -49,18 +52,18 @@ export function parseCount(text: string, field: string): number | undefined {
   throw new Error(`${field} must be a whole number from 0 to ${grouped(Number.MAX_SAFE_INTEGER)}`);
 }
 
-/** Names separated by commas, or a JSON array of names, as in the CLI. */
+/** Parses names separated by commas, or a JSON array of names, as in the CLI. */
 export function parseList(text: string): string[] {
   try {
     const list: unknown = JSON.parse(text);
     if (Array.isArray(list) && list.every((name) => typeof name === 'string')) return list;
   } catch {
-    // It is the plain form.
+    // The text is not JSON, so it is a list with commas.
   }
   return text.split(',').flatMap((name) => (name.trim() === '' ? [] : [name.trim()]));
 }
 
-/** The text from which {@link parseList} gets exactly these names. */
+/** Returns the text from which {@link parseList} gets exactly these names. */
 export function listText(names: readonly string[]): string {
   const plain = names.join(', ');
   const json = JSON.stringify(names);

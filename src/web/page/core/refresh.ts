@@ -5,7 +5,7 @@
 /** The name of the event on `document`. */
 export const REFRESH = 'graveyar-refresh';
 
-/** Call it after a change. */
+/** Makes all views load their data again. Call it after a change. */
 export function refresh(): void {
   document.dispatchEvent(new Event(REFRESH));
 }

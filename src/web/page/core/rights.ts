@@ -13,7 +13,7 @@ const NO_LISTS = { read: null, write: null, delete: null, metadataRead: null, me
 /** The user, and what the user may do. */
 export interface Session extends Me {
   readonly may: (action: ClusterAction | GroupAction) => boolean;
-  /** On some streams at least. */
+  /** Whether the user may take the action on at least some streams. */
   readonly maySome: (action: 'read' | 'append') => boolean;
   readonly mayOn: (need: keyof typeof NEEDS, streamId: string, acl?: Metadata['acl']) => boolean;
   readonly mayChange: (group: Group) => boolean;
@@ -46,7 +46,7 @@ export function sessionOf(me: Me): Session {
   };
 }
 
-/** The session of the user who is signed in. */
+/** Returns the session of the user who is signed in. */
 export function useSession(): Session {
   const session = useContext(SessionContext);
   if (session === null) throw new Error('a view was shown without a session');

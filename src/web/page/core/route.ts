@@ -11,12 +11,12 @@ export interface Route {
   readonly params: URLSearchParams;
 }
 
-/** The address of a view. */
+/** Returns the address of a view. */
 export function link(view: string, query: Query = {}): string {
   return `#/${view}${queryText(query)}`;
 }
 
-/** The current address with some parameters changed; null removes one. */
+/** Returns the current address with some parameters changed; null removes one. */
 export function here(changes: Query): string {
   const { view, params } = currentRoute();
   return link(view, {
@@ -30,7 +30,7 @@ export function go(address: string, how: 'assign' | 'replace' = 'assign'): void 
   location[how](address);
 }
 
-/** The current route. */
+/** Returns the current route. */
 export function useRoute(): Route {
   const [route, setRoute] = useState(currentRoute);
   useEffect(() => {

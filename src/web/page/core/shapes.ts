@@ -16,7 +16,10 @@ export interface Me {
   readonly storage: string;
 }
 
-/** With `payloads=text`. A length is given only if the payload was cut. */
+/**
+ * An event as the API returns it with `payloads=text`. A length is given only if the payload was
+ * cut.
+ */
 export interface StoredEvent {
   readonly id: string;
   readonly type: string;
@@ -60,7 +63,7 @@ export interface Member {
   readonly version?: string;
 }
 
-/** In microseconds since the epoch. */
+/** A period. Both ends are in microseconds since the epoch. */
 export interface Moments {
   readonly from: number;
   readonly to: number;

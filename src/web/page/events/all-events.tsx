@@ -15,7 +15,7 @@ import { eventColumns, PREVIEW_BYTES } from './event-cells.tsx';
 import { EventList, listCommand } from './event-list.tsx';
 import { hasQuery } from './read-events.ts';
 
-/** The view. */
+/** Shows the events of the whole store, with the filter that the URL names. */
 export function AllEvents({ params }: Route): VNode {
   const { administrator } = useSession();
   const source = {

@@ -23,7 +23,7 @@ const EXPECTED = new Map([
   ['exists', 'stream-exists'],
 ]);
 
-/** The view. */
+/** Shows the form that appends an event. */
 export function Append({ params }: Route): VNode {
   const id = useRef('');
   const [last, setLast] = useState<{ name: string; revision: number; position: number } | null>(null);
@@ -105,7 +105,10 @@ export function FirstAppend({ title, stream, may }: { title: string; stream?: st
   );
 }
 
-/** By the rules of `graveyar append`, so that the command stores the same. */
+/**
+ * Builds the event by the rules of `graveyar append`, so that the command that is shown stores the
+ * same event.
+ */
 function eventOf(values: Values): object {
   const data = values('data');
   const metadata = values('metadata');

@@ -12,7 +12,7 @@ import { Badge, Text, Time } from '../parts/text.tsx';
 export const PREVIEW_BYTES = 160;
 const TAGS_MAX = 3;
 
-/** The address that opens an event over the current view. */
+/** Returns the address that opens an event over the current view. */
 export function eventLink({ streamId, revision }: StoredEvent): string {
   return here({ stream: streamId, revision });
 }
@@ -48,7 +48,7 @@ export function TagLinks({ tags }: { tags: readonly string[] }): VNode {
   );
 }
 
-/** The columns for the events of a stream, or for those of the whole store. */
+/** Returns the columns for the events of a stream, or for those of the whole store. */
 export function eventColumns(place: 'revision' | 'position'): Column<StoredEvent>[] {
   return [
     [

@@ -16,7 +16,7 @@ import { EraseEvent } from '../streams/removal.tsx';
 import { StreamLink, TagLinks, TypeLink } from './event-cells.tsx';
 import { Payload } from './payload.tsx';
 
-/** The drawer. Both values come from the URL. */
+/** Shows one event in a drawer. Both values come from the URL. */
 export function EventDrawer({ stream, revision }: { stream: string; revision: string }): VNode {
   const loaded = useLoad(
     async (signal) => {

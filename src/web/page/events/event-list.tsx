@@ -29,7 +29,7 @@ interface EventListProps {
 
 const at = (place: { to?: number; since?: number }): string => here({ to: null, since: null, ...place });
 
-/** The list. */
+/** Shows a page of events with its controls. */
 export function EventList({ source, params, columns, firstKept = 0, children }: EventListProps): VNode {
   const to = params.get('to') ?? '';
   const since = params.get('since') ?? '';
@@ -83,7 +83,7 @@ export function EventList({ source, params, columns, firstKept = 0, children }: 
   );
 }
 
-/** The command that shows the same events. */
+/** Returns the command that shows the same events. */
 export function listCommand(source: Source, params: URLSearchParams): Command {
   const { streamId: name, streamPrefix, type, tag, includeSystem: system } = source;
   const filter = { 'stream-prefix': !hasQuery(source) && streamPrefix, type, tag, system };

@@ -14,9 +14,9 @@ const OPEN_CHARACTERS_MAX = 4_096;
 const OPEN_DEPTH_MAX = 4;
 
 interface NodeProps {
-  /** Valid JSON. */
+  /** The text must be valid JSON. */
   text: string;
-  /** As JSON; null in arrays and at the root. */
+  /** The member's name as JSON text. It is null in arrays and at the root. */
   name?: string | null;
   depth?: number;
   open?: boolean;

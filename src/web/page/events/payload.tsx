@@ -20,7 +20,7 @@ interface PayloadProps {
   base64: string | undefined;
 }
 
-/** Shows a payload; nothing if it is empty. */
+/** Shows a payload, or nothing if it is empty. */
 export function Payload({ title, file, text, base64 }: PayloadProps): VNode | null {
   const bytes = useMemo(
     () => (text === undefined ? fromBase64(base64 ?? '') : new TextEncoder().encode(text)),

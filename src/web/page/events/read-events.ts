@@ -32,30 +32,31 @@ export interface Shown {
   readonly skips?: boolean;
 }
 
-/** The revision in a stream, and the position in the whole store. */
+/** Returns the revision in a stream, and the position in the whole store. */
 export function placeOf({ streamId }: Source, event: StoredEvent): number {
   return streamId === undefined ? event.position : event.revision;
 }
 
 /**
- * Whether there are types or tags. The store cannot combine them with a prefix, so the page does.
+ * Returns whether there are types or tags. The store cannot combine them with a prefix, so the page
+ * does.
  */
 export function hasQuery({ type = [], tag = [] }: Source): boolean {
   return type.length + tag.length > 0;
 }
 
-/** The page that ends at a place; without one, the newest. */
+/** Reads the page that ends at a place. Without a place, it reads the newest page. */
 export async function readUpTo(source: Source, place: number | undefined, signal: AbortSignal): Promise<Shown> {
   return pageOf(await read(source, 'backwards', place, signal));
 }
 
-/** The page that begins at a place, or the newest one if less than a page follows. */
+/** Returns the page that begins at a place, or the newest one if less than a page follows. */
 export async function readSince(source: Source, place: number, signal: AbortSignal): Promise<Shown> {
   const last = (await read(source, 'forwards', place, signal).catch(unless('BEYOND_END')))?.[PAGE_EVENTS - 1];
   return readUpTo(source, last && placeOf(source, last), signal);
 }
 
-/** The place of the first event at or after a time; undefined if there is none. */
+/** Returns the place of the first event at or after a time; undefined if there is none. */
 export async function placeAt({ streamId }: Source, time: string): Promise<number | undefined> {
   if (streamId !== undefined)
     return (await get<{ revision?: number }>('streams/-/revision', { streamId, time })).revision;

@@ -20,7 +20,10 @@ import { Facts, Text, Time } from '../parts/text.tsx';
 import { lagText, sourceText } from './groups.tsx';
 
 const POLL_MILLIS = 2_000;
-/** The server reads the whole events for this. A change of their number loads them at once. */
+/**
+ * Parked events are polled rarely, because the server reads them in full. When their number
+ * changes, they are loaded at once.
+ */
 const PARKED_POLL_MILLIS = 10_000;
 const PAGE_EVENTS = 50;
 
@@ -32,7 +35,7 @@ interface Parked {
   readonly parkedAt: string;
 }
 
-/** The view. */
+/** Shows the consumer group that the URL names. */
 export function GroupView({ params }: Route): VNode {
   const name = params.get('name') ?? '';
   const loaded = useLoad((signal) => get<{ group: Group }>('groups/-', { name }, signal), name, POLL_MILLIS);

@@ -17,7 +17,7 @@ import { Badge, Text } from '../parts/text.tsx';
 
 const POLL_MILLIS = 2_000;
 
-/** The view. */
+/** Lists the consumer groups. */
 export function Groups({ params }: Route): VNode {
   const { may } = useSession();
   const after = params.get('after');
@@ -84,7 +84,7 @@ export function Groups({ params }: Route): VNode {
   );
 }
 
-/** The number of events that wait. */
+/** Returns the number of events that wait. */
 export function lagText({ lagEvents, lagIsUpperBound }: Group): string {
   return `${lagIsUpperBound ? 'at most ' : ''}${grouped(lagEvents)}`;
 }

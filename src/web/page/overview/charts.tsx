@@ -17,7 +17,7 @@ const POLL_MILLIS = 5_000;
 const HEIGHT = 116;
 /** A member that has just started shows at least this period. */
 const SECONDS_MIN = 120;
-/** They suit the light and the dark scheme. */
+/** These colours suit the light and the dark scheme. */
 const COLOURS = { line: '#14a394', fill: '#14a39422', text: '#7b8794', grid: '#7b879426' };
 
 /** The column of the history, the title, and what to divide the values by. */
@@ -32,7 +32,7 @@ const CHARTS = [
 
 type History = Record<(typeof CHARTS)[number][0], (number | null)[]> & { time: number[] };
 
-/** All charts. */
+/** Shows the charts of this member's last hour. */
 export function Charts({ member }: { member: string }): VNode {
   const loaded = useLoad((signal) => get<History>('history', {}, signal), null, POLL_MILLIS);
   // Servers over a database have no disk.

@@ -24,7 +24,7 @@ const POLL_MILLIS = 2_000;
 const GROUPS_POLL_MILLIS = 15_000;
 const LEADER_MILLIS = 3_000;
 
-/** The view. */
+/** Shows the store's problems, figures, members and charts. */
 export function Overview(): VNode {
   const mayList = useSession().may('group-consume');
   const loaded = useLoad(loadHealth, null, POLL_MILLIS);

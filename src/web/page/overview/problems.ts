@@ -9,12 +9,15 @@ import type { ClusterState, Group, Member, Server } from '../core/shapes.ts';
 
 const CERTIFICATE_WARNING_MILLIS = 30 * 86_400_000;
 const ARCHIVE_WARNING_MILLIS = 60_000;
-/** More would hide the rest of the overview. */
+/**
+ * Problems are shown for at most this many consumer groups. More would hide the rest of the
+ * overview.
+ */
 const GROUPS_MAX = 3;
 
 export interface Health {
   readonly state: ClusterState;
-  /** As the leader sees them. Null: no leader has answered. */
+  /** The members as the leader sees them, or null if no leader has answered. */
   readonly members: readonly Member[] | null;
   readonly server: Server;
   readonly groups: readonly Group[];
@@ -25,7 +28,7 @@ export interface Problem {
   readonly title: string;
   readonly advice: string;
   readonly command?: Command;
-  /** The consumer group that it is about. */
+  /** The consumer group that the problem is about. */
   readonly group?: string;
 }
 
@@ -38,7 +41,7 @@ const bad = (title: string, advice: string, rest: Partial<Problem> = {}): Proble
 const warning = (title: string, advice: string, rest: Partial<Problem> = {}): Problem =>
   bad(title, advice, { tone: 'warning', ...rest });
 
-/** All problems, the bad ones first. */
+/** Returns all problems, the bad ones first. */
 export function problemsOf(health: Health): Problem[] {
   const { state, members, server, groups } = health;
   const problems = [

@@ -14,7 +14,7 @@ export const TOAST = 'graveyar-toast';
 interface DialogProps {
   title: ComponentChildren;
   onClose: () => void;
-  /** At the side, over the full height. */
+  /** Whether the dialog opens at the side, over the full height. */
   drawer?: boolean;
   children: ComponentChildren;
 }
@@ -49,7 +49,7 @@ export function Dialog({ title, onClose, drawer = false, children }: DialogProps
 interface ActionProps extends Pick<FormProps, 'children' | 'danger'> {
   label: string;
   title: ComponentChildren;
-  /** The button that carries it out. Default: the label. */
+  /** The text of the button that carries the action out. The default is the label. */
   button?: string;
   /** Resolves with a short confirmation, or with content that the user must see before closing. */
   run: (values: Values, data: FormData) => Promise<string | VNode>;

@@ -79,7 +79,7 @@ interface FieldProps {
   required?: boolean;
   type?: 'password';
   autocomplete?: string;
-  /** Makes it a text area. */
+  /** Setting this makes the field a text area. */
   rows?: number;
 }
 

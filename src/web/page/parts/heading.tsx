@@ -15,7 +15,7 @@ interface HeadingProps {
   children?: ComponentChildren;
 }
 
-/** The heading. */
+/** Shows the title of a view with its actions. */
 export function Heading({ title, above, children }: HeadingProps): VNode {
   const heading = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => {

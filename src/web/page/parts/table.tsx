@@ -9,14 +9,14 @@ export type Column<Row> = readonly [string, (row: Row) => ComponentChildren, str
 interface TableProps<Row> {
   label: string;
   rows: readonly Row[];
-  /** Unique among the rows. */
+  /** Returns a key that is unique among the rows. */
   keyOf: (row: Row, at: number) => string | number;
   columns: readonly Column<Row>[];
 }
 
 const DISABLED = { role: 'link', 'aria-disabled': true } as const;
 
-/** A table. */
+/** Shows the rows as a table with these columns. */
 export function Table<Row>({ label, rows, keyOf, columns }: TableProps<Row>): VNode {
   const shown = columns.filter((column) => column !== false);
   return (

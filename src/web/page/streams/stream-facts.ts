@@ -8,13 +8,13 @@ import type { EventPage, Metadata } from '../core/shapes.ts';
 
 export interface StreamFacts {
   readonly name: string;
-  /** Null: the user may not read it. */
+  /** The stream's metadata, or null if the user may not read it. */
   readonly stored: { readonly metadata?: Metadata; readonly revision?: number; readonly deleted: boolean } | null;
-  /** The first and last revision that can be read. Null: there are no events. */
+  /** The first and last revision that can be read. Null means that there are no events. */
   readonly kept: { readonly first: number; readonly last: number } | null;
 }
 
-/** Loads the facts; null if the stream is tombstoned. */
+/** Loads the facts. Returns null if the stream is tombstoned. */
 export async function loadFacts(name: string, signal: AbortSignal): Promise<StreamFacts | null> {
   const edge = async (direction: string): Promise<number | undefined> => {
     const query = { streamId: name, direction, limit: 1, payloadBytesMax: 1, payloads: 'text' };
@@ -32,12 +32,12 @@ export async function loadFacts(name: string, signal: AbortSignal): Promise<Stre
   return { name, stored, kept: first === undefined || last === undefined ? null : { first, last } };
 }
 
-/** How many events can be read. */
+/** Returns how many events can be read. */
 export function countOf({ kept }: StreamFacts): number {
   return kept === null ? 0 : kept.last - kept.first + 1;
 }
 
-/** What these limits remove, as parts of a sentence. */
+/** Returns what these limits remove, as parts of a sentence. */
 export function lossesOf(facts: StreamFacts, { maxCount, maxAgeSeconds, truncateBefore = 0 }: Metadata): string[] {
   const count = countOf(facts);
   const truncated = Math.min(count, truncateBefore - (facts.kept?.first ?? 0));

@@ -23,7 +23,7 @@ import type { StreamFacts } from './stream-facts.ts';
 
 const POLL_MILLIS = 3_000;
 
-/** The view. */
+/** Shows the stream that the URL names. */
 export function Stream({ params }: Route): VNode {
   const session = useSession();
   const name = params.get('name') ?? '';

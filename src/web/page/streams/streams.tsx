@@ -33,7 +33,7 @@ async function firstWithStreams(query: Record<string, string | number>, signal: 
   return page;
 }
 
-/** The view. */
+/** Lists the streams with the prefix that the user types. */
 export function Streams({ params }: Route): VNode {
   const prefix = params.get('prefix') ?? '';
   const pageToken = params.get('page') ?? '';

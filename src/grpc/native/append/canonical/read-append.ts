@@ -48,7 +48,7 @@ export function readCanonicalAppend(message: Buffer, start: number, end: number)
   return { streams: [part], condition: null };
 }
 
-/** The ASCII text of the field whose tag is at `at`. */
+/** Returns the ASCII text of the field whose tag is at `at`. */
 function readText(message: Buffer, at: number): string {
   const start = varintEnd(message, at + 1);
   const end = fieldEnd(message, at);
@@ -61,7 +61,7 @@ function readVersion(message: Buffer, at: number): ExpectedVersion {
   return message[at] === VERSION.streamExists ? VERSIONS.streamExists : VERSIONS.any;
 }
 
-/** The offset after a field that a message may leave out. The message ends at `end`. */
+/** Returns the offset after a field that a message may leave out. The message ends at `end`. */
 function after(message: Buffer, at: number, end: number, tag: number): number {
   return at < end && message[at] === tag ? fieldEnd(message, at) : at;
 }

@@ -109,7 +109,7 @@ function degraded(view: ClusterView | null, intent: Intent | null, problems: rea
   return { status: 'False', reason: 'NotBootstrapped', message };
 }
 
-/** Returns events for changes of Available, Degraded and Archiving. */
+/** Returns the Events for changes of Available, Degraded and Archiving. */
 export function transitionEvents(
   before: readonly ClusterCondition[] | undefined,
   after: readonly ClusterCondition[],

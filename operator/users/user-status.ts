@@ -24,7 +24,7 @@ const MESSAGE_LENGTH_MAX = 32_768;
 export interface UserResult {
   readonly reason: keyof typeof READY;
   readonly message: string;
-  /** What the resource has now. Absent: what it had before. */
+  /** What the resource has now. If this is absent, it keeps what it had before. */
   readonly issued?: Pick<UserStatus, 'user' | 'secretName' | 'tokenExpiresAt'>;
   /** The id of the token that was issued or kept. */
   readonly tokenId?: string | undefined;

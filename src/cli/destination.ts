@@ -25,8 +25,9 @@ interface Given {
 }
 
 /**
- * An address replaces only that of a directory, as port forwarding needs. Throws a CommandFailure
- * that names the flag or the variable.
+ * Returns the store to call. An address that is given with a connection directory replaces only the
+ * directory's address, as port forwarding needs. Throws a CommandFailure that names the flag or the
+ * variable.
  */
 export function destinationOf(flags: DestinationFlags, terminal: Terminal): Destination & { isTlsOff?: boolean } {
   const given = (flag: string, value: string | undefined, variable: string): Given | null => {

@@ -132,8 +132,8 @@ function checkPart(part: StreamAppend, stream: StreamView | undefined, view: Dec
 }
 
 /**
- * The existing place of the part's events if they form one run; null if none exists; otherwise the
- * conflict. Events below `forgottenBelow` do not count.
+ * The existing place of the part's events if they are consecutive; null if none exists; otherwise
+ * the conflict. Events below `forgottenBelow` do not count.
  */
 function findRepetition(
   part: StreamAppend,

@@ -24,7 +24,7 @@ export const PROVISION_MILLIS = 60_000;
 const MESSAGE_LENGTH_MAX = 500;
 
 /**
- * Returns statefulSets without a pod, claims without a volume, and pods on a node that do not
+ * Returns the StatefulSets without a pod, claims without a volume, and pods on a node that do not
  * start.
  */
 export function waiting(cluster: GraveyarCluster, { statefulSets, pods, claims }: ClusterObjects): Waiting[] {

@@ -72,7 +72,7 @@ export function inspectionUpkeep({ observed, slots }: Situation): Upkeep[] {
   ];
 }
 
-/** Pods of an earlier cluster may still acknowledge appends. */
+/** Returns the pods without a StatefulSet of this cluster. They may still acknowledge appends. */
 function earlierPods({ pods, statefulSets }: Observed): string[] {
   return pods.flatMap(({ member }) => (statefulSets.some((set) => set.member === member) ? [] : [podName(member)]));
 }

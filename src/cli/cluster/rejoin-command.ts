@@ -131,9 +131,9 @@ function quarantinedMember(members: readonly ClusterMember[], name: string): Clu
 }
 
 /**
- * Returns the voter that an earlier run of this command has made discard its data. The leader may
- * not know that it was quarantined: only members that ran at that time do. Throws when the member
- * still has its data, or does not answer.
+ * Returns the voter that an earlier invocation of this command has made discard its data. The
+ * leader may not know that it was quarantined: only members that ran at that time do. Throws when
+ * the member still has its data, or does not answer.
  */
 async function emptiedMember(
   members: readonly ClusterMember[],

@@ -40,12 +40,12 @@ export class ForgottenPositions {
     const from = Math.ceil(first / PIECE);
     const to = Math.floor(end / PIECE);
     if (from >= to) {
-      this.#mark(first, end);
+      this.#setBits(first, end);
       return;
     }
-    this.#mark(first, from * PIECE);
+    this.#setBits(first, from * PIECE);
     this.#whole.push([from, to]);
-    this.#mark(to * PIECE, end);
+    this.#setBits(to * PIECE, end);
   }
 
   has(position: number): boolean {
@@ -66,7 +66,7 @@ export class ForgottenPositions {
   /**
    * Sets the bits from <= position < to. The caller passes fewer positions than two pieces have.
    */
-  #mark(from: number, to: number): void {
+  #setBits(from: number, to: number): void {
     for (let position = from; position < to; position += 1) {
       const piece = Math.floor(position / PIECE);
       let bits = this.#bits.get(piece);

@@ -3,7 +3,8 @@
  * Must not know the engines.
  *
  * Invariants: the source is not changed. The target is completed only when it has every event of a
- * stopped source, and all of them were read back and compared. A run may end at any moment.
+ * stopped source, and all of them were read back and compared. A copy may be interrupted at any
+ * moment.
  */
 import type { RecordSource } from '../../ports/record-source.ts';
 import { verifyRecord } from '../../record/record.ts';
@@ -28,11 +29,11 @@ export interface CopyOptions {
   readonly groupBytes?: number;
 }
 
-/** The result of a run. `--json` prints these names. */
+/** The result of a copy. `--json` prints these names. */
 export interface CopyReport {
   /** Positions that the target has of the source, including those of removed events. */
   readonly events: number;
-  /** How many of them this run has added. */
+  /** How many of these events this attempt has added. */
   readonly copied: number;
   /** Whether servers can start on the target. */
   readonly complete: boolean;
@@ -74,7 +75,7 @@ export async function copyStore(
     if (forked === null) await addMissing(checked(recordsOf(source)), target, { ...options, onProgress });
     await target.flush();
     const { hasErasures } = await verify(target.verified, end);
-    // New erasures may cover content that an earlier run has copied.
+    // New erasures may cover content that an earlier attempt has copied.
     if (hasErasures) await verify(0, target.verified);
     await target.noteVerified();
     if (!options.partial) {

@@ -86,7 +86,7 @@ export async function openCqlTarget(
 }
 
 interface ClaimedStore extends Pick<CopyTarget, 'identity'> {
-  /** The epoch in which this run writes. */
+  /** The epoch in which this attempt writes. */
   readonly epoch: number;
   readonly verified: number;
   /** Replaces the claim, unless another run has begun. */

@@ -42,7 +42,7 @@ export interface CopyTarget extends RecordSink {
   readonly groupsEndAt: { readonly bytes: number; readonly positions: number };
   /** Only for reading. */
   readonly state: EventState;
-  /** The events below this position were verified by an earlier run. */
+  /** The events below this position were verified by an earlier attempt. */
   readonly verified: number;
   /** Durably records that all events are verified. */
   noteVerified(): Promise<void>;

@@ -20,7 +20,9 @@ export interface CopyPair {
   readonly source: CopySource;
   /** Of the target. */
   readonly state: EventState;
-  /** Earlier runs copied events below this position. The source may since have reclaimed some. */
+  /**
+   * Earlier attempts copied events below this position. The source may since have reclaimed some.
+   */
   readonly resumedAt: number;
   readonly signal: AbortSignal;
 }

@@ -23,7 +23,7 @@ export interface ExtractedStream {
    * if the stream had none.
    */
   readonly metadata: { readonly then: RecordedEvent | null; readonly now: RecordedEvent | null };
-  /** Its visible events, in bounded chunks. */
+  /** Yields the stream's visible events, in bounded chunks. */
   events(): AsyncIterable<readonly RecordedEvent[]>;
 }
 

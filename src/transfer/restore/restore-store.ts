@@ -42,7 +42,7 @@ export interface RestoreReport extends StoreIdentity {
   readonly position: number;
   /** When the last of those events was created, in microseconds since the epoch. */
   readonly time: number;
-  /** How many of them this run has added. */
+  /** How many of these events this attempt has added. */
   readonly restored: number;
   /** How many later events the archive has. */
   readonly leftOut: number;

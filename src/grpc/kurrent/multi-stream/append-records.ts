@@ -55,7 +55,7 @@ function readAppend(message: Uint8Array): Append {
   return { streams: inOrderOf(records, streams), condition: null, checks: checks.map(toCheck) };
 }
 
-/** Splits the events of each stream into a part for each run of its records. */
+/** Splits the events of each stream into a part for each sequence of its adjacent records. */
 function inOrderOf(records: readonly AppendRecord[], streams: readonly StreamAppend[]): StreamAppend[] {
   const remaining = new Map(streams.map(({ streamId, events }) => [streamId, events.values()]));
   const parts: (StreamAppend & { readonly events: ProposedEvent[] })[] = [];

@@ -21,7 +21,7 @@ export class SegmentPreparer {
   readonly #segmentBytes: number;
   #next: Promise<SegmentFile> | null;
 
-  /** `ready` is a blank segment left by an earlier run. The preparer takes ownership of it. */
+  /** `ready` is a blank segment left by an earlier process. The preparer takes ownership of it. */
   constructor(
     fileSystem: FileSystem,
     directory: string,
@@ -77,7 +77,8 @@ export class SegmentPreparer {
   }
 
   /**
-   * Waits for the segment being created and closes its file; the next run uses it. Never rejects.
+   * Waits for the segment being created and closes its file; the next process uses it. Never
+   * rejects.
    */
   async close(): Promise<void> {
     try {

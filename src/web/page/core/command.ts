@@ -7,7 +7,7 @@ import { printable } from '../../../lib/text/printable.ts';
 type Flags = Readonly<Record<string, string | number | boolean | null | undefined | readonly string[]>>;
 
 export interface Command {
-  /** For example `groups show`. */
+  /** The name of the command, for example `groups show`. */
   readonly verb: string;
   readonly name?: string | undefined;
   /** A list repeats its flag; empty values and `false` are left out. */

@@ -91,7 +91,10 @@ export interface SetUserRequest {
   password?:
     | string
     | undefined;
-  /** The new roles; those that the user does not have yet must exist. Not set: unchanged; a new user has none. */
+  /**
+   * The new roles; those that the user does not have yet must exist. If this is not set, the roles
+   * stay unchanged, and a new user has none.
+   */
   roles: RoleNames | undefined;
 }
 
@@ -101,11 +104,11 @@ export interface SetUserResponse {
 
 /** Request of ChangePassword. */
 export interface ChangePasswordRequest {
-  /** The user. Empty: the caller. */
+  /** The user whose password changes. An empty name means the caller. */
   name: string;
   /** The password that the user has now. */
   currentPassword: string;
-  /** 8 to 1,024 bytes. */
+  /** The new password, of 8 to 1,024 bytes. */
   newPassword: string;
 }
 
@@ -1445,7 +1448,8 @@ export const AccessService = {
   },
   /**
    * Changes a password for a caller who knows the current one. Every user may change their own;
-   * that of another user needs the action "users". A wrong one fails with UNAUTHENTICATED.
+   * changing that of another user needs the action "users". A wrong current password fails with
+   * UNAUTHENTICATED.
    */
   changePassword: {
     path: "/graveyar.v1.Access/ChangePassword" as const,
@@ -1545,7 +1549,8 @@ export interface AccessServer extends UntypedServiceImplementation {
   setUser: handleUnaryCall<SetUserRequest, SetUserResponse>;
   /**
    * Changes a password for a caller who knows the current one. Every user may change their own;
-   * that of another user needs the action "users". A wrong one fails with UNAUTHENTICATED.
+   * changing that of another user needs the action "users". A wrong current password fails with
+   * UNAUTHENTICATED.
    */
   changePassword: handleUnaryCall<ChangePasswordRequest, ChangePasswordResponse>;
   /** Removes a user, and revokes its tokens. Succeeds for an unknown name. */
@@ -1585,7 +1590,8 @@ export interface AccessClient extends Client {
   ): ClientUnaryCall;
   /**
    * Changes a password for a caller who knows the current one. Every user may change their own;
-   * that of another user needs the action "users". A wrong one fails with UNAUTHENTICATED.
+   * changing that of another user needs the action "users". A wrong current password fails with
+   * UNAUTHENTICATED.
    */
   changePassword(
     request: ChangePasswordRequest,

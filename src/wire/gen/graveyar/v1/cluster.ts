@@ -211,8 +211,8 @@ export interface ArchiveState {
   /** The events below this position are in the archive. */
   archivedEvents: number;
   /**
-   * The age of the oldest event that is not in the archive; 0: there is none. Each member computes
-   * it by itself, so it grows whatever has stopped the leader from archiving.
+   * The age of the oldest event that is not in the archive, or 0 if there is none. Each member
+   * computes it by itself, so it grows whatever has stopped the leader from archiving.
    */
   oldestUnarchivedMillis: number;
   /**
@@ -224,7 +224,7 @@ export interface ArchiveState {
     | undefined;
   /**
    * The moments that cannot be restored, because their events were reclaimed before they were
-   * archived. The newest 16, oldest first.
+   * archived. The list has the newest 16 periods, oldest first.
    */
   lost: Moments[];
   /** Why archiving fails, or which settings differ between members. Empty when all is well. */
@@ -241,21 +241,24 @@ export interface Moments {
 
 /** Names the records to send. */
 export interface ReadRecordsRequest {
-  /** The first position. Not set: only the first response is sent. */
+  /** The first position. If it is not set, only the first response is sent. */
   fromPosition?:
     | number
     | undefined;
-  /** The end_position of an earlier response. Not set: the end of all that was acknowledged. */
+  /**
+   * The end_position of an earlier response. If it is not set, the call reads to the end of all
+   * that was acknowledged.
+   */
   endPosition?:
     | number
     | undefined;
-  /** Any other store answers STORE_CHANGED. Not set: any store. */
+  /** Any other store answers STORE_CHANGED. If this is not set, any store is accepted. */
   store: StoreIdentity | undefined;
 }
 
 /** The next records. The first response has none. */
 export interface ReadRecordsResponse {
-  /** The store that they belong to. */
+  /** The store that the records belong to. */
   store:
     | StoreIdentity
     | undefined;
@@ -267,15 +270,16 @@ export interface ReadRecordsResponse {
   checksum: number;
   /**
    * The records sent so far reproduce the store only from this number of events on, because later
-   * events explain why some of them are reclaimed. 0: none are. It may be above end_position.
+   * events explain why some of them are reclaimed. The number is 0 if none is reclaimed. It may be
+   * above end_position.
    */
   consistentFrom: number;
-  /** The lineages that the store descends from, its parent first. Only in the first response. */
+  /** The lineages that the store descends from, its parent first. Only the first response has them. */
   ancestors: Ancestor[];
   /**
-   * All events up to this time are below end_position. In microseconds since the epoch, by the
-   * clock that gives events their times. Only in the leader's first response to a request without
-   * end_position. 0 or not set: unknown.
+   * All events up to this time are below end_position. The time is in microseconds since the epoch,
+   * by the clock that gives events their times. It is set only in the leader's first response to a
+   * request without end_position. If it is 0 or not set, the time is unknown.
    */
   currentAt?: number | undefined;
 }
@@ -284,7 +288,7 @@ export interface ReadRecordsResponse {
 export interface Ancestor {
   /** As in StoreIdentity. */
   lineage: string;
-  /** Both have the same events below this position. */
+  /** The store and this ancestor have the same events below this position. */
   position: number;
 }
 
@@ -472,7 +476,7 @@ export interface GetErasureResponse {
 export interface ErasingArchive {
   /** As in ArchiveState. */
   target: string;
-  /** Nothing more will be done there. */
+  /** Nothing more will be done in the archive. */
   done: boolean;
   /** Why the erasure does not reach the archive at the moment. Empty when nothing is wrong. */
   error: string;

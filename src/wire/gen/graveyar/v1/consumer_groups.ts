@@ -272,11 +272,11 @@ export interface ConsumerGroup {
   /** Age of the oldest event that is not known to be settled. 0: there is none. */
   lagMillis: number;
   /**
-   * Whether there was no time to count all events, so that lag_events may be too high. The next call
-   * counts on.
+   * Whether there was no time to count all events, so that lag_events may be too high. The next
+   * call continues the count.
    */
   lagIsUpperBound: boolean;
-  /** Not set: the consumer group can go on. */
+  /** Why the consumer group cannot go on. It is not set while the consumer group can go on. */
   stall: GroupStall | undefined;
 }
 

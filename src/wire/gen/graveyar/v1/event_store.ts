@@ -162,8 +162,8 @@ export interface AppendEventRequest {
     | undefined;
   /**
    * The store that expected_version was read from. Another store answers STORE_CHANGED, unless it
-   * was restored or forked from that store and has kept the revision. Not set: any. Servers before
-   * 0.3.0 ignore it.
+   * was restored or forked from that store and has kept the revision. If this is not set, any store
+   * is accepted. Servers before 0.3.0 ignore it.
    */
   store?: StoreIdentity | undefined;
 }
@@ -407,9 +407,9 @@ export interface ReadStreamRequest {
   /** Not set: forwards. */
   direction: Direction;
   /**
-   * The first revision to read. Not set: the stream's first event (forwards) or last one
-   * (backwards). A forwards read that starts after the next revision is empty, or fails with
-   * BEYOND_END if `store` is set.
+   * The first revision to read. If it is not set, the read begins at the stream's first event
+   * (forwards) or last one (backwards). A forwards read that starts after the next revision is
+   * empty, or fails with BEYOND_END if `store` is set.
    */
   fromRevision?:
     | number
@@ -469,13 +469,16 @@ export interface ReadAllRequest {
 export interface ReadResponse {
   /** At least one event. */
   events: RecordedEvent[];
-  /** The store that answers. Only in the first message of a read, and not from servers before 0.3.0. */
+  /**
+   * The store that answers. Only the first message of a read names it. Servers before 0.3.0 do not
+   * set it.
+   */
   store?: StoreIdentity | undefined;
 }
 
 /** Reads that begin together. */
 export interface LoadRequest {
-  /** Up to 256, in a message of up to 64 KiB. */
+  /** The reads. A message has up to 256 reads, and up to 64 KiB. */
   loads: Load[];
 }
 
@@ -496,7 +499,7 @@ export interface Load {
 
 /** The outcomes of reads. */
 export interface LoadResponse {
-  /** In any order. */
+  /** The answers, in any order. */
   answers: LoadAnswer[];
 }
 
@@ -663,8 +666,8 @@ export interface SubscribeResponse_Checkpoint {
 /** Lists streams. */
 export interface ListStreamsRequest {
   /**
-   * Only streams whose id begins with this. Empty: all streams except system streams, such as
-   * "$users".
+   * Lists only streams whose id begins with this prefix. An empty prefix lists all streams except
+   * system streams, such as "$users".
    */
   prefix: string;
   /** Maximum number of streams, up to 1,000. 0: 100. */

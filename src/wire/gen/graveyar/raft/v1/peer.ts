@@ -55,7 +55,7 @@ export interface Hello {
   from: number;
   /** The member that the caller wants to reach. Another member at the same address refuses. */
   to: number;
-  /** Identifies one run of the caller's process. */
+  /** Identifies one start of the caller's process. */
   startId: string;
   /** The caller's peer address, host:port. */
   peerAddress: string;

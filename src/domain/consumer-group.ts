@@ -33,7 +33,7 @@ export type ParkedPolicy = 'continue' | 'hold';
 
 /** Settings that are numbers. Times in milliseconds. */
 export interface GroupNumbers {
-  /** Consumers at once. More are refused, and may try again. */
+  /** How many consumers may be connected at once. More are refused, and may try again. */
   readonly consumersMax: number;
   /** Events that one consumer may hold without having settled them. */
   readonly inFlightMax: number;
@@ -41,13 +41,15 @@ export interface GroupNumbers {
   readonly acknowledgeMillis: number;
   /** How often an event is delivered again before it is parked. */
   readonly retriesMax: number;
-  /** The delay after an event was refused for the first time. It doubles up to the longest. */
+  /** The delay before the first retry of a refused event. It doubles with each further retry. */
   readonly firstRetryMillis: number;
+  /** The longest delay before a retry. */
   readonly longestRetryMillis: number;
-  /** A checkpoint is written after this many settled events, or after this time. */
+  /** The number of settled events after which the leader writes a checkpoint. */
   readonly checkpointEvents: number;
+  /** The time after which the leader writes a checkpoint, even if fewer events were settled. */
   readonly checkpointMillis: number;
-  /** More events are read while fewer than this wait for a consumer. */
+  /** The leader reads ahead until this many events wait for a consumer. */
   readonly bufferEvents: number;
 }
 

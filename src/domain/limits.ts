@@ -6,45 +6,67 @@ import { assert } from '../lib/assert.ts';
 import { KiB, MiB } from '../lib/sizes.ts';
 
 export const limits = {
+  /** The length of a stream id. */
   streamIdBytes: 1024,
+  /** The length of an event's type. */
   eventTypeBytes: 256,
+  /** The length of an event's content type. */
   contentTypeBytes: 128,
+  /** The metadata of one event. */
   metadataBytes: 64 * KiB,
+  /** The tags of one event. */
   tagsPerEvent: 32,
+  /** The length of a tag. */
   tagBytes: 256,
   /** Data plus metadata of one event. */
   eventBytes: 16 * MiB,
+  /** The events of one append or transaction. */
   eventsPerAppend: 10_000,
   /** Data, metadata, types, content types and tags of all events of one append or transaction. */
   appendBytes: 64 * MiB,
+  /** The streams of one transaction. */
   streamsPerTransaction: 100,
   /** A stream's metadata, encoded as JSON. */
   streamMetadataBytes: 64 * KiB,
   /** Users and roles in one access control list of a stream. */
   aclNames: 100,
+  /** The length of a name in an access control list. */
   aclNameBytes: 256,
   /** Ranges of revisions in one erasure. */
   erasureRanges: 1000,
-  /** The reason of an erasure, and the name of its requester. */
+  /** The length of the reason for an erasure. */
   erasureReasonBytes: 1024,
+  /** The length of the name of an erasure's requester. */
   erasureRequesterBytes: 256,
+  /** The users of a store. */
   users: 10_000,
+  /** The roles of one user. */
   rolesPerUser: 100,
-  /** Includes the built-in roles. */
+  /** The roles of a store, including the built-in roles. */
   roles: 1000,
+  /** The grants of one role. */
   grantsPerRole: 100,
+  /** The minimum length of a password. */
   passwordBytesMin: 8,
+  /** The maximum length of a password. */
   passwordBytes: 1024,
-  /** Tokens that have not expired. */
+  /** The tokens of one user that have not expired. */
   tokensPerUser: 100,
+  /** The length of a token's description. */
   tokenDescriptionBytes: 256,
+  /** The items of one query. */
   queryItems: 32,
+  /** The types in one item of a query. */
   queryItemTypes: 32,
+  /** The tags in one item of a query. */
   queryItemTags: 32,
+  /** The length of a regular expression. */
   regexBytes: 1024,
   /** Instructions of a compiled regular expression: the cost of a match for each character. */
   regexInstructions: 500,
+  /** The entries in one page of a listing. */
   pageSize: 1000 as number,
+  /** The entries in one page of a listing, if the request names no page size. */
   defaultPageSize: 100,
   /** A gRPC request: an append of `appendBytes` plus its encoding overhead. */
   requestBytes: 72 * MiB,

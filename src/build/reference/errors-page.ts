@@ -1,5 +1,5 @@
 /**
- * The reference of the error codes. It does not compile when a code has no advice.
+ * The reference of the error codes. It does not compile when a server's code has no advice.
  */
 import { status } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
@@ -7,39 +7,65 @@ import type { ErrorCode, ErrorDetails } from '../../domain/errors.ts';
 import { canonicalCode } from '../../wire/error-details.ts';
 import { code, page, table } from './markdown.ts';
 
-const INTRODUCTION = `In the SDK, every error is a \`GraveyarError\` with one of these as its \`code\`. Most have a class of that name, such as
-\`WrongExpectedVersionError\`. \`UnavailableError\` stands for \`OUTCOME_UNKNOWN\`, \`NOT_SERVING\` and \`UNAVAILABLE\` (no
-member was reached). Other gRPC clients find the code and its details in the trailer \`grpc-status-details-bin\`, as a
-\`graveyar.v1.ErrorInfo\`; texts lose their middle beyond 1,024 bytes. The last five codes appear only in the server's log and in
-offline commands.`;
+const INTRODUCTION = `Every error has a stable code. Look it up here to see what to do.
+
+In the SDK, the code is the field \`code\` of a \`GraveyarError\`. Most codes have their own class, such as
+\`WrongExpectedVersionError\`. The class \`UnavailableError\` covers \`OUTCOME_UNKNOWN\`, \`NOT_SERVING\` and \`UNAVAILABLE\`.
+
+Other gRPC clients find the code and its details in the trailer \`grpc-status-details-bin\`, as a
+\`graveyar.v1.ErrorInfo\`. The server shortens a text of more than 1,024 bytes by cutting out its middle.`;
+
+const HIDDEN_CAUSES = `The last five codes appear mainly in the server's log, and in commands that open a data directory.
+A client that gets such a code sees only a reference, under which the server's log has the cause.`;
+
+const PLAIN_STATUS = `If a call fails with a gRPC status that has no details, for example from a proxy, the SDK may
+also use the name of that status as the code, such as \`UNIMPLEMENTED\`.`;
+
+/** The codes that are no `ErrorCode`. test/docs checks that none of the SDK's codes is missing. */
+const OTHER_ADVICE = {
+  UNAVAILABLE:
+    'No member was reached, or the connection broke. The SDK retries. An append may have taken effect, so repeat it with the same event ids.',
+  CLOSED: 'The client or the session was closed. Create a new one.',
+  UNREADABLE_EVENT:
+    'The named event has invalid JSON, fails its [schema or upcast](../applications/sdk.md#validate-and-upcast), or is [erased](../applications/commands.md#removed-events). Let your code accept it.',
+  PROJECTION_FAILED:
+    'A projection could not apply the named event. Correct the handler, or [skip the event](../applications/read-models.md#skip-bad-events).',
+  PROJECTION_CONFLICT:
+    'The read model has a higher version or another filter. [Raise the version](../applications/read-models.md#change-a-read-model), or use another name.',
+  INTERNAL: "The server failed unexpectedly, or sent an invalid answer. Look at the server's log, and report the bug.",
+};
 
 const ADVICE: Readonly<Record<ErrorCode, string>> = {
   INVALID_ARGUMENT: 'Correct the field that the message names. See the [limits](limits.md).',
   WRONG_EXPECTED_VERSION: 'The stream has changed. Read it, decide again, and append with the new revision.',
-  EVENT_ID_CONFLICT: 'The stream has only some of the event ids. Repeat an append unchanged, or use new ids.',
+  EVENT_ID_CONFLICT:
+    'The stream has only some of the event ids, or has them in another order. Repeat an append unchanged, or use new ids.',
   APPEND_CONDITION_FAILED: 'An event matches the condition. Read again, and decide again.',
   STREAM_NOT_FOUND: 'The stream has no events. Check its id, or treat it as empty.',
-  BEYOND_END: 'The start does not exist yet. Check the address; if the store was restored, rebuild what you derived.',
-  STORE_CHANGED: 'The saved position belongs to another store, or to this one before a restore. Start over.',
+  BEYOND_END:
+    'The position or revision does not exist yet. Check that you call the right store. If it was restored, rebuild your read model.',
+  STORE_CHANGED:
+    'Your position or revision belongs to another store, or was lost in a restore. Read again, or rebuild your read model.',
   STREAM_TOMBSTONED: 'The stream is deleted permanently. Use another id.',
   GROUP_NOT_FOUND: 'Check the name, or create the consumer group.',
   GROUP_EXISTS: 'Use the existing consumer group, or another name.',
-  OVERLOADED: 'A queue is full, or the user has reached a limit. Nothing was done. Wait `retry_after_millis`, if set.',
+  OVERLOADED:
+    'A queue is full, or the user has reached a limit. Nothing was done. Retry later, after `retry_after_millis` if that is set.',
   DISK_FULL: 'Nothing was appended. [Free space](../operating/recovery.md#a-disk-is-full), then retry.',
   CANCELLED: 'The caller gave up before the append was decided. Nothing was done.',
   DEADLINE_EXCEEDED: 'An append may have taken effect. Repeat it with the same event ids.',
   OUTCOME_UNKNOWN: 'The append may have taken effect. Repeat it with the same event ids.',
-  NOT_SERVING: 'The member is starting, stopping or cut off. Nothing was done. Try another one.',
+  NOT_SERVING: 'The member is starting, stopping or cut off. Nothing was done. Try another member.',
   NOT_LEADER: 'Nothing was done. Call the leader that the error names, or wait for the election.',
   UNAUTHENTICATED: 'Credentials are missing, wrong or expired. Supply valid ones.',
   PERMISSION_DENIED:
     'Grant the user the [action](../operating/security/roles.md) that the message names, or change the ACL that it names.',
   MEMBER_NOT_FOUND: 'Look up the member with `graveyar cluster members`.',
   MEMBER_OUTDATED: '[Upgrade](../operating/upgrading.md) or remove the member that the message names.',
-  MEMBERSHIP_REFUSED: 'The change is unsafe, or another is in progress. The message says which.',
+  MEMBERSHIP_REFUSED: 'The change is unsafe, or another change is in progress. The message says which.',
   STORAGE_CORRUPT: 'Data is damaged. [Repair the member](../operating/recovery.md#a-member-is-quarantined).',
   IDENTITY_CONFLICT:
-    'The data directory is a copy, or belongs to another member. Use the right one, or `graveyar cluster fork`.',
+    'The data directory is a copy, or belongs to another member. Use the right directory, or make a new cluster from the copy with `graveyar cluster fork`.',
   STORAGE_LOCKED: 'Stop the other process that uses the data directory.',
   STORAGE_FORMAT_TOO_NEW: 'Run the newer version that wrote the data.',
   STORAGE_IO: 'Remove the cause that the log names, and start the server again.',
@@ -50,5 +76,15 @@ export function errorsPage(): string {
     const { retryable } = new StoreError(name, '', {} as ErrorDetails[ErrorCode]);
     return [code(name), code(status[canonicalCode(name)]), retryable ? 'yes' : 'no', ADVICE[name]];
   });
-  return page('Errors', INTRODUCTION, table(['code', 'gRPC status', 'SDK retries', 'what to do'], rows));
+  const otherRows = Object.entries(OTHER_ADVICE).map(([name, advice]) => [code(name), advice]);
+  return page(
+    'Errors',
+    INTRODUCTION,
+    '## Codes of the store',
+    table(['code', 'gRPC status', 'SDK retries', 'what to do'], rows),
+    HIDDEN_CAUSES,
+    '## Further codes in the SDK',
+    table(['code', 'what to do'], otherRows),
+    PLAIN_STATUS,
+  );
 }

@@ -5,12 +5,13 @@ import ts from 'typescript';
 import { formatSize } from '../../config/size.ts';
 import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
 import { limits } from '../../domain/limits.ts';
+import { defined } from '../../lib/assert.ts';
 import { readText } from '../checkout.ts';
 import { code, page, plain, table } from './markdown.ts';
 
 const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, which names the field. Text is measured in bytes of UTF-8.
-The SDK exports these numbers as \`limits\`. Servers with less than 1 GiB of
-[memory](../operating/monitoring.md#memory) accept only smaller requests.`;
+The SDK exports these numbers as \`limits\`. A server with less than 1 GiB of
+[memory](../operating/monitoring.md#memory) has a lower limit for the size of a request.`;
 
 /** Returns the doc comments of the properties in a file, by name. */
 function commentsIn(path: string): Map<string, string> {
@@ -29,15 +30,22 @@ const count = (value: number): string => value.toLocaleString('en-US');
 
 export function limitsPage(): string {
   const notes = commentsIn('src/domain/limits.ts');
-  const lines = Object.entries(limits).map(([name, value]) => {
+  const limitRows = Object.entries(limits).map(([name, value]) => {
     const text = name.includes('Bytes') && value >= 1024 ? formatSize(value) : count(value);
-    return `- ${code(name)}: ${text}. ${notes.get(name) ?? ''}`.trim();
+    return [code(name), text, defined(notes.get(name), `the limit ${name} has a doc comment`)];
   });
   const meanings = commentsIn('src/domain/consumer-group.ts');
   const rows = GROUP_NUMBERS.map((name) => {
     const { min, max, standard } = GROUP_RANGES[name];
-    return [code(name), count(standard), `${count(min)} to ${count(max)}`, meanings.get(name) ?? 'See the row above.'];
+    const meaning = defined(meanings.get(name), `the setting ${name} has a doc comment`);
+    return [code(name), count(standard), `${count(min)} to ${count(max)}`, meaning];
   });
   const settings = table(['setting', 'default', 'range', 'meaning'], rows);
-  return page('Limits', INTRODUCTION, lines.join('\n'), '## Consumer groups', settings);
+  return page(
+    'Limits',
+    INTRODUCTION,
+    table(['limit', 'value', 'what it limits'], limitRows),
+    '## Consumer groups',
+    settings,
+  );
 }

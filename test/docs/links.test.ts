@@ -8,7 +8,18 @@ import { anchors, localLinks } from './markdown.ts';
 const read = (path: string): string => readFileSync(`${ROOT}/${path}`, 'utf8');
 const pages = listFiles().filter((path) => path.endsWith('.md'));
 
-function linksOf(page: string): { page: string; path: string; anchor: string | undefined }[] {
+interface Link {
+  /** The file that contains the link. */
+  readonly page: string;
+  readonly path: string;
+  readonly anchor: string | undefined;
+}
+
+function isBroken({ path, anchor }: Link): boolean {
+  return !existsSync(`${ROOT}/${path}`) || (anchor !== undefined && !anchors(read(path)).has(anchor));
+}
+
+function linksOf(page: string): Link[] {
   return localLinks(read(page)).map((link) => {
     const [file = '', anchor] = link.split('#');
     return { page, path: file === '' ? page : posix.join(posix.dirname(page), file), anchor };
@@ -23,13 +34,18 @@ it('finds links and anchors outside of code only', () => {
 });
 
 it('every link leads to a file and a heading', () => {
-  const broken = pages
-    .flatMap(linksOf)
-    .filter(
-      ({ path, anchor }) =>
-        !existsSync(`${ROOT}/${path}`) || (anchor !== undefined && !anchors(read(path)).has(anchor)),
-    );
-  expect(broken).toEqual([]);
+  expect(pages.flatMap(linksOf).filter(isBroken)).toEqual([]);
+});
+
+it('every page that the source or a chart names exists, with its heading', () => {
+  const links = listFiles()
+    .filter((file) => /^(src|operator|charts|proto)\//.test(file))
+    .flatMap((page) => {
+      const named = read(page).matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g);
+      return Array.from(named, ([, path = '', anchor]) => ({ page, path, anchor }));
+    });
+  expect(links).not.toEqual([]);
+  expect(links.filter(isBroken)).toEqual([]);
 });
 
 it('the index has a line that describes each page of the manual', () => {

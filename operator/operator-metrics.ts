@@ -42,7 +42,7 @@ export class OperatorMetrics implements ControllerObserver, ReconcileObserver, L
     });
     this.#lists = new Counter({
       name: `${PREFIX}lists_total`,
-      help: 'Complete lists of a resource.',
+      help: 'How often the operator has listed all objects of a resource.',
       labelNames: ['resource'],
       registers,
     });

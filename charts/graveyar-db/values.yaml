@@ -41,7 +41,7 @@ security:
   mode: Required
   hosts: []
 
-# Which namespaces may ask for a user with a GraveyarUser, and for what at most:
+# The namespaces that may create a GraveyarUser for this cluster, with their maximum grants:
 # access: [{ namespaces: [billing], grants: [{ actions: [read, append], streams: 'invoices-*' }] }]
 
 # client: { secretName: store-client-tls }

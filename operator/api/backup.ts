@@ -25,15 +25,19 @@ const archivePlace = z.object({
     .exactOptional(),
   pathStyle: z
     .boolean()
-    .describe('Whether the bucket is in the path of requests instead of the host name. Default: only with an endpoint.')
+    .describe(
+      'Whether the bucket is in the path of requests instead of the host name. Default: true if endpoint is set.',
+    )
     .exactOptional(),
   credentialsSecretName: secretName
     .describe(
-      'Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Pods read it when they start. Default: the role of the service account <name>-members, never that of the node.',
+      'Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Pods read it when they start. Default: the role of the service account <name>-members. The role of the node is never used.',
     )
     .exactOptional(),
   encryptionSecretName: secretName
-    .describe('Secret with the key of the archive (key), as from "openssl rand -hex 32". Default: no encryption.')
+    .describe(
+      'Secret whose entry "key" is the encryption key of the archive. Create the key with "openssl rand -hex 32". Default: no encryption.',
+    )
     .exactOptional(),
   authoritySecretName: secretName
     .describe("Secret with the authority (ca.crt) of the endpoint's certificate. Default: the public authorities.")
@@ -63,15 +67,19 @@ export const fromBackup = archivePlace
       .string()
       .max(128)
       .regex(/^[-A-Za-z0-9]+$/)
-      .describe('Which archive to restore, if the target has several. Each restored store has its own.')
+      .describe(
+        'Which lineage to restore, if the target has several. Each restored store has its own lineage. Default: the newest.',
+      )
       .exactOptional(),
     salvage: z
       .boolean()
-      .describe('Whether to restore a damaged archive without the events of its lost files. It excludes time.')
+      .describe(
+        'Whether to restore a damaged archive without the events of its lost files. Cannot be combined with time.',
+      )
       .exactOptional(),
   })
   .describe(
-    'Restores an archive, under the cluster id that it has. Its credentials and endpoint can be corrected at any time, and the other fields while the restore fails.',
+    'Restores an archive. The cluster keeps the id of the archived cluster. You can correct the credentials and the endpoint at any time, and the other fields while the restore is failing.',
   );
 
 /** Where an archive is, and how to get at it. */

@@ -26,7 +26,7 @@ export const bootstrap = z
   .object({
     fromVolumes: fromVolumes
       .describe(
-        'Names of 1 to 3 PersistentVolumeClaims in the same namespace, in any zones: the volumes that are left of a cluster, or copies. The new cluster starts with the events of the most up-to-date one, under its own id, and never contacts the original. Volumes of a majority of the members have all acknowledged events; fewer may lack the last ones. They are not changed, and can be deleted once the cluster is ready.',
+        'Names of 1 to 3 PersistentVolumeClaims in the same namespace, in any zones. They are the remaining volumes of a cluster, or copies of its volumes. The new cluster starts with the events of the most up-to-date volume, gets its own id, and never contacts the original. Volumes of a majority of the members have all acknowledged events; fewer volumes may lack the last events. The volumes are not changed, and can be deleted once the cluster is ready.',
       )
       .exactOptional(),
     fromBackup: fromBackup.exactOptional(),
@@ -38,12 +38,14 @@ export const bootstrap = z
     }),
   )
   .describe(
-    'How the cluster is created. Refused while other volumes of a cluster of this name hold data. It can be corrected until the operator has begun, and removed once the cluster exists. Default: without events, or from its own kept volumes.',
+    'Where the data of a new cluster comes from. The operator refuses this field while other volumes of a cluster with this name hold data. You can correct it until the operator has begun, and remove it once the cluster exists. By default, the cluster starts empty, or continues with its own kept volumes.',
   );
 
 /** `status.bootstrap`: what decides the events of the cluster, without how to reach them. */
 export const bootstrapSource = z.object({
-  fromVolumes: fromVolumes.describe('The claims. Members never use them.').exactOptional(),
+  fromVolumes: fromVolumes
+    .describe('The claims that the data was copied from. Members never use them as their own volumes.')
+    .exactOptional(),
   fromBackup: fromBackup
     .pick({ target: true, time: true, lineage: true, salvage: true })
     .describe('The archive.')

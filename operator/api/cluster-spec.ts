@@ -58,7 +58,7 @@ const storage = z
         }),
       })
       .describe(
-        "Size of each member's volume; not with cql. Volumes grow where the storage class can expand them, and never shrink: the size can only be lowered to status.volumeSize, which a volume has reached.",
+        "Size of each member's volume. Not allowed with storage.cql. Volumes grow if the storage class can expand them, and never shrink. You cannot set less than status.volumeSize.",
       )
       .exactOptional(),
     cql: cqlStorage.exactOptional(),
@@ -80,7 +80,7 @@ const storage = z
       .enum(['Replace', 'Keep'])
       .default('Replace')
       .describe(
-        'What happens to the volume of a quarantined member, whose data is damaged, set back or different from that of the others. With Replace, its volume is deleted, and the member gets a new one with a copy of the data, once a majority is healthy without it. With Keep, the member stays quarantined. A member always stays quarantined if its log has diverged (diverged-log), because it may have events that the others lack, or if its version does not report the kind of quarantine.',
+        'What happens to the volume of a quarantined member, whose data is damaged, rolled back or different from the data of the other members. With Replace, its volume is deleted, and the member gets a new one with a copy of the data, once a majority is healthy without it. With Keep, the member stays quarantined. A member always stays quarantined if its log has diverged (diverged-log), because it may have events that the others lack, or if its version does not report the kind of quarantine.',
       ),
   })
   .meta(
@@ -122,7 +122,7 @@ const tls = z
             'clientAuthoritySecretName and operatorSecretName must be set together: the operator is a client, too',
         }),
       )
-      .describe('Certificate for clients. The names of Secrets can change.')
+      .describe('Certificate that the members present to clients. You can name other Secrets later.')
       .exactOptional(),
     peers: z
       .object({
@@ -164,7 +164,7 @@ export const clusterSpec = z
       .max(CQL_SERVERS_MAX)
       .default(3)
       .describe(
-        `Number of voting members: 1, 3 or 5. Scaling adds or removes one member at a time. With storage.cql, the number of servers: 1 to ${CQL_SERVERS_MAX}.`,
+        `Number of voting members: 1, 3 or 5. Scaling adds or removes one member at a time. With storage.cql, this is the number of servers: 1 to ${CQL_SERVERS_MAX}.`,
       ),
     image: image.describe('Image of the members.'),
     storage: storage.describe('Volumes of the members, or a database.'),

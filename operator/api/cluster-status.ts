@@ -29,7 +29,7 @@ const member = z.object({
   healthy: z
     .boolean()
     .describe(
-      'It responds to the leader and has caught up, its pod is ready (of a learner: running), and its volume is neither lost nor being deleted.',
+      'True if the member responds to the leader and has caught up, its pod is ready, and its volume is neither lost nor being deleted. The pod of a learner only needs to be running.',
     ),
   matchIndex: z
     .int()
@@ -45,17 +45,22 @@ const namedMember = z.object({
 });
 
 const backup = z.object({
-  lineage: z.string().max(128).describe('The archive of this cluster in the target.'),
+  lineage: z.string().max(128).describe('The lineage of this cluster, which names its archive in the target.'),
   restorableFrom: z.string().max(40).describe('Earliest time that can be restored.'),
-  restorableTo: z.string().max(40).describe('Time of the newest archived event, updated about once a minute.'),
+  restorableTo: z.string().max(40).describe('Latest time that can be restored, updated about once a minute.'),
 });
 
 const secretList = z.array(z.string().max(253));
 
 const optionalSecrets = z.object({
   awaited: secretList.describe('Unusable Secrets that pods read only when they start.'),
-  withheld: secretList.describe('Those of them that pods do not get, because no container could start with them.'),
-  repairs: z.int().nonnegative().describe('How often members were restarted because such a Secret had become usable.'),
+  withheld: secretList.describe(
+    'The awaited Secrets that are left out of the pods, because no container could start with them.',
+  ),
+  repairs: z
+    .int()
+    .nonnegative()
+    .describe('How often members were restarted because an awaited Secret had become usable.'),
 });
 
 const condition = z.object({
@@ -148,7 +153,7 @@ export const clusterStatus = z
       .exactOptional(),
     backup: backup
       .describe(
-        'What spec.backup can restore. The condition Archiving names gaps. Not set until there is such a moment.',
+        'The period that the archive can restore to. The condition Archiving names gaps in that period. Not set until a point in time is restorable.',
       )
       .exactOptional(),
     optionalSecrets: optionalSecrets
@@ -157,7 +162,9 @@ export const clusterStatus = z
     accessHash: z
       .string()
       .max(64)
-      .describe('Hash of the tokens and grants of GraveyarUsers that the store has got. Not set without tokens.')
+      .describe(
+        'Hash of the tokens and grants of GraveyarUsers that the operator has applied to the store. Not set without tokens.',
+      )
       .exactOptional(),
     lastValidSpec: z
       .string()
@@ -174,7 +181,7 @@ export const clusterStatus = z
       .max(16)
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] })
       .describe(
-        'Conditions Available, Progressing and Degraded, and their summary for Helm, Flux and Argo CD: Ready, Reconciling and Stalled. With spec.backup also Archiving.',
+        'Conditions Available, Progressing and Degraded, and their summary for Helm, Flux and Argo CD: Ready, Reconciling and Stalled. With spec.backup, there is also the condition Archiving.',
       )
       .exactOptional(),
   })

@@ -19,7 +19,9 @@ export const cqlStorage = z
       .array(contactPoint)
       .min(1)
       .max(16)
-      .describe('Some servers of the database, as host:port. After a change, they must lead to the same database.'),
+      .describe(
+        'Some nodes of the database, as host:port. If you change them, the new nodes must belong to the same database.',
+      ),
     datacenter: z.string().min(1).max(128).describe('The data centre of the database that is near the pods.'),
     keyspace: z
       .string()
@@ -30,7 +32,7 @@ export const cqlStorage = z
       .enum(['Quorum', 'LocalQuorum'])
       .default('Quorum')
       .describe(
-        'Quorum (the default): a majority of all replicas. LocalQuorum: of those in datacenter, which then cannot change. Immutable.',
+        'With Quorum (the default), a commit waits for a majority of all replicas. With LocalQuorum, it waits for a majority of the replicas in datacenter, and datacenter cannot change. Immutable.',
       ),
     credentialsSecretName: secretName
       .describe('Secret with the username and password for the database. Pods read it when they start.')
@@ -42,7 +44,7 @@ export const cqlStorage = z
       .int()
       .min(100)
       .max(60_000)
-      .describe('Timeout of requests to the database, in milliseconds. Default: that of the server (--cql-timeout).')
+      .describe('Timeout of requests to the database, in milliseconds. The default is the same as for --cql-timeout.')
       .exactOptional(),
     acceptUnsynced: z
       .boolean()

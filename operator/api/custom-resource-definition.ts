@@ -79,7 +79,7 @@ const COLUMNS = [
     name: 'Restorable-To',
     type: 'string',
     jsonPath: '.status.backup.restorableTo',
-    description: 'Time of the newest archived event.',
+    description: 'Latest time that can be restored.',
   },
   {
     name: 'Degraded',

@@ -51,12 +51,12 @@ export const settings = z
     segmentSize: mebibytes.default('64Mi').describe('Size of a segment of the Raft log, 1Mi to 1Gi.'),
     reclaimRate: mebibytesOrNone
       .describe(
-        'How much each member reads and writes per second to free the disk space of removed events, at most 64Gi. 0 pauses this, but not erasures. Default: that of the server (--reclaim-rate).',
+        'How much each member reads and writes per second to free the disk space of removed events, at most 64Gi. The value 0 pauses this work, but does not pause erasures. The default is the same as for --reclaim-rate.',
       )
       .exactOptional(),
     diskReserve: mebibytesOrNone
       .describe(
-        'Free space of a volume below which no events are appended, at most 1024Gi. The rest is for deletions and upkeep. Default: a tenth of the volume, at most 1Gi, and half of a small one.',
+        'Free space of a volume below which no events are appended, at most 1024Gi. The reserve is for deletions and compactions. Default: 1Gi on a volume of 10Gi or more, and up to half of a smaller volume.',
       )
       .exactOptional(),
     workers: z
@@ -64,7 +64,7 @@ export const settings = z
       .min(0)
       .max(64)
       .describe(
-        'Threads of each member that serve the connections of clients. Each needs 96Mi of the memory limit, beyond the first 256Mi. Default: that of the server (--workers).',
+        'Threads of each member that serve the connections of clients. Each needs 96Mi of the memory limit, beyond the first 256Mi. The default is the same as for --workers.',
       )
       .exactOptional(),
     gracePeriodSeconds: z

@@ -65,7 +65,7 @@ export const claimTemplate = metadataOf('the claims, existing ones included')
       .describe('VolumeAttributesClass of the claims, existing ones included.')
       .exactOptional(),
   })
-  .describe('Further fields of the volume claims; not with cql.');
+  .describe('Additional fields of the volume claims. Not allowed with storage.cql.');
 
 const serviceType = z.enum(['ClusterIP', 'NodePort', 'LoadBalancer']);
 const trafficPolicy = z.enum(['Cluster', 'Local']);
@@ -82,10 +82,16 @@ const serviceFields = {
     .max(256)
     .describe('Networks that may reach the load balancer, such as 192.0.2.0/24. Default: all.')
     .exactOptional(),
-  loadBalancerClass: word.describe('Implementation of the load balancer. Kubernetes cannot change it.').exactOptional(),
+  loadBalancerClass: word
+    .describe('Implementation of the load balancer. Kubernetes does not allow changing it later.')
+    .exactOptional(),
   allocateLoadBalancerNodePorts: z.boolean().describe('Whether the load balancer needs node ports.').exactOptional(),
-  externalTrafficPolicy: trafficPolicy.describe('Local keeps the addresses of outside clients.').exactOptional(),
-  internalTrafficPolicy: trafficPolicy.describe('Local reaches only pods on the node of the client.').exactOptional(),
+  externalTrafficPolicy: trafficPolicy
+    .describe('With Local, the members see the addresses of external clients.')
+    .exactOptional(),
+  internalTrafficPolicy: trafficPolicy
+    .describe('With Local, a client reaches only the pods on its own node.')
+    .exactOptional(),
   trafficDistribution: word.describe('Which pods are preferred, such as PreferClose.').exactOptional(),
   sessionAffinity: z.enum(['None', 'ClientIP']).describe('Whether a client stays with one pod.').exactOptional(),
 };
@@ -134,11 +140,15 @@ export const service = z
     ipFamilies: z
       .array(z.enum(['IPv4', 'IPv6']))
       .max(2)
-      .describe('IP families of all Services. Kubernetes cannot change the first one.')
+      .describe('IP families of all Services. Kubernetes does not allow changing the first family later.')
       .exactOptional(),
     rw: oneService
-      .describe('For <name>-rw alone: the fields of service except IP families, and loadBalancerIP and nodePort.')
+      .describe(
+        'Settings for the Service <name>-rw only. Takes loadBalancerIP, nodePort, and the fields of service except the IP families.',
+      )
       .exactOptional(),
-    r: oneService.describe('The same for <name>-r.').exactOptional(),
+    r: oneService
+      .describe('Settings for the Service <name>-r only. Takes the same fields as service.rw.')
+      .exactOptional(),
   })
   .meta(rules(...Object.entries(TYPES_WITH_FIELD).map(typeRule)));

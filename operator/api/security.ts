@@ -25,7 +25,7 @@ export const security = z.object({
     .enum(SECURITY_MODES)
     .default('Disabled')
     .describe(
-      'Required: connections need TLS, and clients need a user. Preferred: members also accept connections without TLS, and clients without a user; it lies between the other two, as the mode cannot change from one to the other at once. Disabled: clients need no user, and only connections for which tls names certificates are encrypted.',
+      'Required: connections need TLS, and clients need a user. Preferred: members also accept connections without TLS, and clients without a user. A change between Disabled and Required must go through Preferred. Disabled: clients need no user, and only connections for which tls names certificates are encrypted.',
     ),
   hosts: z
     .array(host)
@@ -61,16 +61,18 @@ const tlsMove = z.object({
   to: tlsSecrets.describe('The new Secrets.'),
   authorities: z
     .object({
-      client: text(BUNDLE_BYTES_MAX, 'Those that clients must trust.'),
-      peers: text(BUNDLE_BYTES_MAX, 'Those of connections between members.'),
-      clientAuthority: text(BUNDLE_BYTES_MAX, 'Those of client certificates.'),
+      client: text(BUNDLE_BYTES_MAX, 'The authorities that clients must trust.'),
+      peers: text(BUNDLE_BYTES_MAX, 'The authorities for connections between members.'),
+      clientAuthority: text(BUNDLE_BYTES_MAX, 'The authorities of client certificates.'),
     })
     .describe('The old and the new authorities, in PEM.'),
 });
 
 /** `status.tls`. */
 export const tlsStatus = z.object({
-  secrets: tlsSecrets.describe('The Secrets that members use; during a move, the old ones.'),
+  secrets: tlsSecrets.describe(
+    'The Secrets that the members use. During a move to other certificates, these are the old Secrets.',
+  ),
   move: tlsMove.describe('Only set while members move to certificates of another authority.').exactOptional(),
 });
 

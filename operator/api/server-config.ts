@@ -93,7 +93,7 @@ export const config = z
     ),
   })
   .describe(
-    'Any setting of the server, by its key in the configuration file, such as jwtIssuer, userAppendRate, audit or web. It overrides the same setting in settings. Those that the operator sets are refused. A change restarts members one at a time.',
+    'Any setting of the server, by its key in the configuration file, such as jwtIssuer, userAppendRate, audit or web. It overrides the same setting in settings. Settings that the operator controls are refused. A change restarts members one at a time.',
   );
 
 /**

@@ -35,7 +35,7 @@ const grant = z.object({
     .min(1)
     .max(STREAM_ID_MAX)
     .regex(/^[^*]*\*?$/)
-    .describe('A stream id, or the beginning of ids followed by *. cluster-read and full-backup ignore it.'),
+    .describe('A stream id, or a prefix followed by *. cluster-read and full-backup ignore it.'),
 });
 
 export const grants = z.array(grant).max(GRANTS_MAX);
@@ -54,13 +54,13 @@ export const access = z
         )
         .min(1)
         .max(256)
-        .describe('Names of namespaces, or their beginning followed by *.'),
-      grants: grants.describe('The most that a GraveyarUser of these namespaces gets.'),
+        .describe('Names of namespaces, or prefixes followed by *.'),
+      grants: grants.describe('The maximum grants of a GraveyarUser in these namespaces.'),
     }),
   )
   .max(256)
   .describe(
-    'Which namespaces may ask for a user with a GraveyarUser, and for what at most. Rules add up, and a change also applies to existing users. Default: none may, not even that of the cluster.',
+    'The namespaces that may create a GraveyarUser for this cluster, with their maximum grants. Rules add up, and a change also applies to existing users. By default, no namespace may do so, not even the namespace of the cluster.',
   );
 
 /** One rule of `spec.access`. */

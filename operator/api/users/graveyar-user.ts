@@ -28,7 +28,9 @@ export const userSpec = z
     cluster: z
       .object({
         name: label.describe('Name of the GraveyarCluster.'),
-        namespace: label.describe('Its namespace. Default: that of the GraveyarUser.').exactOptional(),
+        namespace: label
+          .describe('Namespace of the GraveyarCluster. Default: the namespace of the GraveyarUser.')
+          .exactOptional(),
       })
       .meta(rules({ rule: 'self == oldSelf', message: 'is immutable: create another GraveyarUser' }))
       .describe('The cluster. Its spec.access must name the namespace of the GraveyarUser. Immutable.'),
@@ -42,7 +44,7 @@ export const userSpec = z
       .max(365 * DAY_SECONDS)
       .default(30 * DAY_SECONDS)
       .describe(
-        'How long a token is valid, from 5 minutes to 365 days. The operator renews it after half of that, and when this changes.',
+        'How long a token is valid, from 5 minutes to 365 days. The operator renews the token after half of its lifetime, and when this field changes.',
       ),
   })
   .meta(
@@ -61,7 +63,11 @@ export const userStatus = z
     observedGeneration: clusterStatus.shape.observedGeneration,
     user: z.string().max(128).describe('Name of the user in the store, for ACLs and in the audit.').exactOptional(),
     secretName: secretName.describe('The Secret with address, ca.crt and token.').exactOptional(),
-    tokenExpiresAt: z.string().meta({ format: 'date-time' }).describe('When its token expires.').exactOptional(),
+    tokenExpiresAt: z
+      .string()
+      .meta({ format: 'date-time' })
+      .describe('When the token in the Secret expires.')
+      .exactOptional(),
     conditions: z
       .array(
         condition.extend({

@@ -120,7 +120,7 @@ export const clusterValues = z
     serviceMonitor: z
       .object({
         enabled: z.boolean().describe('Create a ServiceMonitor for the members. Requires the Prometheus Operator.'),
-        interval: z.string().describe('Scrape interval. Default: that of Prometheus.'),
+        interval: z.string().describe('Scrape interval. Default: the global interval of Prometheus.'),
         labels: labels.describe('Labels of the ServiceMonitor, for the selector of your Prometheus.'),
       })
       .describe('Metrics for the Prometheus Operator.'),
@@ -128,7 +128,11 @@ export const clusterValues = z
       .object({
         enabled: z.boolean().describe('Create a PrometheusRule with the alerts. Requires serviceMonitor.enabled.'),
         labels: labels.describe('Labels of the PrometheusRule, for the selector of your Prometheus.'),
-        manualUrl: z.string().describe('URL of the folder docs, for the links of alerts. Default: they are paths.'),
+        manualUrl: z
+          .string()
+          .describe(
+            'URL of the folder docs, for the links of alerts. By default, the links are paths in the repository.',
+          ),
       })
       .describe('Alert rules for the Prometheus Operator.')
       .exactOptional(),
@@ -145,10 +149,10 @@ export const clusterValues = z
           .boolean()
           .describe('Create a NetworkPolicy: the peer port is open to members only, the client port to clients.'),
         clients: networkPolicyPeers.describe(
-          'NetworkPolicy peers that may connect to the client port, in addition to the operator, and to config.kurrentPort and config.webPort. Default: all.',
+          'NetworkPolicy peers that may connect to the client port, config.kurrentPort and config.webPort. The operator may always connect to the client port. Default: all.',
         ),
         metrics: networkPolicyPeers.describe(
-          'NetworkPolicy peers that may connect to the metrics port, where they get the page and the HTTP API only with config.web=on and without config.webPort. Default: all.',
+          'NetworkPolicy peers that may connect to the metrics port. That port serves them the web page and the HTTP API only with config.web=on and without config.webPort. Default: all.',
         ),
       })
       .describe('Network access to the members.'),

@@ -64,7 +64,7 @@ export const operatorValues = z
         secretNames: z
           .array(secretName.min(1))
           .describe(
-            'Limits that to Secrets of these names. Of each cluster: <name>-authority, <name>-tls, <name>-admin and <name>-operator, and those that its part tls names for clients and for the operator. Of each GraveyarUser: its Secret.',
+            'Limits the operator to the Secrets with these names. For each cluster, list <name>-authority, <name>-tls, <name>-admin, <name>-operator, and the Secrets that its value tls names for clients and for the operator. Also list the Secret of each GraveyarUser.',
           ),
       })
       .describe('Rights of the operator.'),
@@ -75,7 +75,9 @@ export const operatorValues = z
           .string()
           .max(253)
           .regex(/^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$/)
-          .describe('Name of the account. Default: derived. Required if create is false and rbac.create is true.'),
+          .describe(
+            'Name of the account. Default: the name of the other objects. Required if create is false and rbac.create is true.',
+          ),
         annotations: annotations.describe('Annotations of the account.'),
       })
       .describe('Service account of the operator.'),
@@ -101,7 +103,7 @@ export const operatorValues = z
     serviceMonitor: z
       .object({
         enabled: z.boolean().describe('Create a ServiceMonitor for the operator. Requires the Prometheus Operator.'),
-        interval: z.string().describe('Scrape interval. Default: that of Prometheus.'),
+        interval: z.string().describe('Scrape interval. Default: the global interval of Prometheus.'),
         labels: labels.describe('Labels of the ServiceMonitor, for the selector of your Prometheus.'),
       })
       .describe('Metrics for the Prometheus Operator.'),

@@ -27,7 +27,10 @@ export function image(repository: string, purpose: string) {
 }
 
 /** The switch that a parent chart names in the `condition` of its dependency. */
-export const enabled = z.boolean().describe('For the condition of a parent chart.').exactOptional();
+export const enabled = z
+  .boolean()
+  .describe('A parent chart can use this value as the condition of its dependency.')
+  .exactOptional();
 
 /** Another name for the value `name`, as other charts spell it. */
 export function alias<T extends z.ZodType>(name: string, schema: T): z.ZodExactOptional<T> {

@@ -18,8 +18,53 @@ import { silentLogger } from '../../telemetry/logger.ts';
 import { ROOT } from '../checkout.ts';
 import { code, page, plain } from './markdown.ts';
 
-const INTRODUCTION = `\`curl 127.0.0.1:4001/metrics\` prints them for Prometheus, together with the usual \`process_\` and \`nodejs_\`
+const INTRODUCTION = `\`curl 127.0.0.1:4001/metrics\` prints these metrics for Prometheus, together with the usual \`process_\` and \`nodejs_\`
 metrics. All names below begin with \`graveyar_\`. [Monitoring](../operating/monitoring.md) says what to alert on.`;
+
+/** The storage engine and TLS report only names and values, so their metrics are described here. */
+const MEANINGS: Readonly<Record<string, string>> = {
+  peer_tls_certificate_expiry_timestamp_seconds: 'When the certificate for other members expires, in Unix time.',
+  peer_tls_files_unusable: '1 if the TLS files for other members are unusable. The earlier files stay in use.',
+  store_applied_events: 'Events that this member has applied, including removed events.',
+  store_applied_index: 'Index of the last Raft log entry that this member has applied.',
+  store_apply_backlog_bytes: 'Size of the committed log entries that wait to be applied.',
+  store_commit_index: 'Index of the last Raft log entry that this member knows to be committed.',
+  store_erasure_bytes: 'Memory of the erasures that are not yet carried out.',
+  store_event_id_filter_bytes: 'Memory of the filters that tell which event ids are new.',
+  store_event_time_ahead_seconds: 'How far the time of the newest event is ahead of the system clock; otherwise 0.',
+  store_log_bytes: 'Size of the segment files of the Raft log.',
+  store_log_entries: 'Entries in the Raft log.',
+  store_log_frames_total: 'Frames written to the segment files of the Raft log.',
+  store_log_queued_bytes: 'Bytes that wait to be written to the Raft log.',
+  store_log_records_total: 'Deprecated: the former name of store_log_frames_total.',
+  store_log_segments: 'Segment files of the Raft log.',
+  store_log_syncs_total: 'Syncs of the Raft log to disk.',
+  store_log_written_bytes_total: 'Bytes written to the Raft log.',
+  store_raft_leading: '1 if this member is the leader, else 0.',
+  store_raft_term: 'The current Raft term.',
+  store_reclaim_erasures_pending: 'Erasures that this member has not yet carried out.',
+  store_reclaim_erasures_total: 'Erasures that this member has carried out.',
+  store_reclaim_freed_bytes_total: 'Bytes that reclaiming has freed.',
+  store_reclaim_passes_total: 'Completed passes of reclaiming over the events.',
+  store_reclaim_remaining_positions: 'Positions that the current pass of reclaiming still has to examine.',
+  store_reclaim_removed_events_total: 'Events whose space was reclaimed.',
+  store_reclaim_running: '1 while this member reclaims space or carries out erasures, else 0.',
+  store_replication_lag_entries: 'On the leader: how many log entries the slowest member is behind; otherwise 0.',
+  store_rocksdb_background_errors: 'Errors in the flushes and compactions of RocksDB.',
+  store_rocksdb_block_cache_bytes: 'Memory in use in the block cache of RocksDB.',
+  store_rocksdb_estimated_keys: 'Estimated number of keys in RocksDB.',
+  store_rocksdb_level0_files: 'Table files in level 0 of RocksDB.',
+  store_rocksdb_live_blob_bytes: 'Size of the current blob files of RocksDB, which hold large values.',
+  store_rocksdb_live_sst_bytes: 'Size of the current table files of RocksDB.',
+  store_rocksdb_memtable_bytes: 'Memory in use in the write buffers of RocksDB.',
+  store_rocksdb_pending_compaction_bytes: 'Estimated bytes that the compactions of RocksDB still have to rewrite.',
+  store_rocksdb_running_compactions: 'Compactions that RocksDB is running.',
+  store_rocksdb_running_flushes: 'Write buffers that RocksDB is flushing to disk.',
+  store_rocksdb_table_reader_bytes: 'Estimated memory of the indexes and filters of open table files.',
+  store_rocksdb_write_stopped: '1 while RocksDB has stopped accepting writes, else 0.',
+  tls_certificate_expiry_timestamp_seconds: 'When the certificate for clients expires, in Unix time.',
+  tls_files_unusable: '1 if the TLS files for clients are unusable. The earlier files stay in use.',
+};
 
 const CQL_GAUGES: Readonly<Record<CqlGauge, string>> = {
   cql_epoch: 'Increases with each change of the leader.',
@@ -70,23 +115,13 @@ async function scrapeServer(): Promise<string> {
   }
 }
 
-/**
- * Returns a list of the metrics by name. Those whose help only repeats the name share a paragraph.
- */
+/** Lists the metrics in the order of their names. */
 function list(printed: string): string {
-  const metrics = [...printed.matchAll(/^# HELP graveyar_(\S+) (.*)\n# TYPE \S+ (\w+)$/gm)]
-    .map(([, name = '', help = '', type = '']) => ({ name, help, type, isBare: /^(Gauge|Counter) /.test(help) }))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const lines = metrics
-    .filter(({ isBare }) => !isBare)
-    .map(({ name, help, type }) => `- ${code(name)} (${type}): ${plain(help)}`);
-  const bare = metrics.filter(({ isBare }) => isBare).map(({ name }) => code(name));
-  return [
-    ...lines,
-    ...(bare.length === 0
-      ? []
-      : [`\nOf the storage engine and of TLS (counters if they end in \`_total\`, else gauges): ${bare.join(', ')}.`]),
-  ].join('\n');
+  return [...printed.matchAll(/^# HELP graveyar_(\S+) (.*)\n# TYPE \S+ (\w+)$/gm)]
+    .map(([, name = '', help = '', type = '']) => ({ name, help, type }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, help, type }) => `- ${code(name)} (${type}): ${plain(MEANINGS[name] ?? help)}`)
+    .join('\n');
 }
 
 export async function metricsPage(): Promise<string> {
@@ -98,7 +133,7 @@ export async function metricsPage(): Promise<string> {
     '## Server',
     list(await scrapeServer()),
     '## Server with `--storage cql`',
-    'Only the leader has the metrics of reclaiming. All have these instead of those of RocksDB, Raft and the log:',
+    'Only the leader has the metrics of reclaiming. Instead of the metrics of RocksDB, Raft and the log, every server has these:',
     cqlGauges(),
     '## Operator',
     list(await operator.print()),

@@ -56,7 +56,7 @@ function resourcePage(definition: unknown, kind: string, origin: string): string
   const { spec, status } = (definition as Definition).spec.versions[0]?.schema.openAPIV3Schema.properties ?? {};
   return page(
     `The ${kind} resource`,
-    `\`kubectl explain ${kind.toLowerCase()}.spec\` shows the same for \`${API_GROUP}/${API_VERSION}\`. ${origin} A required field is required only if its parent is set.`,
+    `\`kubectl explain ${kind.toLowerCase()}.spec\` also shows these descriptions. The API version is \`${API_GROUP}/${API_VERSION}\`. ${origin} A required field is required only if its parent is set.`,
     '## spec',
     fields(spec, '').join('\n'),
     '## status',
@@ -72,6 +72,6 @@ writes the resource for you; see [Kubernetes](../operating/kubernetes.md).`;
 
 export function userPage(): string {
   const origin = `See [Give an application access](../operating/kubernetes/access.md).
-The name has at most ${USER_NAME_MAX} characters.`;
+The name of a GraveyarUser has at most ${USER_NAME_MAX} characters.`;
   return resourcePage(userDefinition(), USER_KIND, origin);
 }

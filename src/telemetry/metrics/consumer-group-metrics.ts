@@ -14,13 +14,19 @@ export interface GroupMeasurement extends GroupStats {
 
 const GAUGES: Readonly<Record<string, readonly [help: string, value: (group: GroupMeasurement) => number]>> = {
   consumers: ['Consumers of the consumer group.', ({ consumers }) => consumers],
-  in_flight: ['Events that consumers hold.', ({ inFlight }) => inFlight],
+  in_flight: ['Events that were delivered to consumers, and wait for their answer.', ({ inFlight }) => inFlight],
   delayed: ['Refused events that wait for a retry.', ({ delayed }) => delayed],
   parked: ['Parked events.', ({ parked }) => parked],
   redeliveries: ['Redeliveries since the consumer group last started to run.', (group) => group.redeliveries],
   lag_events: ['Events that the consumer group still has to handle.', ({ lagEvents }) => lagEvents],
-  lag_seconds: ['Age of the oldest event that is not settled.', ({ lagMillis }) => lagMillis / 1000],
-  lag_is_upper_bound: ['1 while not all events of the lag are counted.', (group) => Number(group.lagIsUpperBound)],
+  lag_seconds: [
+    'Age of the oldest event that is not yet acknowledged, skipped or parked.',
+    ({ lagMillis }) => lagMillis / 1000,
+  ],
+  lag_is_upper_bound: [
+    '1 while the lag in events is only an upper bound, because not all events are counted yet.',
+    (group) => Number(group.lagIsUpperBound),
+  ],
 };
 
 /** Registers the metrics. `read` is called once for each scrape. */

@@ -17,7 +17,9 @@ export function createPipelineMetrics(metrics: MetricsRegistry): PipelineObserve
 function createAppendMetrics(metrics: MetricsRegistry): Pick<PipelineObserver, 'appendAnswered'> {
   const appends = byOutcome(metrics.fastNumber('counter', 'appends_total', 'Answered appends, by outcome.'));
   const events = metrics.fastNumber('counter', 'append_events_total', 'Events of accepted appends.').add();
-  const seconds = metrics.fastHistogram('append_seconds', 'Time from admission to answer.').add();
+  const seconds = metrics
+    .fastHistogram('append_seconds', 'Time from the arrival of an append in the queue to its answer.')
+    .add();
   return {
     appendAnswered: (outcome, count, millis) => {
       appends(outcome).value += 1;
@@ -29,10 +31,14 @@ function createAppendMetrics(metrics: MetricsRegistry): Pick<PipelineObserver, '
 
 function createGroupMetrics(metrics: MetricsRegistry): Pick<PipelineObserver, 'groupDecided' | 'groupCommitted'> {
   const appends = metrics.fastHistogram('group_appends', 'Appends committed in one group.', COUNT_BUCKETS).add();
-  const events = metrics.fastHistogram('group_events', 'Events committed in one group.', COUNT_BUCKETS).add();
-  const size = metrics.fastHistogram('group_bytes', 'Size of one group, in bytes.', BYTES_BUCKETS).add();
-  const groups = byOutcome(metrics.fastNumber('counter', 'groups_total', 'Groups submitted to the store, by outcome.'));
-  const help = 'Time until a group was durable, including the wait for the disk, the write and the sync.';
+  const events = metrics
+    .fastHistogram('group_events', 'Events committed in one group of appends.', COUNT_BUCKETS)
+    .add();
+  const size = metrics.fastHistogram('group_bytes', 'Size of one group of appends, in bytes.', BYTES_BUCKETS).add();
+  const groups = byOutcome(
+    metrics.fastNumber('counter', 'groups_total', 'Groups of appends submitted to the store, by outcome.'),
+  );
+  const help = 'Time until a group of appends was durable, including the wait for the disk, the write and the sync.';
   const seconds = metrics.fastHistogram('commit_seconds', help).add();
   return {
     groupDecided: (appendCount, eventCount, bytes) => {
@@ -49,9 +55,9 @@ function createGroupMetrics(metrics: MetricsRegistry): Pick<PipelineObserver, 'g
 
 function createQueueMetrics(metrics: MetricsRegistry): Pick<PipelineObserver, 'queueMeasured' | 'clockHeld'> {
   const gauge = (name: string, help: string): NumberSeries => metrics.fastNumber('gauge', name, help).add();
-  const appends = gauge('append_queue_appends', 'Appends waiting to be decided.');
-  const size = gauge('append_queue_bytes', 'Memory of the appends waiting to be decided, in bytes.');
-  const groupsInFlight = gauge('groups_in_flight', 'Groups that are decided but not answered.');
+  const appends = gauge('append_queue_appends', 'Appends waiting for the leader to validate them.');
+  const size = gauge('append_queue_bytes', 'Memory of the appends waiting for the leader to validate them, in bytes.');
+  const groupsInFlight = gauge('groups_in_flight', 'Groups of appends that are validated, but not yet answered.');
   const clockAhead = gauge(
     'clock_ahead_seconds',
     'How far the system clock is ahead of event time after a jump that event time does not follow; otherwise 0.',

@@ -16,7 +16,7 @@ export function createSubscriptionMetrics({ registry }: MetricsRegistry): Subscr
   const depthBytes = gauge('subscription_queue_bytes', 'Bytes in the largest live queue.');
   const fellBehind = new Counter({
     name: `${METRIC_PREFIX}subscriptions_fell_behind_total`,
-    help: 'How often a consumer was too slow for live events and fell back to reading from disk.',
+    help: 'How often a subscriber was too slow for live events and fell back to reading from disk.',
     registers,
   });
   return {

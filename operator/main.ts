@@ -18,6 +18,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
+const warnings = new Set(operatorVariables(process.env).warnings);
 const settings = readSettings();
 if (settings !== null) await run(settings);
 
@@ -25,7 +26,10 @@ if (settings !== null) await run(settings);
 function readSettings(): OperatorSettings | null {
   try {
     const parsed = parseArguments(process.argv.slice(2), BUILD_VERSION);
-    if (parsed.kind === 'run') return loadOperatorSettings(parsed.flags, process.env);
+    if (parsed.kind === 'run') {
+      for (const warning of parsed.warnings) warnings.add(warning);
+      return loadOperatorSettings(parsed.flags, process.env, (warning) => warnings.add(warning));
+    }
     process.stdout.write(parsed.text);
   } catch (error) {
     if (!(error instanceof SettingsError)) throw error;
@@ -39,7 +43,7 @@ async function run(settings: OperatorSettings): Promise<void> {
   const { logLevel, logFormat } = settings;
   const format = logFormat === 'auto' ? (process.stderr.isTTY ? 'pretty' : 'json') : logFormat;
   const logger = createPinoLogger({ level: logLevel, format });
-  for (const warning of operatorVariables(process.env).warnings) logger.warn(warning);
+  for (const warning of warnings) logger.warn(warning);
   const release = keepProcessAlive();
   process.once('uncaughtException', (error) => {
     logger.fatal('the operator failed', { error });

@@ -9,11 +9,16 @@ import {
   durationSetting,
   flagOf,
   integerSetting,
+  joinLists,
   optionalTextSetting,
+  optionOf,
+  rawValueOf,
   textSetting,
   wordSetting,
 } from '../src/config/setting.ts';
-import type { Setting } from '../src/config/setting.ts';
+import type { FlagValue, Setting } from '../src/config/setting.ts';
+import { valueWarnings, watchFlags } from '../src/config/warnings/flag-warnings.ts';
+import type { Warn } from '../src/config/warnings/flag-warnings.ts';
 import { SettingsError } from '../src/config/settings-error.ts';
 import { readVariables } from '../src/config/variables.ts';
 import type { Environment, Variables } from '../src/config/variables.ts';
@@ -25,7 +30,7 @@ const NAMESPACE = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
 /** In the order of the help. */
 const operatorSettings = {
-  namespaces: namespacesSetting('namespaces to manage, a,b,…; default: all'),
+  namespaces: namespacesSetting('namespaces to manage, separated by commas; repeatable; default: all'),
   kubeconfig: optionalTextSetting(
     'kubeconfig file; default: the service account of the pod, KUBECONFIG or ~/.kube/config',
     '<path>',
@@ -78,7 +83,11 @@ const KEYS = Object.keys(operatorSettings) as readonly Key[];
 
 /** Text to print instead of running. */
 export type ParsedArguments =
-  | { readonly kind: 'run'; readonly flags: Readonly<Partial<Record<Key, string>>> }
+  | {
+      readonly kind: 'run';
+      readonly flags: Readonly<Partial<Record<Key, FlagValue>>>;
+      readonly warnings: readonly string[];
+    }
   | { readonly kind: 'print'; readonly text: string };
 
 /** Throws {@link SettingsError} for an invalid command line. */
@@ -91,33 +100,36 @@ export function parseArguments(args: readonly string[], version: string): Parsed
     .exitOverride()
     .configureOutput({ writeOut: (text) => printed.push(text), writeErr: () => undefined });
   for (const key of KEYS) {
-    const { description, placeholder, fallback } = settingOf(key);
+    const { description, fallback } = settingOf(key);
     const value = fallback === null || fallback === '' ? '' : ` (${fallback})`;
-    command.option(`${flagOf(key)} ${placeholder}`, `${description}${value} [${variableOf(key)}]`);
+    command.addOption(optionOf(key, settingOf(key), `${description}${value} [${variableOf(key)}]`));
   }
+  const flagWarnings = watchFlags(command);
   try {
     command.parse([...args], { from: 'user' });
   } catch (error) {
     if (printed.length > 0) return { kind: 'print', text: printed.join('') };
     throw new SettingsError([(error as Error).message.replace(/^error: /, '')]);
   }
-  return { kind: 'run', flags: command.opts<Partial<Record<Key, string>>>() };
+  return { kind: 'run', flags: command.opts<Partial<Record<Key, FlagValue>>>(), warnings: flagWarnings() };
 }
 
 /** The effective settings. Throws {@link SettingsError} with all problems. */
 export function loadOperatorSettings(
-  flags: Readonly<Partial<Record<Key, string>>>,
+  flags: Readonly<Partial<Record<Key, FlagValue>>>,
   environment: Environment,
+  warn: Warn = () => undefined,
 ): OperatorSettings {
   const variables = operatorVariables(environment);
   const problems = [...variables.problems];
   const values: Record<string, unknown> = {};
   for (const key of KEYS) {
     const given = [
-      { where: flagOf(key), raw: flags[key] },
+      { where: flagOf(key), raw: rawValueOf(key, settingOf(key), flags[key], warn) },
       { where: variableOf(key), raw: variables.values.get(variableOf(key)) },
     ].filter(({ raw }) => raw !== undefined);
     const checked = given.map(({ where, raw }) => {
+      valueWarnings(where, settingOf(key).placeholder, String(raw)).forEach(warn);
       const result = settingOf(key).schema.safeParse(raw);
       if (result.success) return result.data;
       const rules = result.error.issues.map(({ message }) => message).join('; ');
@@ -153,5 +165,12 @@ function namespacesSetting(description: string): Setting<readonly string[] | nul
     context.addIssue(rule);
     return z.NEVER;
   });
-  return { description, placeholder: '<names>', fallback: '', schema, print: (names) => (names ?? []).join(',') };
+  return {
+    description,
+    placeholder: '<names>',
+    fallback: '',
+    schema,
+    print: (names) => (names ?? []).join(','),
+    addUp: joinLists,
+  };
 }

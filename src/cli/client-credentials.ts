@@ -9,6 +9,8 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { secretText } from '../lib/text/secret-text.ts';
 import type { Terminal } from './terminal.ts';
+import type { Warn } from '../config/warnings/flag-warnings.ts';
+import { parseWord } from '../config/word.ts';
 
 /** The flags of {@link addCredentialFlags}, as commander passes them. */
 export interface CredentialFlags {
@@ -33,13 +35,18 @@ export function addCredentialFlags(command: Command): Command {
 export function readCredentials(
   flags: CredentialFlags,
   environment: Terminal['environment'],
+  warn?: Warn,
 ): Pick<ClientOptions, 'credentials' | 'insecure'> {
   const variable = (name: string): string | null => environment[name] || null;
-  const insecure = flags.insecure === true || variable('GRAVEYAR_INSECURE') === 'true';
+  const insecure = flags.insecure === true || parseWord(variable('GRAVEYAR_INSECURE') ?? '', ['true']) !== null;
   const username = flags.username ?? variable('GRAVEYAR_USERNAME');
   const password = variable('GRAVEYAR_PASSWORD');
   const token = variable('GRAVEYAR_TOKEN');
   const tokenFile = variable('GRAVEYAR_TOKEN_FILE');
+  const ways = ['GRAVEYAR_TOKEN', 'GRAVEYAR_TOKEN_FILE', 'GRAVEYAR_USERNAME'].filter((name) => variable(name) !== null);
+  if (ways.length > 1 && flags.username === undefined) {
+    warn?.(`${ways.join(' and ')} are set; the command signs in with ${ways[0] ?? ''}`);
+  }
   if (token !== null && flags.username === undefined) return { credentials: { token }, insecure };
   if (tokenFile !== null && flags.username === undefined) {
     return { credentials: () => readToken(tokenFile), insecure };

@@ -2,18 +2,18 @@
  * `graveyar cql`: prepares and checks the CQL database of a store. The settings are those of
  * `graveyar serve --storage cql`.
  */
-import { Option } from 'commander';
 import type { Command } from 'commander';
 import { UNSYNCED } from '../config/exposure.ts';
 import { loadSettings } from '../config/load-settings.ts';
-import { flagOf, variableOf } from '../config/setting.ts';
+import { optionOf, variableOf } from '../config/setting.ts';
+import type { FlagValue } from '../config/setting.ts';
 import { SETTING_KEYS, settingOf } from '../config/settings.ts';
 import type { SettingKey, Settings } from '../config/settings.ts';
 import { countArgument } from './server-address.ts';
-import { write } from './terminal.ts';
+import { warningsTo, write } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 
-type CqlFlags = Partial<Record<SettingKey, string | true>> & {
+type CqlFlags = Partial<Record<SettingKey, FlagValue>> & {
   readonly createKeyspace?: number;
   readonly resetConsistency?: true;
 };
@@ -38,20 +38,21 @@ export function addCqlCommand(program: Command, terminal: Terminal): void {
   init.action((flags: CqlFlags) => initialise(flags, terminal));
   const check = cql.command('check').description('check that servers can use the database');
   addSettings(check);
-  check.action((flags: CqlFlags) => checkTables(flags, terminal));
+  check.action((flags: CqlFlags) => checkTables(settingsOf(flags, terminal), terminal));
 }
 
 function addSettings(command: Command): void {
   for (const key of SETTING_KEYS) {
-    const { description, placeholder, flagless } = settingOf(key);
+    const { description, flagless } = settingOf(key);
     if (!key.startsWith('cql') || flagless === true) continue;
-    command.addOption(new Option(`${flagOf(key)} ${placeholder}`, `${description} (${variableOf(key)})`));
+    command.addOption(optionOf(key, settingOf(key), `${description} (${variableOf(key)})`));
   }
 }
 
-function settingsOf(flags: CqlFlags, { environment }: Terminal): Settings {
+function settingsOf(flags: CqlFlags, terminal: Terminal): Settings {
+  const { environment } = terminal;
   const given = Object.fromEntries(SETTING_KEYS.map((key) => [key, flags[key]]));
-  return loadSettings({ flags: { ...given, storage: 'cql' }, environment, file: null });
+  return loadSettings({ flags: { ...given, storage: 'cql' }, environment, file: null }, warningsTo(terminal));
 }
 
 async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
@@ -71,11 +72,10 @@ async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
     if (flags.resetConsistency === true) await forgetConsistency(session);
   });
   await write(terminal.stdout, `the keyspace ${cqlKeyspace ?? ''} has the tables of a store\n`);
-  await checkTables(flags, terminal);
+  await checkTables(settings, terminal);
 }
 
-async function checkTables(flags: CqlFlags, terminal: Terminal): Promise<void> {
-  const settings = settingsOf(flags, terminal);
+async function checkTables(settings: Settings, terminal: Terminal): Promise<void> {
   const { useDatabase } = await import('../server/connect-database.ts');
   const { checkDatabase } = await import('../storage/cql/driver/check-database.ts');
   const { checkConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');

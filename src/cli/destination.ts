@@ -8,6 +8,7 @@ import { isConnectionString, parseDestination } from '../client/connection/conne
 import type { Destination } from '../client/connection/connection-string.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
+import { warningsTo } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The flags, as commander passes them. */
@@ -48,13 +49,6 @@ export function destinationOf(flags: DestinationFlags, terminal: Terminal): Dest
     readConnectionDirectory({ connectionDirectory: path }, {}, warningsTo(terminal)),
   );
   return address === null ? files : { ...files, addresses: read(address, parseDestination).addresses };
-}
-
-/** Returns a function that prints a warning of the SDK. */
-export function warningsTo({ stderr }: Terminal): (message: string) => void {
-  return (message) => {
-    stderr.write(`graveyar: ${message}\n`);
-  };
 }
 
 function read({ where, text }: Given, parse: (text: string) => Destination): Destination {

@@ -3,11 +3,13 @@
  * code, and a failure into a message on standard error.
  */
 import { Command, CommanderError } from 'commander';
+import { valueWarnings, watchFlags } from '../config/warnings/flag-warnings.ts';
 import { ENVIRONMENT_PREFIX, withoutEmpty } from '../config/variables.ts';
 import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../exit/exit-code.ts';
 import { describeFailure } from '../exit/failure.ts';
 import { BUILD } from '../lib/build-info.ts';
 import { withGuardedOutput } from './guarded-output.ts';
+import { warningsTo } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 
 type AddCommand = (program: Command, terminal: Terminal) => void;
@@ -58,6 +60,8 @@ export async function createProgram(terminal: Terminal, name = ''): Promise<Comm
   // that are added later would inherit this.
   program.enablePositionalOptions();
   for (const command of [program, ...program.commands.flatMap((each) => [each, ...each.commands])]) {
+    // A server writes its warnings to its log.
+    if (command.commands.length === 0 && command.name() !== 'serve') addWarnings(command, terminal);
     command.exitOverride().configureOutput({
       writeOut: (text) => terminal.stdout.write(text),
       writeErr: (text) => terminal.stderr.write(text),
@@ -70,6 +74,17 @@ export async function createProgram(terminal: Terminal, name = ''): Promise<Comm
     });
   }
   return program;
+}
+
+/** Makes the command warn about values that do not take effect as they were typed. */
+function addWarnings(command: Command, terminal: Terminal): void {
+  const flagWarnings = watchFlags(command);
+  command.hook('preAction', () => {
+    const variableWarnings = Object.entries(terminal.environment)
+      .filter(([name]) => /^GRAVEYAR_(?:CLIENT_TLS_|CONNECTION_DIRECTORY|TOKEN_FILE)/.test(name))
+      .flatMap(([name, path = '']) => valueWarnings(name, '<path>', path));
+    [...flagWarnings(), ...variableWarnings].forEach(warningsTo(terminal));
+  });
 }
 
 /**

@@ -2,11 +2,12 @@
  * `graveyar serve`: loads the settings and runs a server until it is stopped.
  */
 import { readFileSync } from 'node:fs';
-import { Option } from 'commander';
 import type { Command } from 'commander';
+import { watchFlags } from '../config/warnings/flag-warnings.ts';
 import { loadSettings, printSettings, serverVariables } from '../config/load-settings.ts';
 import type { SettingsSources } from '../config/load-settings.ts';
-import { flagOf, variableOf } from '../config/setting.ts';
+import { optionOf, variableOf } from '../config/setting.ts';
+import type { FlagValue } from '../config/setting.ts';
 import { SETTING_KEYS, settingOf } from '../config/settings.ts';
 import type { SettingKey, Settings } from '../config/settings.ts';
 import { isStoreError } from '../domain/errors.ts';
@@ -24,7 +25,7 @@ import { endOnUnhandledErrors, endProcess, runUntilSignal } from '../server/life
 import { restartWithSettings } from '../server/resources/start-settings.ts';
 import type { Next, Stoppable } from '../server/lifecycle.ts';
 
-type ServeFlags = Partial<Record<SettingKey, string | true>> & {
+type ServeFlags = Partial<Record<SettingKey, FlagValue>> & {
   readonly config?: string;
   readonly printConfig?: boolean;
 };
@@ -47,20 +48,22 @@ or SIGINT ends it at once. It reads the TLS files again when they change, and on
 export function addServeCommand(program: Command, terminal: Terminal): void {
   const command = program.command('serve').description('run a server').addHelpText('after', HELP);
   for (const key of SETTING_KEYS) {
-    const { description, placeholder, fallback, flagless } = settingOf(key);
+    const { description, fallback, flagless } = settingOf(key);
     if (flagless === true) continue;
     const standard = fallback === null ? '' : `, default ${fallback}`;
-    command.addOption(new Option(`${flagOf(key)} ${placeholder}`, `${description} (${variableOf(key)}${standard})`));
+    command.addOption(optionOf(key, settingOf(key), `${description} (${variableOf(key)}${standard})`));
   }
   command.option('--config <path>', 'configuration file, in JSON (GRAVEYAR_CONFIG)');
   command.option('--print-config', 'print the effective settings as a configuration file, and exit');
-  command.action((flags: ServeFlags) => serve(flags, terminal));
+  const flagWarnings = watchFlags(command);
+  command.action((flags: ServeFlags) => serve(flags, flagWarnings(), terminal));
 }
 
-async function serve(flags: ServeFlags, terminal: Terminal): Promise<void> {
+async function serve(flags: ServeFlags, flagWarnings: readonly string[], terminal: Terminal): Promise<void> {
   const { environment, stdout } = terminal;
-  const settings = loadSettings({ flags, environment, file: readFile(flags.config ?? environment['GRAVEYAR_CONFIG']) });
-  const { warnings } = serverVariables(environment);
+  const warnings = new Set([...flagWarnings, ...serverVariables(environment).warnings]);
+  const file = readFile(flags.config ?? environment['GRAVEYAR_CONFIG']);
+  const settings = loadSettings({ flags, environment, file }, (warning) => warnings.add(warning));
   if (flags.printConfig === true) {
     for (const warning of warnings) terminal.stderr.write(`graveyar: ${warning}\n`);
     await write(stdout, printSettings(settings));

@@ -1,8 +1,7 @@
 /**
  * The connection flags that all client commands share, and the SDK client created from them.
  */
-import { InvalidArgumentError, Option } from 'commander';
-import type { Command } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { DEFAULT_PORT } from '../client/connection/addresses.ts';
 import { overrideOptions } from '../client/connection/connection-string.ts';
 import { GraveyarClient } from '../client/index.ts';
@@ -12,8 +11,9 @@ import { addCredentialFlags, readCredentials } from './client-credentials.ts';
 import type { CredentialFlags } from './client-credentials.ts';
 import { addTlsFlags, readClientTls } from './client-tls.ts';
 import type { TlsFlags } from './client-tls.ts';
-import { DEFAULT_ADDRESS, destinationOf, warningsTo } from './destination.ts';
+import { DEFAULT_ADDRESS, destinationOf } from './destination.ts';
 import type { DestinationFlags } from './destination.ts';
+import { warningsTo } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The flags of {@link addServerFlags}, as commander passes them. */
@@ -32,7 +32,10 @@ export interface ServerFlags extends DestinationFlags, TlsFlags, CredentialFlags
  */
 const CONNECT_MILLIS = 3_000;
 
-/** Returns the `--address` flag. */
+/**
+ * Returns the `--address` flag. Repeated flags do not add up, because they may name different
+ * stores, and a command could then change the wrong one.
+ */
 export function addressFlag(): Option {
   const help = `server address, several separated by commas, or a connection string (graveyar://…); the port defaults to ${DEFAULT_PORT} (GRAVEYAR_ADDRESS, default ${DEFAULT_ADDRESS})`;
   return new Option('--address <host:port>', help);
@@ -52,6 +55,11 @@ export function addServerFlags(command: Command): Command {
       'time limit of a call with its retries; for read and export, of a pause without data (default: 30s, or 3s if no server is reachable)',
     ).argParser(durationArgument),
   );
+}
+
+/** Returns the names of the flags that {@link addServerFlags} adds. */
+export function serverFlagNames(): readonly string[] {
+  return addServerFlags(new Command()).options.map((option) => `--${option.name()}`);
 }
 
 /** Runs `work` with a client that it closes afterwards. Flags override `options`. */
@@ -77,7 +85,9 @@ export function openClient(flags: ServerFlags, terminal: Terminal, options: Clie
   const tls = readClientTls(flags, hasOwnTls ? {} : terminal.environment);
   const hasOwnUser = given.credentials !== undefined && flags.username === undefined;
   const { GRAVEYAR_INSECURE } = terminal.environment;
-  const credentials = readCredentials(flags, hasOwnUser ? { GRAVEYAR_INSECURE } : terminal.environment);
+  // The clients for single members would repeat the warning of the command's first client.
+  const warn = flags.onlyAt === undefined ? warningsTo(terminal) : undefined;
+  const credentials = readCredentials(flags, hasOwnUser ? { GRAVEYAR_INSECURE } : terminal.environment, warn);
   const overrides: ClientOptions = {
     ...options,
     connectMillis: flags.timeout ?? given.connectMillis ?? CONNECT_MILLIS,
@@ -109,9 +119,4 @@ export function durationArgument(text: string): number {
   const millis = parseDuration(text);
   if (millis !== null && millis > 0) return millis;
   throw new InvalidArgumentError('It must be a duration like 250ms, 5s, 10min, 12h or 30d; there are no months.');
-}
-
-/** Collects the values of a repeatable flag. */
-export function listArgument(text: string, previous: readonly string[] | undefined): readonly string[] {
-  return [...(previous ?? []), text];
 }

@@ -38,3 +38,10 @@ export async function write(stream: Writable, text: string): Promise<void> {
 export function writeJson(stream: Writable, value: unknown): Promise<void> {
   return write(stream, `${printable(JSON.stringify(value))}\n`);
 }
+
+/** Returns a function that prints a warning on standard error. */
+export function warningsTo({ stderr }: Terminal): (message: string) => void {
+  return (message) => {
+    stderr.write(`graveyar: ${message}\n`);
+  };
+}

@@ -3,6 +3,7 @@
  */
 import { z } from 'zod';
 import { parseHostPort } from '../net/host-port.ts';
+import { joinLists } from './setting.ts';
 import type { Setting } from './setting.ts';
 
 /** One entry of a static member list. */
@@ -40,7 +41,7 @@ export function addressListSetting(description: string, port: number): Setting<r
       return z.NEVER;
     })
     .nullable();
-  return { description, placeholder: '<list>', fallback: null, schema, print: (value) => value?.join(',') ?? '' };
+  return { description, placeholder: '<list>', fallback: null, schema, print: printList, addUp: joinLists };
 }
 
 /** An optional comma-separated list of host names. */
@@ -51,7 +52,7 @@ export function hostListSetting(description: string): Setting<readonly string[] 
     .transform((text) => text.split(',').map((part) => part.trim()))
     .refine((names) => names.every((name) => /^[\w.-]+$/.test(name)), rule)
     .nullable();
-  return { description, placeholder: '<list>', fallback: null, schema, print: (value) => value?.join(',') ?? '' };
+  return { description, placeholder: '<list>', fallback: null, schema, print: printList, addUp: joinLists };
 }
 
 /** An optional comma-separated list of `name=host:port`, with unique names and addresses. */
@@ -72,7 +73,11 @@ export function memberListSetting(description: string): Setting<readonly NamedAd
     .nullable();
   const print = (value: readonly NamedAddress[] | null): string =>
     value?.map(({ name, address }) => `${name}=${address}`).join(',') ?? '';
-  return { description, placeholder: '<list>', fallback: null, schema, print };
+  return { description, placeholder: '<list>', fallback: null, schema, print, addUp: joinLists };
+}
+
+function printList(value: readonly string[] | null): string {
+  return value?.join(',') ?? '';
 }
 
 function parseMember(text: string): NamedAddress | null {

@@ -9,8 +9,12 @@ import { isEverywhere, parseHostPort } from '../net/host-port.ts';
 import { LONGEST_NAME } from './address-setting.ts';
 import { hasPeerPort, peerAddressOf } from './advertised.ts';
 import { exposureProblem } from './exposure.ts';
+import { valueWarnings } from './warnings/flag-warnings.ts';
+import type { Warn } from './warnings/flag-warnings.ts';
 import { jwtProblems } from './jwt-problems.ts';
-import { flagOf, variableOf } from './setting.ts';
+import { flagOf, rawValueOf, variableOf } from './setting.ts';
+import type { FlagValue } from './setting.ts';
+import { repeatedKeyWarnings, unusedSettingWarnings } from './warnings/setting-warnings.ts';
 import { SettingsError } from './settings-error.ts';
 import { SETTING_KEYS, settingOf } from './settings.ts';
 import type { SettingKey, Settings } from './settings.ts';
@@ -21,7 +25,7 @@ import type { Environment, Variables } from './variables.ts';
 /** The sources of settings. */
 export interface SettingsSources {
   /** By key. A flag that was not given is missing or undefined. */
-  readonly flags: Readonly<Partial<Record<SettingKey, string | boolean | undefined>>>;
+  readonly flags: Readonly<Partial<Record<SettingKey, FlagValue>>>;
   /** The process's environment, unfiltered. */
   readonly environment: Environment;
   /** The configuration file, or null when there is none. */
@@ -43,18 +47,22 @@ const CLIENT_VARIABLES: readonly string[] = [
   'GRAVEYAR_SOURCE_PASSWORD',
 ];
 
-/** Returns the effective settings. Throws {@link SettingsError} with all errors. */
-export function loadSettings(sources: SettingsSources): Settings {
+/**
+ * Returns the effective settings. Throws {@link SettingsError} with all errors. Calls `warn` for
+ * each value that is accepted, but does not take effect as it was written.
+ */
+export function loadSettings(sources: SettingsSources, warn: Warn = () => undefined): Settings {
   const variables = serverVariables(sources.environment);
   const problems = [...variables.problems];
   const file = parseFile(sources.file, problems);
   const values: Record<string, unknown> = {};
   for (const key of SETTING_KEYS) {
     const given = [
-      { where: flagOf(key), raw: sources.flags[key] },
+      { where: flagOf(key), raw: rawValueOf(key, settingOf(key), sources.flags[key], warn) },
       { where: variableOf(key), raw: variables.values.get(variableOf(key)) },
       { where: `"${key}" in ${sources.file?.path ?? 'the file'}`, raw: file.get(key) },
     ].filter(({ raw }) => raw !== undefined);
+    if (given[0] !== undefined) textWarnings(key, given[0].where, given[0].raw).forEach(warn);
     const checked = given.map(({ where, raw }) => check(key, where, raw, problems));
     values[key] = given.length > 0 ? checked[0] : settingOf(key).schema.parse(settingOf(key).fallback);
   }
@@ -63,7 +71,15 @@ export function loadSettings(sources: SettingsSources): Settings {
   const settings = values as unknown as Settings;
   if (problems.length === 0) checkRelations(settings, problems);
   if (problems.length > 0) throw new SettingsError(problems);
+  if (sources.file !== null) repeatedKeyWarnings(sources.file.path, sources.file.text).forEach(warn);
+  unusedSettingWarnings(settings).forEach(warn);
   return settings;
+}
+
+function textWarnings(key: SettingKey, where: string, raw: unknown): readonly string[] {
+  const { secret, placeholder } = settingOf(key);
+  if (typeof raw !== 'string' || secret === true) return [];
+  return key === 'jwtRoles' ? repeatedKeyWarnings(where, raw) : valueWarnings(where, placeholder, raw);
 }
 
 /** Formats the settings as a configuration file, without secrets and settings that are not set. */

@@ -33,7 +33,14 @@ export function roleMapSetting(description: string): Setting<RoleMap | null> {
       return z.NEVER;
     })
     .nullable();
-  return { description, placeholder: '<list>', fallback: null, schema, print };
+  return { description, placeholder: '<list>', fallback: null, schema, print, addUp };
+}
+
+/** Returns empty text, which is invalid, if two texts map one value to different roles. */
+function addUp(texts: readonly string[]): string {
+  const entries = texts.flatMap(entriesOf);
+  const sum = new Map(entries);
+  return entries.every(([value, role]) => sum.get(value) === role) ? print(sum) : '';
 }
 
 /** None if the text is malformed. */

@@ -2,8 +2,11 @@
  * Defines what a setting is: its description, rule and default, and its name in every source. Names
  * follow from the key: `dataDirectory` is `--data-directory` and `GRAVEYAR_DATA_DIRECTORY`.
  */
+import { Option } from 'commander';
 import { z } from 'zod';
 import { formatDuration, parseDuration } from './duration.ts';
+import { listArgument } from './warnings/flag-warnings.ts';
+import type { Warn } from './warnings/flag-warnings.ts';
 import { formatSize, parseSize } from './size.ts';
 import { ENVIRONMENT_PREFIX } from './variables.ts';
 import { parseWord } from './word.ts';
@@ -26,7 +29,12 @@ export interface Setting<T> {
   readonly flagless?: true;
   /** Formats the value for the configuration file. */
   readonly print: (value: T) => string | number | boolean;
+  /** Only lists have this. It joins the texts of a repeated flag into one text. */
+  readonly addUp?: (texts: readonly string[]) => string;
 }
+
+/** What commander passes for the flag of a setting. The flag of a list gives all its texts. */
+export type FlagValue = string | boolean | readonly string[] | undefined;
 
 /** `dataDirectory` -> `--data-directory`. */
 export function flagOf(key: string): string {
@@ -36,6 +44,30 @@ export function flagOf(key: string): string {
 /** `dataDirectory` -> `GRAVEYAR_DATA_DIRECTORY`. */
 export function variableOf(key: string): string {
   return ENVIRONMENT_PREFIX + key.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase();
+}
+
+/** Returns the flag of a setting. Pass its value to {@link rawValueOf}. */
+export function optionOf(key: string, { placeholder, addUp }: Setting<unknown>, help: string): Option {
+  const option = new Option(`${flagOf(key)} ${placeholder}`, help);
+  return addUp === undefined ? option : option.argParser(listArgument);
+}
+
+/**
+ * Returns the raw value of a setting's flag. The values of a repeated list flag add up. If they
+ * give no valid list together, the last one counts, and `warn` is called.
+ */
+export function rawValueOf(key: string, { schema, addUp }: Setting<unknown>, value: FlagValue, warn: Warn): unknown {
+  if (typeof value !== 'object') return value;
+  if (value.length === 1 || addUp === undefined) return value.at(-1);
+  const sum = addUp(value);
+  if ([...value, sum].every((text) => schema.safeParse(text).success)) return sum;
+  warn(`${flagOf(key)} is given with values that are invalid or contradict each other; only the last one counts`);
+  return value.at(-1);
+}
+
+/** Joins comma-separated lists into one list that has each item once. */
+export function joinLists(texts: readonly string[]): string {
+  return [...new Set(texts.flatMap((text) => text.split(',')).map((item) => item.trim()))].join(',');
 }
 
 /** Non-empty text. */

@@ -50,8 +50,3 @@ export function tableOf<T>(items: readonly T[], columns: Readonly<Record<string,
   const rows = items.map((item) => Object.values(columns).map((cell) => cell(item)));
   return { value: items, text: renderTable(titles, rows) };
 }
-
-/** Parses a list of names separated by commas. */
-export function namesArgument(text: string): readonly string[] {
-  return text === 'none' ? [] : text.split(',').map((name) => name.trim());
-}

@@ -2,10 +2,13 @@
  * `graveyar users`: lists, creates, changes and removes users.
  */
 import type { Command } from 'commander';
+import type { GraveyarClient } from '../../client/index.ts';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { namesArgument, runsAccess, tableOf } from './access-command.ts';
+import { runsAccess, tableOf } from './access-command.ts';
 import { readPassword } from './read-password.ts';
 import { addResetAdminCommand } from './reset-admin.ts';
 
@@ -34,12 +37,12 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
   const set = users
     .command('set <user>')
     .description('create or change a user')
-    .option('--roles <names>', 'roles, separated by commas, or "none" (graveyar roles list)', namesArgument)
+    .option('--roles <names|none>', 'all roles of the user, separated by commas, or "none"; repeatable', listArgument)
     .option('--password-file <path>', 'file with the password; - for standard input');
   runsAccess(set, terminal, async (client, name, { roles, passwordFile }) => {
     const password = passwordFile === undefined ? undefined : await readPassword(passwordFile, terminal);
     await client.access.setUser(name, {
-      ...(roles === undefined ? {} : { roles }),
+      ...(roles === undefined ? {} : { roles: await rolesOf(roles, client, terminal) }),
       ...(password === undefined ? {} : { password }),
     });
     return { value: { user: name }, text: `user ${name} was set` };
@@ -51,6 +54,26 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
   });
   addChangePassword(users, terminal);
   addResetAdminCommand(users, terminal);
+}
+
+/**
+ * Adds up the lists of `--roles` that follow the last `none`. An unknown role in the last list is
+ * an error. In an earlier list it is skipped, because released versions never looked at that list.
+ */
+async function rolesOf(
+  texts: readonly string[],
+  client: GraveyarClient,
+  terminal: Terminal,
+): Promise<readonly string[]> {
+  const lists = texts.slice(texts.lastIndexOf('none') + 1).map((text) => text.split(',').map((name) => name.trim()));
+  const last = lists.pop() ?? [];
+  if (lists.length === 0) return last;
+  const known = new Set((await client.access.roles()).map(({ name }) => name));
+  const earlier = new Set(lists.flat());
+  for (const name of earlier) {
+    if (!known.has(name)) warningsTo(terminal)(`--roles "${name}" is ignored: there is no such role`);
+  }
+  return [...new Set([...[...earlier].filter((name) => known.has(name)), ...last])];
 }
 
 function addChangePassword(users: Command, terminal: Terminal): void {

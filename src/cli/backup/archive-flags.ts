@@ -2,6 +2,7 @@
  * The flags that the `backup` commands share, and the target and archive that they name.
  */
 import type { Command } from 'commander';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { printable } from '../../lib/text/printable.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
@@ -25,6 +26,14 @@ export interface ArchiveFlags extends KeyFlags {
   readonly lineage?: string;
 }
 
+/** The flags of {@link addLineagesFlags}. */
+export interface LineagesFlags extends KeyFlags {
+  readonly from: string;
+  readonly lineage?: readonly string[];
+}
+
+const FROM_HELP = 'where the archive is: a directory, or s3://bucket/prefix';
+
 /** Adds `--key-file` and `--json`. */
 export function addKeyFlags(command: Command): Command {
   return command
@@ -35,8 +44,16 @@ export function addKeyFlags(command: Command): Command {
 /** Adds the flags that name an existing archive. */
 export function addArchiveFlags(command: Command): Command {
   command
-    .requiredOption('--from <target>', 'where the archive is: a directory, or s3://bucket/prefix')
-    .option('--lineage <id>', 'which archive of the target (default: all for list, verify and prune, else the newest)');
+    .requiredOption('--from <target>', FROM_HELP)
+    .option('--lineage <id>', 'use the archive of this lineage (default: the newest lineage)');
+  return addKeyFlags(command);
+}
+
+/** Adds the flags that name some or all archives of a target. */
+export function addLineagesFlags(command: Command): Command {
+  command
+    .requiredOption('--from <target>', FROM_HELP)
+    .option('--lineage <id>', 'use only the archive of this lineage; repeatable (default: all lineages)', listArgument);
   return addKeyFlags(command);
 }
 
@@ -76,16 +93,32 @@ export function withArchive<T>(
 }
 
 /**
- * Runs `work` with the archive that the flags name, or else with all archives. At least one of them
- * is unlocked.
+ * Opens the archives that the flags name, or else all. The last named lineage must exist. An
+ * earlier one gets a warning if it does not, because released versions never looked at it.
  */
+export async function openNamed(
+  target: BackupTarget,
+  key: Uint8Array | null,
+  { lineage = [] }: LineagesFlags,
+  terminal: Terminal,
+): Promise<Lineages> {
+  const earlier = lineage.slice(0, -1);
+  const found = await openLineages(target, { lineage: lineage.at(-1) ?? null, key }, earlier);
+  for (const name of earlier) {
+    if (found.archives.some(({ manifest }) => manifest.lineage === name)) continue;
+    warn(terminal, [`--lineage: ${target.url} has no lineage ${name}, so that value is ignored`]);
+  }
+  return found;
+}
+
+/** Runs `work` with the archives of {@link openNamed}. At least one of them is unlocked. */
 export function withLineages<T>(
-  flags: ArchiveFlags,
+  flags: LineagesFlags,
   terminal: Terminal,
   work: (found: Lineages) => Promise<T>,
 ): Promise<T> {
   return withTarget(flags.from, flags, terminal, async (target, key) => {
-    const found = await openLineages(target, { lineage: flags.lineage ?? null, key });
+    const found = await openNamed(target, key, flags, terminal);
     if (found.archives.every(({ isLocked }) => isLocked)) {
       for (const { manifest } of found.archives) assertKey(target, manifest, key);
     }

@@ -13,7 +13,7 @@ import { createBackup } from '../../transfer/backup/create-backup.ts';
 import type { BackupReport, BackupSource } from '../../transfer/backup/create-backup.ts';
 import { storePlace } from '../copy/store-place.ts';
 import { Progress } from '../progress.ts';
-import { addServerFlags } from '../server-address.ts';
+import { addServerFlags, serverFlagNames } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
@@ -21,6 +21,7 @@ import type { Terminal } from '../terminal.ts';
 import { addKeyFlags, sizeText, warn, withTarget } from './archive-flags.ts';
 import type { KeyFlags } from './archive-flags.ts';
 import { RemoteStore } from './remote-store.ts';
+import { warnIfUnused } from '../unused-flags.ts';
 
 /** A server ends a call whose reader stops, and a chunk of records has about a MiB. */
 const RATE_MIN = 100 * KiB;
@@ -51,6 +52,7 @@ export function addCreateCommand(backup: Command, terminal: Terminal): void {
       'a stopped data directory, or cql://host:port/keyspace?datacenter=name, instead of a server',
     )
     .option('--rate <size>', 'read at most this much in a second, for example 20MiB (default: no limit)', rateArgument);
+  warnIfUnused(command, serverFlagNames(), 'with --from', terminal);
   addServerFlags(addKeyFlags(command))
     .addHelpText('after', HELP)
     .action((flags: CreateFlags) => create(flags, terminal));

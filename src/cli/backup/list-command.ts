@@ -7,7 +7,6 @@ import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
-import { openLineages } from '../../transfer/backup/choose-lineage.ts';
 import type { ArchiveIdentity } from '../../transfer/backup/format/manifest.ts';
 import { restorableWindows } from '../../transfer/backup/moments.ts';
 import type { RestorableWindow } from '../../transfer/backup/moments.ts';
@@ -16,8 +15,8 @@ import { formatEventTime } from '../events/event-time.ts';
 import { renderTable } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { addArchiveFlags, sizeText, warn, withTarget } from './archive-flags.ts';
-import type { ArchiveFlags } from './archive-flags.ts';
+import { addLineagesFlags, openNamed, sizeText, warn, withTarget } from './archive-flags.ts';
+import type { LineagesFlags } from './archive-flags.ts';
 
 /** Altered files were modified last, so the newest files are read, up to these limits. */
 const CHECKED_BYTES = 4 * MiB;
@@ -42,12 +41,12 @@ interface Listed {
 
 /** Adds the command. */
 export function addListCommand(backup: Command, terminal: Terminal): void {
-  addArchiveFlags(
+  addLineagesFlags(
     backup.command('list').description('show the archives of a target, and their restorable moments'),
-  ).action((flags: ArchiveFlags) =>
+  ).action((flags: LineagesFlags) =>
     withTarget(flags.from, flags, terminal, async (target, key) => {
       const lineages: Listed[] = [];
-      const { archives, unusable } = await openLineages(target, { lineage: flags.lineage ?? null, key });
+      const { archives, unusable } = await openNamed(target, key, flags, terminal);
       warn(
         terminal,
         unusable.map(({ error }) => error.message),

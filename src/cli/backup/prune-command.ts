@@ -11,8 +11,8 @@ import type { PruneOptions, PruneReport } from '../../transfer/backup/upkeep/pru
 import { durationArgument } from '../server-address.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { addArchiveFlags, sizeText, warn, withLineages } from './archive-flags.ts';
-import type { ArchiveFlags } from './archive-flags.ts';
+import { addLineagesFlags, sizeText, warn, withLineages } from './archive-flags.ts';
+import type { LineagesFlags } from './archive-flags.ts';
 
 const HELP = `
 Events that were deleted, truncated or expired before that time leave the archive. All others stay, however old they are.
@@ -21,13 +21,13 @@ It is safe beside a running archiver. Run the command again after an interruptio
 /** An archive lasts to the end of its last millisecond, so `--keep 1ms` keeps only its end. */
 const TICK_MICROS = 1000;
 
-interface PruneFlags extends ArchiveFlags {
+interface PruneFlags extends LineagesFlags {
   readonly keep: number;
 }
 
 /** Adds the command. */
 export function addPruneCommand(backup: Command, terminal: Terminal): void {
-  addArchiveFlags(backup.command('prune').description('give up old moments, and free what only they need'))
+  addLineagesFlags(backup.command('prune').description('give up old moments, and free what only they need'))
     .requiredOption('--keep <duration>', 'moments of this age stay restorable, for example 30d', durationArgument)
     .addHelpText('after', HELP)
     .action((flags: PruneFlags) => prune(flags, terminal));

@@ -12,8 +12,8 @@ import type { VerifyReport } from '../../transfer/backup/upkeep/verify-archive.t
 import { Progress } from '../progress.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { addArchiveFlags, sizeText, withLineages } from './archive-flags.ts';
-import type { ArchiveFlags } from './archive-flags.ts';
+import { addLineagesFlags, sizeText, withLineages } from './archive-flags.ts';
+import type { LineagesFlags } from './archive-flags.ts';
 
 /** The sums over all lineages, and each by itself. `--json` prints these names. */
 interface Verified extends VerifyReport {
@@ -22,12 +22,12 @@ interface Verified extends VerifyReport {
 
 /** Adds the command. */
 export function addVerifyCommand(backup: Command, terminal: Terminal): void {
-  addArchiveFlags(
+  addLineagesFlags(
     backup.command('verify').description('read an archive, and find missing, cut and altered files'),
-  ).action((flags: ArchiveFlags) => verify(flags, terminal));
+  ).action((flags: LineagesFlags) => verify(flags, terminal));
 }
 
-async function verify(flags: ArchiveFlags, terminal: Terminal): Promise<void> {
+async function verify(flags: LineagesFlags, terminal: Terminal): Promise<void> {
   const { stdout } = terminal;
   const report = await withLineages(flags, terminal, (found) => verifyAll(found, terminal));
   const { events, files, bytes, problems, notes, lineages } = report;

@@ -8,9 +8,10 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { GraveyarClient } from '../../client/index.ts';
 import type { ClientOptions } from '../../client/index.ts';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { addTlsFlags, readClientTls } from '../client-tls.ts';
 import type { TlsFlags } from '../client-tls.ts';
-import { addressFlag, countArgument, durationArgument, listArgument } from '../server-address.ts';
+import { addressFlag, countArgument, durationArgument } from '../server-address.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { grouped, renderTable } from '../table.ts';
@@ -21,6 +22,7 @@ import type { ChildProgram } from './child-program.ts';
 import type { Measurement } from './measure.ts';
 import { WORKLOADS } from './workloads.ts';
 import type { Workload } from './workloads.ts';
+import { warnIfUnused } from '../unused-flags.ts';
 
 interface BenchFlags extends TlsFlags {
   readonly address?: string;
@@ -76,6 +78,10 @@ export function addBenchCommand(program: Command, terminal: Terminal): void {
     .command('bench')
     .description('measure the speed of appends, reads and subscriptions')
     .addOption(addressFlag());
+  if (terminal.environment['GRAVEYAR_ADDRESS'] === undefined) {
+    warnIfUnused(command, ['--tls-directory'], 'without --address', terminal);
+  }
+  warnIfUnused(command, ['--data-directory'], 'with --address', terminal);
   addTlsFlags(command)
     .option('--duration <duration>', 'duration of each workload', durationArgument, 2500)
     .option('--event-bytes <count>', 'size of the data of each event, in bytes', countArgument, 256)

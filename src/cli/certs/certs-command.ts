@@ -3,6 +3,7 @@
  */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import type { Terminal } from '../terminal.ts';
 import { clientArgument, createCertificates, memberArgument } from './create-certificates.ts';
 import type { CreateFlags } from './create-certificates.ts';
@@ -39,7 +40,11 @@ export function addCertsCommand(program: Command, terminal: Terminal): void {
     )
     .option('--client <name>', 'a client; repeatable (default: admin)', clientArgument)
     .option('--add', 'use the authority that is in the directory')
-    .option('--trust <directory>', 'an older authority to trust too, while it is being replaced')
+    .option(
+      '--trust <directory>',
+      'also trust the older authority in this directory, while you replace it; repeatable',
+      listArgument,
+    )
     .option('--days <count>', 'how long the certificates are valid; the authority: 10 years', daysArgument, 365)
     .action((directory: string | undefined, flags: CreateFlags) =>
       createCertificates(directory ?? DIRECTORY, flags, terminal),

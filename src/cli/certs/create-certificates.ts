@@ -9,9 +9,10 @@ import { dayOf, factsOf } from '../../certificates/certificate-facts.ts';
 import type { Issued, Purpose, Subject } from '../../certificates/issue-certificate.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { write } from '../terminal.ts';
+import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { readAuthority, readTrusted, refuseExisting, writeAuthority, writeIdentity } from './certificate-files.ts';
+import { readEach } from '../unused-flags.ts';
 
 /** Someone who gets a certificate. */
 interface Identity extends Pick<Subject, 'name' | 'hosts'> {
@@ -24,7 +25,7 @@ export interface CreateFlags {
   readonly client?: readonly Identity[];
   readonly days: number;
   readonly add?: boolean;
-  readonly trust?: string;
+  readonly trust?: readonly string[];
 }
 
 const DAY_MILLIS = 24 * 3600 * 1000;
@@ -57,13 +58,13 @@ export function clientArgument(name: string, previous: readonly Identity[] = [])
 
 /** Creates the files and prints what they are. Throws a CommandFailure. */
 export async function createCertificates(directory: string, flags: CreateFlags, terminal: Terminal): Promise<void> {
-  const { days, add: isAdding = false, trust } = flags;
+  const { days, add: isAdding = false, trust = [] } = flags;
   const identities = identitiesOf(flags);
   const names = identities.map(({ name }) => name);
   const repeated = names.find((name, at) => names.indexOf(name) !== at);
   if (repeated !== undefined) throw new CommandFailure(`the name ${repeated} is given twice`, EXIT.usage);
   refuseExisting(directory, names, isAdding);
-  const alsoTrusted = trust === undefined ? '' : readTrusted(trust);
+  const alsoTrusted = readEach('--trust', trust, terminal, readTrusted);
 
   // Loads the ASN.1 library, which no other command needs.
   const { createAuthority, issueCertificate } = await import('../../certificates/issue-certificate.ts');
@@ -78,6 +79,9 @@ export async function createCertificates(directory: string, flags: CreateFlags, 
     ? readAuthority(directory)
     : createAuthority({ name: authorityName, ...period(AUTHORITY_DAYS) });
   const { until: end } = factsOf(new X509Certificate(authority.certificate));
+  if (dayOf(period(days).until) > dayOf(end)) {
+    warningsTo(terminal)(`--days: the certificates are valid only until ${dayOf(end)}, when their authority expires`);
+  }
   const issue = (identity: Identity): Issued => {
     const { from, until } = period(days);
     // No certificate is valid for longer than its authority.
@@ -86,7 +90,7 @@ export async function createCertificates(directory: string, flags: CreateFlags, 
   const issued = identities.map((identity) => ({ ...identity, ...issue(identity) }));
 
   if (!isAdding) writeAuthority(directory, authority);
-  const trusted = authority.certificate + alsoTrusted;
+  const trusted = [authority.certificate, ...alsoTrusted].map((pem) => `${pem.trimEnd()}\n`).join('');
   for (const one of issued) writeIdentity(join(directory, one.name), trusted, one);
   if (!isAdding) {
     await write(

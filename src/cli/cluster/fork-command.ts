@@ -7,7 +7,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { write, writeJson } from '../terminal.ts';
+import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { counted } from '../../lib/text/quantities.ts';
 
@@ -46,7 +46,7 @@ export function addForkCommand(cluster: Command, terminal: Terminal): void {
     .option('--owner <text>', 'who will run it, the same as --owner of the server')
     .option('--cluster-id <id>', 'id of the new cluster (default: a random one)')
     .option('--into <directory>', 'create the cluster here, from the most up-to-date of the copies')
-    .option('--inspect', 'print a summary of the directory as JSON and change nothing')
+    .option('--inspect', 'print a summary of each directory as a line of JSON, and change nothing')
     .addOption(
       new Option(
         '--report <file>',
@@ -66,7 +66,8 @@ async function report([path = '', ...others]: readonly string[], file: string): 
   await writeFile(file, JSON.stringify(await reportDirectory(path)));
 }
 
-async function fork(paths: readonly string[], flags: ForkFlags, { stdout }: Terminal): Promise<void> {
+async function fork(paths: readonly string[], flags: ForkFlags, terminal: Terminal): Promise<void> {
+  const { stdout } = terminal;
   const { name, owner = null, clusterId, into } = flags;
   // Opening a missing directory would create it.
   const missing = paths.find((path) => !existsSync(`${path}/identity.json`));
@@ -79,16 +80,20 @@ async function fork(paths: readonly string[], flags: ForkFlags, { stdout }: Term
   }
   // Loads RocksDB, so only the commands that need it import it.
   const { forkDirectory, summariseDirectory } = await import('../../transfer/fork/fork-directory.ts');
-  const { forkCopies } = await import('../../transfer/fork/fork-copies.ts');
+  const { forkCopies, hasCluster } = await import('../../transfer/fork/fork-copies.ts');
   if (flags.inspect === true) {
-    await writeJson(stdout, await summariseDirectory(path));
+    for (const copy of paths) {
+      if (existsSync(`${copy}/identity.json`)) await writeJson(stdout, await summariseDirectory(copy));
+      else warningsTo(terminal)(`${copy} is ignored: it has no identity.json`);
+    }
     return;
   }
-  checkNames(flags);
+  if (into === undefined || !(await hasCluster(into))) checkNames(flags);
   const options = { name, owner, clusterId };
   const made = into === undefined ? await forkDirectory(path, options) : await forkCopies(paths, into, options);
   if (made === null) {
-    await write(stdout, `${into} has a cluster already and was not changed\n`);
+    if (flags.json === true) await writeJson(stdout, { unchanged: true });
+    else await write(stdout, `${into} has a cluster already and was not changed\n`);
     return;
   }
   if (flags.json === true) await writeJson(stdout, made);

@@ -13,6 +13,7 @@ import type { ServerFlags } from '../server-address.ts';
 import { oneLine } from '../table.ts';
 import type { Terminal } from '../terminal.ts';
 import { runCommand } from './run-command.ts';
+import { warnIfUnused } from '../unused-flags.ts';
 
 interface ConsumeFlags extends ServerFlags {
   readonly exec?: string;
@@ -47,6 +48,8 @@ export function addConsumeCommand(program: Command, terminal: Terminal): void {
     .option('--name <name>', 'name of this consumer in `graveyar groups show` (default: host and process id)')
     .option('--json', 'print one JSON object per line, in the format of import')
     .addHelpText('after', HELP);
+  warnIfUnused(command, ['--exec-timeout'], 'without --exec', terminal);
+  warnIfUnused(command, ['--json'], 'with --exec', terminal);
   addServerFlags(command).action((group: string, flags: ConsumeFlags) => consume(group, flags, terminal));
 }
 

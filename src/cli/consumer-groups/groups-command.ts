@@ -2,19 +2,20 @@
  * `graveyar groups`: creates, lists, shows, changes and deletes consumer groups.
  */
 import type { Command } from 'commander';
-import type { ConsumerGroup, NewGroup } from '../../client/index.ts';
+import { PermissionDeniedError } from '../../client/index.ts';
+import type { ConsumerGroup, Filter, GraveyarClient, NewGroup } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { delay } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { eventTimeOf } from '../events/event-time.ts';
-import { addFilterFlags, filterOf } from '../events/filter-flags.ts';
+import { addFilterFlags, lastFilterOf, selectionOf } from '../events/filter-flags.ts';
 import type { FilterFlags } from '../events/filter-flags.ts';
 import { unguarded } from '../guarded-output.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { confirm } from '../stream/confirm.ts';
-import { write, writeJson } from '../terminal.ts';
+import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { groupsTable, groupText } from './group-text.ts';
 import { addParkedCommands } from './parked-commands.ts';
@@ -66,7 +67,7 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     .option('--from-time <time>', 'begin with the first event at or after this time (ISO 8601)');
   addServerFlags(addSettingsFlags(addFilterFlags(create))).action((name: string, flags: CreateFlags) =>
     withClient(flags, terminal, async (client) => {
-      await client.groups.create(name, newGroup(flags), { signal: terminal.interrupted }).catch(throwWithFlag);
+      await createGroup(client, name, flags, terminal).catch(throwWithFlag);
       await write(terminal.stdout, `created: ${name}\n`);
     }),
   );
@@ -92,13 +93,41 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
   addParkedCommands(groups, terminal);
 }
 
-function newGroup(flags: CreateFlags): NewGroup {
+/**
+ * A consumer group stores one filter. Where that filter cannot have all values of a repeated flag,
+ * it gets the last value, because released versions accepted such a command.
+ */
+async function createGroup(
+  client: GraveyarClient,
+  name: string,
+  flags: CreateFlags,
+  terminal: Terminal,
+): Promise<void> {
+  const warn = warningsTo(terminal);
+  if (flags.tagPrefix !== undefined && flags.strategy !== 'by-tag') {
+    warn('--tag-prefix has no effect without --strategy by-tag');
+  }
+  const options = { signal: terminal.interrupted };
+  const createWithLast = async (why: string): Promise<void> => {
+    await client.groups.create(name, newGroup(flags, lastFilterOf(flags, flags.stream)), options);
+    warn(`the consumer group has only the last prefix or pattern, because ${why}; create a consumer group for each`);
+  };
+  const { filter, matches } = await selectionOf(flags, flags.stream, terminal);
+  if (matches !== undefined) return createWithLast('they do not fit into one RE2 pattern');
+  try {
+    await client.groups.create(name, newGroup(flags, filter), options);
+  } catch (error) {
+    if (!(error instanceof PermissionDeniedError) || (flags.streamPrefix ?? []).length < 2) throw error;
+    await createWithLast('several prefixes need rights on all streams');
+  }
+}
+
+function newGroup(flags: CreateFlags, filter: Filter | null): NewGroup {
   const { stream, after, fromTime, fromEnd } = flags;
   const starts = [after, fromTime, fromEnd].filter((flag) => flag !== undefined);
   if (starts.length > 1) throw new CommandFailure('use only one of --after, --from-time and --from-end', EXIT.usage);
   const fromEvent = fromEnd === true ? 'end' : after;
   const begin = fromTime === undefined ? fromEvent : { createdAt: eventTimeOf('--from-time', fromTime) };
-  const filter = filterOf(flags, stream);
   const includeSystem = flags.system === true;
   return {
     ...(stream === undefined ? { includeSystem, ...(filter === null ? {} : { filter }) } : { stream }),

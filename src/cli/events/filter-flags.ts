@@ -2,41 +2,83 @@
  * The flags that filter events of the whole store. All commands that read or follow it share them.
  */
 import type { Command } from 'commander';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { textFilter } from '../../domain/query/filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { listArgument } from '../server-address.ts';
+import type { Terminal } from '../terminal.ts';
+import type { Selection } from './combine-filters.ts';
 
 /** The flags, as commander passes them. */
 export interface FilterFlags {
-  readonly streamPrefix?: string;
-  readonly streamRegex?: string;
-  readonly typePrefix?: string;
-  readonly typeRegex?: string;
+  readonly streamPrefix?: readonly string[];
+  readonly streamRegex?: readonly string[];
+  readonly typePrefix?: readonly string[];
+  readonly typeRegex?: readonly string[];
   readonly type?: readonly string[];
   readonly tag?: readonly string[];
   readonly system?: boolean;
 }
 
+const TEXT_FLAGS = [
+  ['streamPrefix', 'stream-prefix'],
+  ['streamRegex', 'stream-regex'],
+  ['typePrefix', 'type-prefix'],
+  ['typeRegex', 'type-regex'],
+] as const;
+
 /** Adds the flags. */
 export function addFilterFlags(command: Command): Command {
   return command
-    .option('--stream-prefix <text>', 'only events of streams whose id begins with this')
-    .option('--stream-regex <pattern>', 'only events of streams whose id matches this (RE2)')
-    .option('--type-prefix <text>', 'only events whose type begins with this')
-    .option('--type-regex <pattern>', 'only events whose type matches this (RE2)')
+    .option(
+      '--stream-prefix <text>',
+      'only events of streams whose id begins with this text; repeat for alternatives',
+      listArgument,
+    )
+    .option(
+      '--stream-regex <pattern>',
+      'only events of streams whose id matches this RE2 pattern; repeat for alternatives',
+      listArgument,
+    )
+    .option(
+      '--type-prefix <text>',
+      'only events whose type begins with this text; repeat for alternatives',
+      listArgument,
+    )
+    .option(
+      '--type-regex <pattern>',
+      'only events whose type matches this RE2 pattern; repeat for alternatives',
+      listArgument,
+    )
     .option('--type <type>', 'only events of this type; repeat for alternatives', listArgument)
     .option('--tag <tag>', 'only events with this tag; repeat to require all', listArgument)
     .option('--system', 'include events of system streams, whose ids begin with $');
 }
 
-/** Returns the filter, or null without flags. Throws when flags of different kinds are combined. */
-export function filterOf(flags: FilterFlags, stream: string | undefined): Filter | null {
-  const found: Filter[] = [];
-  if (flags.streamPrefix !== undefined) found.push({ kind: 'stream-prefix', prefix: flags.streamPrefix });
-  if (flags.streamRegex !== undefined) found.push({ kind: 'stream-regex', pattern: flags.streamRegex });
-  if (flags.typePrefix !== undefined) found.push({ kind: 'type-prefix', prefix: flags.typePrefix });
-  if (flags.typeRegex !== undefined) found.push({ kind: 'type-regex', pattern: flags.typeRegex });
+/** Returns what the flags select. Throws when flags of different kinds are combined. */
+export async function selectionOf(
+  flags: FilterFlags,
+  stream: string | undefined,
+  terminal: Terminal,
+): Promise<Selection> {
+  const filter = lastFilterOf(flags, stream);
+  for (const [key, kind] of TEXT_FLAGS) {
+    const values = flags[key] ?? [];
+    if (values.length < 2) continue;
+    // This loads the library for regular expressions, which a single value does not need.
+    const { combineFilters } = await import('./combine-filters.ts');
+    return combineFilters(kind, values, terminal);
+  }
+  return { filter };
+}
+
+/**
+ * Returns the filter with only the last value of a repeated prefix or pattern, or null without
+ * flags. Throws as {@link selectionOf} does.
+ */
+export function lastFilterOf(flags: FilterFlags, stream: string | undefined): Filter | null {
+  const found = TEXT_FLAGS.flatMap(([key, kind]) => (flags[key] ?? []).slice(-1).map((text) => textFilter(kind, text)));
   if (flags.type !== undefined || flags.tag !== undefined) {
     found.push({ kind: 'query', query: { items: [{ types: flags.type ?? [], tags: flags.tag ?? [] }] } });
   }

@@ -7,7 +7,7 @@ import { eventTimeOf } from './event-time.ts';
 import { createEventPrinter } from './event-printer.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addFilterFlags, filterOf } from './filter-flags.ts';
+import { addFilterFlags, selectionOf } from './filter-flags.ts';
 import type { FilterFlags } from './filter-flags.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -64,13 +64,14 @@ async function read(stream: string | undefined, flags: ReadFlags, terminal: Term
   if (stream !== undefined && flags.fromTime !== undefined) {
     throw new CommandFailure('--from-time cannot be combined with a stream', EXIT.usage);
   }
-  const filter = filterOf(flags, stream);
-  if (flags.limit === 0) return;
+  const { filter, matches } = await selectionOf(flags, stream, terminal);
+  let left = flags.limit ?? Infinity;
+  if (left === 0) return;
   const shared = {
     direction: flags.backwards === true ? ('backwards' as const) : ('forwards' as const),
     consistency: consistencyOf(flags),
     signal: terminal.interrupted,
-    ...(flags.limit === undefined ? {} : { limit: flags.limit }),
+    ...(flags.limit === undefined || matches !== undefined ? {} : { limit: flags.limit }),
     // --timeout limits the time without data, not the whole read.
     ...(flags.timeout === undefined ? {} : { silenceMillis: flags.timeout }),
   };
@@ -85,7 +86,11 @@ async function read(stream: string | undefined, flags: ReadFlags, terminal: Term
             includeSystem: flags.system === true,
           })
         : client.readStream(stream, { ...shared, ...(flags.from === undefined ? {} : { from: flags.from }) });
-    for await (const event of events) await printer.print(event);
+    for await (const event of events) {
+      if (matches?.(event) === false) continue;
+      await printer.print(event);
+      if (matches !== undefined && --left === 0) return;
+    }
   });
 }
 

@@ -2,11 +2,11 @@
  * `graveyar tail`: follows a stream or the whole store and prints new events.
  */
 import type { Command } from 'commander';
-import type { SubscriptionTarget } from '../../client/index.ts';
+import type { Filter, SubscriptionTarget } from '../../client/index.ts';
 import { createEventPrinter } from './event-printer.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addFilterFlags, filterOf } from './filter-flags.ts';
+import { addFilterFlags, selectionOf } from './filter-flags.ts';
 import type { FilterFlags } from './filter-flags.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -49,7 +49,8 @@ export function addTailCommand(program: Command, terminal: Terminal): void {
 }
 
 async function tail(stream: string | undefined, flags: TailFlags, terminal: Terminal): Promise<void> {
-  const target = targetOf(stream, flags);
+  const { filter, matches } = await selectionOf(flags, stream, terminal);
+  const target = targetOf(stream, filter, flags);
   const printer = createEventPrinter(terminal, flags.json === true);
   const { interrupted } = terminal;
   let left = flags.limit ?? Infinity;
@@ -57,6 +58,7 @@ async function tail(stream: string | undefined, flags: TailFlags, terminal: Term
   await withClient(flags, terminal, async (client) => {
     try {
       for await (const event of client.subscribe(target, { signal: interrupted })) {
+        if (matches?.(event) === false) continue;
         await printer.print(event);
         if (--left === 0) return;
       }
@@ -66,11 +68,10 @@ async function tail(stream: string | undefined, flags: TailFlags, terminal: Term
   });
 }
 
-function targetOf(stream: string | undefined, flags: TailFlags): SubscriptionTarget {
+function targetOf(stream: string | undefined, filter: Filter | null, flags: TailFlags): SubscriptionTarget {
   if (flags.fromStart === true && flags.after !== undefined) {
     throw new CommandFailure('--from-start and --after cannot be combined', EXIT.usage);
   }
-  const filter = filterOf(flags, stream);
   const start = flags.fromStart === true ? {} : { after: flags.after ?? ('end' as const) };
   if (stream !== undefined) return { stream, ...start };
   const includeSystem = flags.system === true;

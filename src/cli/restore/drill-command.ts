@@ -20,12 +20,13 @@ import { addArchiveFlags, warn, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { Progress } from '../progress.ts';
-import { addServerFlags } from '../server-address.ts';
+import { addServerFlags, serverFlagNames } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { addMomentFlags, momentOf } from './moment-flags.ts';
 import { restoreInto } from './restore-command.ts';
+import { warnIfUnused } from '../unused-flags.ts';
 
 const HELP = `
 Restores into a temporary directory, verifies it as "graveyar check" does, compares each record with the running store, and
@@ -62,6 +63,7 @@ export function addDrillCommand(backup: Command, terminal: Terminal): void {
     .option('--scratch <directory>', "where to make the temporary directory (default: the system's)")
     .option('--offline', 'compare with no store')
     .addHelpText('after', HELP);
+  warnIfUnused(command, serverFlagNames(), 'with --offline', terminal);
   addServerFlags(command).action((flags: DrillFlags) => drill(flags, terminal));
 }
 

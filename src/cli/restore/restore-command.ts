@@ -15,7 +15,7 @@ import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { storePlace } from '../copy/store-place.ts';
 import type { StorePlace } from '../copy/store-place.ts';
 import { Progress } from '../progress.ts';
-import { write, writeJson } from '../terminal.ts';
+import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
 import { restoreText } from './restore-text.ts';
@@ -33,6 +33,7 @@ Examples:
   graveyar backup restore --from /mnt/backups --into ./restored
   graveyar backup restore --from s3://backups/orders --into ./restored --to-time 2026-01-31T13:44:59Z`;
 
+const DEFAULT_NAME = 'node-1';
 const LENGTHS_MAX = { '--name': 63, '--owner': 256, '--cluster-id': 128 };
 
 interface RestoreFlags extends ArchiveFlags {
@@ -59,7 +60,7 @@ export function addRestoreCommand(backup: Command, terminal: Terminal): void {
         'toPosition',
       ]),
     )
-    .option('--name <name>', 'name of its only member, the same as --name of the server', 'node-1')
+    .option('--name <name>', 'name of its only member, the same as --name of the server', DEFAULT_NAME)
     .option('--owner <text>', 'who will run it, the same as --owner of the server')
     .option('--cluster-id <id>', 'id of the new cluster (default: that of the archive)')
     .option('--if-empty', 'succeed and change nothing if there is a store already')
@@ -77,6 +78,7 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   checkName('--owner', owner);
   checkName('--cluster-id', clusterId);
   if (into.kind === 'cql' && owner !== null) throw new CommandFailure('--owner: a keyspace has no owner', EXIT.usage);
+  if (into.kind === 'cql' && name !== DEFAULT_NAME) warningsTo(terminal)('--name has no effect on a keyspace');
   const unchanged = (why: string): Promise<void> =>
     flags.json === true ? writeJson(stdout, { unchanged: true }) : write(stdout, `${why}\n`);
   // Loads RocksDB and the CQL driver, so only the commands that need them import it.

@@ -23,7 +23,11 @@ const LISTS = {
 /** Adds a flag for each list. */
 export function addAclFlags(command: Command): Command {
   for (const { word, may } of Object.values(LISTS)) {
-    command.option(`--acl-${word} <names>`, `users and roles that may ${may}; none: no list`, namesArgument);
+    command.option(
+      `--acl-${word} <names|none>`,
+      `users and roles that may ${may}; "none" removes the list; repeatable`,
+      namesArgument,
+    );
   }
   return command;
 }

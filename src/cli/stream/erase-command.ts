@@ -5,8 +5,10 @@
 import { userInfo } from 'node:os';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import type { ErasureProgress, GraveyarClient, Revisions } from '../../client/index.ts';
+import type { ErasureProgress, GraveyarClient } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
+import { mergeRanges } from '../../domain/removal/erasure.ts';
+import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { progressBar } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -23,7 +25,7 @@ const OTHER_STREAMS =
   'note: if "backup extract --as" copied these events, the content remains in their first stream: erase that too\n';
 
 interface EraseFlags extends ServerFlags {
-  readonly revisions?: readonly Revisions[];
+  readonly revisions?: readonly RevisionRange[];
   readonly reason: string;
   readonly delete?: boolean;
   readonly yes?: boolean;
@@ -34,7 +36,11 @@ interface EraseFlags extends ServerFlags {
 export function addEraseCommands(stream: Command, terminal: Terminal): void {
   addServerFlags(stream.command('erase').description('erase the content of events for good').argument('<stream>'))
     .requiredOption('--reason <text>', 'why, for the audit; kept forever, so do not repeat what you erase')
-    .option('--revisions <list>', 'only these events, for example 3,7..9 (default: all events)', revisionsArgument)
+    .option(
+      '--revisions <list>',
+      'erase only the events with these revisions, for example 3,7..9; repeatable (default: all events)',
+      revisionsArgument,
+    )
     .option('--delete', 'also delete the stream')
     .option('--yes', 'do not ask for confirmation')
     .option('--wait', 'wait until the content is gone from the disks of all members, and from the archive')
@@ -50,16 +56,17 @@ export function addEraseCommands(stream: Command, terminal: Terminal): void {
     .action((position: number, flags: ServerFlags & { wait?: boolean }) => show(position, flags, terminal));
 }
 
-/** Parses `3,7..9`. */
-function revisionsArgument(text: string): readonly Revisions[] {
-  return text.split(',').map((part): Revisions => {
+/** Parses `3,7..9`, and adds it to the revisions of earlier flags. */
+function revisionsArgument(text: string, previous: readonly RevisionRange[] = []): readonly RevisionRange[] {
+  const ranges = text.split(',').map((part): RevisionRange => {
     const [first = '', last, ...rest] = part.trim().split('..');
     const from = countArgument(first);
-    if (last === undefined) return from;
+    if (last === undefined) return [from, from];
     const to = countArgument(last);
     if (rest.length > 0 || to < from) throw new InvalidArgumentError('A range must be like 7..9.');
     return [from, to];
   });
+  return mergeRanges([...previous, ...ranges], 0);
 }
 
 async function erase(name: string, flags: EraseFlags, terminal: Terminal): Promise<void> {
@@ -147,9 +154,9 @@ async function describeAll(client: GraveyarClient, name: string, terminal: Termi
   return `all events of stream "${name}" (already deleted)`;
 }
 
-function describe(revisions: readonly Revisions[]): string {
-  const count = revisions.reduce<number>((sum, one) => sum + (typeof one === 'number' ? 1 : one[1] - one[0] + 1), 0);
-  const list = revisions.map((one) => (typeof one === 'number' ? String(one) : `${one[0]} to ${one[1]}`)).join(', ');
+function describe(revisions: readonly RevisionRange[]): string {
+  const count = revisions.reduce((sum, [from, to]) => sum + to - from + 1, 0);
+  const list = revisions.map(([from, to]) => (from === to ? String(from) : `${from} to ${to}`)).join(', ');
   return `${counted(count, 'event')} (${count === 1 ? 'revision' : 'revisions'} ${list})`;
 }
 

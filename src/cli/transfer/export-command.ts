@@ -14,15 +14,16 @@ import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
+import type { Selection } from '../events/combine-filters.ts';
 import { formatEventLine } from '../events/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addFilterFlags, filterOf } from '../events/filter-flags.ts';
+import { addFilterFlags, selectionOf } from '../events/filter-flags.ts';
 import type { FilterFlags } from '../events/filter-flags.ts';
 import { Progress } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
-import { write } from '../terminal.ts';
+import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { checkBackupRight, mayRead } from './backup-right.ts';
 import { ExportNotes } from './export-notes.ts';
@@ -43,6 +44,9 @@ const LINE_START = '{"stream":';
 
 const UNSEEN_ERASURES =
   'the file still has content that was erased after it was written: only administrators can see erasures';
+
+const NO_SYSTEM_EVENTS =
+  '--system has no effect on export, because system events cannot be imported; use `graveyar read --all --system --json`';
 
 const HELP = `
 Writes one JSON object per line, in the format of \`graveyar import\` and in the order of positions. --resume continues an
@@ -76,7 +80,8 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
 }
 
 async function runExport(file: string, flags: ExportFlags, terminal: Terminal): Promise<void> {
-  const filter = filterOf(flags, undefined);
+  const { filter, matches } = await selectionOf(flags, undefined, terminal);
+  if (flags.system === true) warningsTo(terminal)(NO_SYSTEM_EVENTS);
   const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   const notes = new ExportNotes();
   notes.say('an export has no users, roles, tokens, consumer groups and audit records; `graveyar copy` keeps them');
@@ -99,7 +104,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
         },
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);
-      const options = { output, from, last, filter, progress, limits, notes };
+      const options = { output, from, last, filter, matches, progress, limits, notes };
       return writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
@@ -138,6 +143,7 @@ interface CopyOptions {
   /** The position of the newest event; null in an empty store. */
   readonly last: number | null;
   readonly filter: Filter | null;
+  readonly matches: Selection['matches'];
   readonly progress: Progress;
   readonly limits: ReadLimits;
   readonly notes: ExportNotes;
@@ -149,7 +155,7 @@ function limitsOf({ timeout }: ExportFlags, { interrupted: signal }: Terminal): 
 }
 
 async function copy(client: GraveyarClient, options: CopyOptions): Promise<number> {
-  const { output, from, last, filter, progress, limits, notes } = options;
+  const { output, from, last, filter, matches, progress, limits, notes } = options;
   // Metadata are events of system streams, which a filter for events does not match.
   const selected = filter === null ? { includeSystem: true } : { filter };
   const selection = { ...(from === null ? {} : { from }), ...selected };
@@ -159,8 +165,9 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     // A later change may outdate lines that are written. The next --resume must still see it.
     const events = filter === null ? batch.filter(({ position }) => position < end) : batch;
     if (events.length === 0) break;
-    await write(output, events.map(lineOf).join(''));
-    for (const event of events) {
+    const wanted = matches === undefined ? events : events.filter(matches);
+    await write(output, wanted.map(lineOf).join(''));
+    for (const event of wanted) {
       if (isSystemStream(event.streamId)) notes.take(event);
       if (!isSystemEvent(event)) count += 1;
     }
@@ -236,6 +243,9 @@ async function openOutput(
   }
   const exported = lastExported(end);
   await check(exported);
+  if (from !== null && from > exported.position + 1) {
+    warningsTo(terminal)(`--from has no effect: --resume continues the file at position ${exported.position + 1}`);
+  }
   await truncate(file, end.offset).catch(unwritable);
   await correct(exported.position + 1).catch((error: unknown) => {
     if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).syscall !== undefined) unwritable(error);

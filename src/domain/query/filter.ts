@@ -25,3 +25,16 @@ export type Filter = (
 
 /** The type of a tombstone for a filter that shows them. */
 export const TOMBSTONE_TYPE = '$streamDeleted';
+
+/** The kinds of filter that consist of one text. */
+export type TextFilterKind = Exclude<Filter['kind'], 'query'>;
+
+/** Returns the filter with this prefix or pattern. */
+export function textFilter(kind: TextFilterKind, text: string): Filter {
+  return kind === 'stream-prefix' || kind === 'type-prefix' ? { kind, prefix: text } : { kind, pattern: text };
+}
+
+/** Returns a pattern that matches the texts that begin with one of the prefixes. */
+export function anyPrefixPattern(prefixes: readonly string[]): string {
+  return `^(?:${prefixes.map((prefix) => prefix.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&')).join('|')})`;
+}

@@ -11,6 +11,7 @@ import { Archive } from './archive.ts';
 import { ArchiveDamage, BackupError } from './backup-error.ts';
 import { keyCheckOf, sharedEvents } from './format/manifest.ts';
 import type { Manifest } from './format/manifest.ts';
+import { folderOf } from './format/names.ts';
 import { currentAt } from './moments.ts';
 import { assertKey, openArchive, recordFilesIn, surveyTarget } from './open-archive.ts';
 import type { UnusableFolder } from './open-archive.ts';
@@ -45,10 +46,18 @@ interface Life {
   readonly active: number;
 }
 
-/** Opens the named lineage, or all. Their keys may differ, so the key need fit only one. */
-export async function openLineages(target: BackupTarget, { lineage, key }: Wanted): Promise<Lineages> {
+/**
+ * Opens the named lineage, or all. With a named lineage, it also opens those of `others` that
+ * exist. Their keys may differ, so the key need fit only one.
+ */
+export async function openLineages(
+  target: BackupTarget,
+  { lineage, key }: Wanted,
+  others: readonly string[] = [],
+): Promise<Lineages> {
   const survey = await surveyTarget(target);
-  const manifests = survey.manifests.filter((one) => lineage === null || one.lineage === lineage);
+  const named = survey.manifests.some((one) => one.lineage === lineage) ? [lineage, ...others] : [];
+  const manifests = survey.manifests.filter((one) => lineage === null || named.includes(one.lineage));
   const fits = (manifest: Manifest): boolean => key !== null && manifest.keyCheck === keyCheckOf(manifest, key);
   if (key === null ? manifests.length === 0 : !manifests.some(fits)) {
     // No archive fits, so `openArchive` fails here, with an error that says why.
@@ -61,7 +70,7 @@ export async function openLineages(target: BackupTarget, { lineage, key }: Wante
   for (const archive of archives) await archive.refresh();
   return {
     archives: archives.sort((a, b) => a.lastTime - b.lastTime),
-    unusable: lineage === null ? survey.unusable : [],
+    unusable: survey.unusable.filter(({ folder }) => lineage === null || others.map(folderOf).includes(folder)),
   };
 }
 

@@ -24,9 +24,8 @@ import type { DirectorySummary, Fork, ForkOptions } from './fork-directory.ts';
  * up-to-date one.
  */
 export async function forkCopies(copies: readonly string[], into: string, options: ForkOptions): Promise<Fork | null> {
-  const existing = await identityAt(into);
-  if (existing?.forking === true) return forkDirectory(into, options);
-  if (existing !== null && existing.clusterId !== null) return null;
+  if (await hasCluster(into)) return null;
+  if ((await identityAt(into))?.forking === true) return forkDirectory(into, options);
   await fillDirectory(into, async () => {
     const newest = await newestOf(copies);
     const source = await DataDirectory.open({ path: newest });
@@ -37,6 +36,12 @@ export async function forkCopies(copies: readonly string[], into: string, option
     }
   });
   return forkDirectory(into, options);
+}
+
+/** Whether the directory has a complete cluster, which {@link forkCopies} leaves unchanged. */
+export async function hasCluster(path: string): Promise<boolean> {
+  const identity = await identityAt(path);
+  return identity !== null && !identity.forking && identity.clusterId !== null;
 }
 
 async function identityAt(path: string): Promise<Identity | null> {

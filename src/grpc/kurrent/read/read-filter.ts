@@ -1,6 +1,7 @@
 /**
  * Converts filters. Clients send a regular expression, or prefixes of which one must match.
  */
+import { anyPrefixPattern } from '../../../domain/query/filter.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import { limits } from '../../../domain/limits.ts';
 import { validateFilter } from '../../../domain/validate/validate-query.ts';
@@ -8,7 +9,6 @@ import { invalidArgument, validateCount } from '../../../domain/validate/validat
 import type { ReadReq_Options_FilterOptions as FilterOptions } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 
 const PATH = 'options.filter';
-const SPECIAL = /[\\^$.*+?()[\]{}|]/gu;
 
 /** The filter, validated except for the syntax of its expression. Throws INVALID_ARGUMENT. */
 export function readFilter(option: FilterOptions['filter']): Filter {
@@ -31,5 +31,5 @@ function anyPrefix(prefixes: readonly string[]): string {
   // Escaping millions of characters would exhaust the heap.
   const length = prefixes.reduce((sum, prefix) => sum + prefix.length + 1, 0);
   validateCount(length, 0, limits.regexBytes, 'characters in total', () => `${PATH}.prefix`);
-  return `^(?:${prefixes.map((prefix) => prefix.replace(SPECIAL, '\\$&')).join('|')})`;
+  return anyPrefixPattern(prefixes);
 }

@@ -49,7 +49,7 @@ const operatorSettings = {
     '10s',
   ),
   relist: durationSetting(
-    'interval of complete lists, in addition to watches',
+    'how often to list all resources again, in addition to watching them',
     { min: 10 * SECOND, max: 24 * 3600 * SECOND },
     '10m',
   ),
@@ -60,7 +60,7 @@ const operatorSettings = {
     { min: 1 * SECOND, max: 120 * SECOND },
     '15s',
   ),
-  workers: integerSetting('clusters to reconcile in parallel', { min: 1, max: 100 }, 4),
+  workers: integerSetting('number of clusters to reconcile in parallel', { min: 1, max: 100 }, 4),
   gracePeriod: durationSetting(
     'time for a shutdown to finish running reconciliations',
     { min: 0, max: 300 * SECOND },
@@ -69,7 +69,11 @@ const operatorSettings = {
   metricsHost: textSetting('address of /metrics, /livez and /readyz', '<address>', '127.0.0.1'),
   metricsPort: integerSetting('port of /metrics, /livez and /readyz; 0 for a free port', { min: 0, max: 65_535 }, 8080),
   logLevel: wordSetting('lowest level to log', LOG_LEVELS, 'info'),
-  logFormat: wordSetting('json, pretty, or auto: pretty on a terminal', ['auto', 'json', 'pretty'], 'auto'),
+  logFormat: wordSetting(
+    'format of the log: json, pretty or auto; auto means pretty on a terminal, and json elsewhere',
+    ['auto', 'json', 'pretty'],
+    'auto',
+  ),
 } as const;
 
 type Key = keyof typeof operatorSettings;

@@ -23,9 +23,9 @@ export function addCredentialFlags(command: Command): Command {
   return command
     .option(
       '--username <name>',
-      'user to authenticate as, with the password in GRAVEYAR_PASSWORD; or set only GRAVEYAR_TOKEN, or GRAVEYAR_TOKEN_FILE for a token that is renewed (GRAVEYAR_USERNAME)',
+      'user to sign in as (GRAVEYAR_USERNAME), with the password in GRAVEYAR_PASSWORD; to sign in with a token instead, set GRAVEYAR_TOKEN, or GRAVEYAR_TOKEN_FILE for a token that is renewed',
     )
-    .option('--insecure', 'send the password or token to other machines without TLS (GRAVEYAR_INSECURE=true)');
+    .option('--insecure', 'allow sending the password or token to other machines without TLS (GRAVEYAR_INSECURE=true)');
 }
 
 /**

@@ -56,7 +56,7 @@ export function addTlsFlags(command: Command): Command {
       '--tls-cert <path>',
       `PEM file with the client certificate, for servers that require one; enables TLS (${VARIABLES.tlsCert})`,
     )
-    .option('--tls-key <path>', `PEM file with that certificate's private key (${VARIABLES.tlsKey})`);
+    .option('--tls-key <path>', `PEM file with the private key of the client certificate (${VARIABLES.tlsKey})`);
 }
 
 /**

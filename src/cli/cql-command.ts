@@ -33,8 +33,12 @@ export function addCqlCommand(program: Command, terminal: Terminal): void {
     .command('init')
     .description('create the tables of a store in a keyspace, and check the database; run it once');
   addSettings(init);
-  init.option('--create-keyspace <replicas>', 'create the keyspace too, with this many replicas', countArgument);
-  init.option('--reset-consistency', 'let the next server choose --cql-consistency anew; stop all servers first');
+  init.option(
+    '--create-keyspace <replicas>',
+    'also create the keyspace, with this many replicas; an existing keyspace keeps its replication',
+    countArgument,
+  );
+  init.option('--reset-consistency', 'let the next server choose --cql-consistency again; stop all servers first');
   init.action((flags: CqlFlags) => initialise(flags, terminal));
   const check = cql.command('check').description('check that servers can use the database');
   addSettings(check);

@@ -1,6 +1,6 @@
 /**
- * Which store a client command calls: an address, a connection string or a connection directory.
- * Flags override variables, and an empty variable counts as not set.
+ * Finds the store that a client command calls, from an address, a connection string or a connection
+ * directory. Flags override variables, and an empty variable counts as not set.
  */
 import { DEFAULT_PORT } from '../client/connection/addresses.ts';
 import { readConnectionDirectory } from '../client/connection/connection-directory.ts';

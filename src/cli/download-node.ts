@@ -1,7 +1,7 @@
 /**
  * Gets a Node binary through npm, from the same packages that the checkout's `node` comes from.
  *
- * They are no dependencies of this package, because npm would link their `node` into the
+ * They are not dependencies of this package, because npm would link their `node` into the
  * application's `node_modules/.bin`, and so change the Node that its scripts run on.
  *
  * Invariant: a binary appears under its final name whole, so concurrent downloads are harmless.

@@ -1,7 +1,7 @@
 /**
  * Runs the command on the Node that it needs, when an older one has started it.
  *
- * Loaded before the program, by Node 20.19 too: it must import nothing that needs a newer Node.
+ * Node 20.19 also loads this file, so the file must import nothing that needs a newer Node.
  */
 import { spawn } from 'node:child_process';
 import { homedir } from 'node:os';

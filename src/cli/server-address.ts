@@ -37,7 +37,7 @@ const CONNECT_MILLIS = 3_000;
  * stores, and a command could then change the wrong one.
  */
 export function addressFlag(): Option {
-  const help = `server address, several separated by commas, or a connection string (graveyar://…); the port defaults to ${DEFAULT_PORT} (GRAVEYAR_ADDRESS, default ${DEFAULT_ADDRESS})`;
+  const help = `address of a server, several addresses separated by commas, or a connection string (graveyar://…); the port defaults to ${DEFAULT_PORT} (GRAVEYAR_ADDRESS, default ${DEFAULT_ADDRESS})`;
   return new Option('--address <host:port>', help);
 }
 
@@ -47,12 +47,12 @@ export function addServerFlags(command: Command): Command {
     .addOption(addressFlag())
     .option(
       '--connection-directory <path>',
-      'directory with address, ca.crt and token, such as the mounted Secret of a GraveyarUser (GRAVEYAR_CONNECTION_DIRECTORY)',
+      'directory with the files address, ca.crt and token, such as the mounted Secret of a GraveyarUser (GRAVEYAR_CONNECTION_DIRECTORY)',
     );
   return addCredentialFlags(addTlsFlags(command)).addOption(
     new Option(
       '--timeout <duration>',
-      'time limit of a call with its retries; for read and export, of a pause without data (default: 30s, or 3s if no server is reachable)',
+      'how long a call may take, including its retries; for read and export, how long to wait for more data (default: 30s, or 3s if no server is reachable)',
     ).argParser(durationArgument),
   );
 }
@@ -80,7 +80,7 @@ export async function withClient<T>(
 /** Creates a client, which the caller must close. Flags override `options`. */
 export function openClient(flags: ServerFlags, terminal: Terminal, options: ClientOptions = {}): GraveyarClient {
   const { addresses, options: given, isTlsOff = false } = destinationOf(flags, terminal);
-  // Variables may be meant for another store than the one of a connection string or directory.
+  // A connection string or directory overrides the variables, which may be for another store.
   const hasOwnTls = isTlsOff || Object.keys(given.tls ?? {}).some((key) => key.endsWith('File'));
   const tls = readClientTls(flags, hasOwnTls ? {} : terminal.environment);
   const hasOwnUser = given.credentials !== undefined && flags.username === undefined;

@@ -15,7 +15,7 @@ export const RISKS = {
 
 export type Risk = keyof typeof RISKS;
 
-/** A risk to the data, which the status lists among the others. It has a flag of its own. */
+/** The status lists this risk to the data with the others, but `--insecure` does not accept it. */
 export const UNSYNCED = {
   risk: 'unsynced-database',
   text: 'a power failure of the database can lose events and damage the store (--cql-accept-unsynced)',

@@ -32,7 +32,7 @@ export interface SettingsSources {
   readonly file: { readonly path: string; readonly text: string } | null;
 }
 
-/** The `GRAVEYAR_` variables of clients. */
+/** Client commands read these variables, so a server ignores them. */
 const CLIENT_VARIABLES: readonly string[] = [
   'GRAVEYAR_ADDRESS',
   'GRAVEYAR_CONNECTION_DIRECTORY',
@@ -100,7 +100,7 @@ function check(key: SettingKey, where: string, raw: unknown, problems: string[])
   return undefined;
 }
 
-/** The `GRAVEYAR_` variables. The caller logs the warnings. */
+/** Reads the `GRAVEYAR_` variables of a server. The caller logs the warnings. */
 export function serverVariables(environment: Environment): Variables {
   const own = Object.fromEntries(Object.entries(environment).filter(([name]) => !CLIENT_VARIABLES.includes(name)));
   return readVariables(own, ENVIRONMENT_PREFIX, [...SETTING_KEYS, 'config'].map(variableOf));

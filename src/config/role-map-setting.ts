@@ -7,11 +7,11 @@ import type { Setting } from './setting.ts';
 /** A group or role at the issuer, and the store role that it maps to. */
 export type RoleMap = ReadonlyMap<string, string>;
 
-/** One part of an LDAP name, with the attribute types of RFC 4514, section 3. */
+/** Matches one part of an LDAP name, with the attribute types of RFC 4514, section 3. */
 const PART = String.raw`\s*(?:CN|OU|DC|O|C|L|ST|STREET|UID)=(?:\\.|[^,=\\])+`;
-/** An LDAP name of several parts with its role, or else whatever precedes the next comma. */
+/** Matches an LDAP name of several parts with its role, or else the text up to the next comma. */
 const ENTRY = new RegExp(`(?:(?:${PART},)+${PART}=[^,=]+|[^,]*),`, 'giy');
-/** Parts of an LDAP name that {@link ENTRY} did not join: they must not become mappings. */
+/** Matches a part of an LDAP name that {@link ENTRY} did not join. It must not become a mapping. */
 const LOOSE_PART = new RegExp(`^${PART}$`, 'i');
 const OBJECT = z.record(z.string(), z.string());
 
@@ -43,7 +43,7 @@ function addUp(texts: readonly string[]): string {
   return entries.every(([value, role]) => sum.get(value) === role) ? print(sum) : '';
 }
 
-/** None if the text is malformed. */
+/** Returns the pairs of value and role, or no pairs if the text is malformed. */
 function entriesOf(text: string): readonly (readonly [string, string])[] {
   if (/^\s*\{\s*"/.test(text)) {
     try {

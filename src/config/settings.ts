@@ -26,13 +26,13 @@ const SECOND = 1000;
  */
 const LOG_LEVELS = ['silent', 'fatal', 'error', 'warn', 'info', 'debug'] as const;
 const PORTS = { min: 0, max: 65_535 };
-/** Must match `src/security/audit/audit.ts`: the composition root does not compile otherwise. */
+/** This list must match `src/security/audit/audit.ts`, or the server does not compile. */
 const AUDIT_SCOPES = ['administration', 'appends', 'everything'] as const;
 
 /** In the order of `--help`. */
 export const settings = {
   dataDirectory: textSetting('directory that holds the data; created if missing', '<path>', './data'),
-  host: textSetting('address to listen on for clients; :: for all interfaces', '<address>', '127.0.0.1'),
+  host: textSetting('address to listen on for clients; :: means all interfaces', '<address>', '127.0.0.1'),
   port: integerSetting('port to listen on for clients; 0 picks a free one', PORTS, 4000),
   kurrentPort: optionalIntegerSetting(
     'a second port for clients, which serves the same APIs as --port; KurrentDB and EventStoreDB SDKs expect 2113',
@@ -40,29 +40,38 @@ export const settings = {
   ),
   name: textSetting('name of this member, unique in its cluster', '<name>', 'node-1'),
   owner: optionalTextSetting(
-    'who runs this member, for example a namespace; the data directory records the first owner, and a start with another owner fails, which catches copied directories',
+    'who runs this member, for example a namespace; the data directory records its first owner and refuses any other, so that a copied directory does not start by mistake',
     '<text>',
   ),
   storage: wordSetting(
-    'where the data is: rocksdb, in --data-directory, or cql, in a ScyllaDB or Cassandra database; servers that share a database serve the same store',
+    'where to keep the data: rocksdb uses --data-directory, and cql uses a ScyllaDB or Cassandra database; servers that share a database serve the same store',
     ['rocksdb', 'cql'],
     'rocksdb',
   ),
-  cqlContactPoints: addressListSetting('with --storage cql, some servers of the database: host:port,…', 9042),
-  cqlKeyspace: optionalTextSetting('the keyspace with the tables (graveyar cql init)', '<name>'),
+  cqlContactPoints: addressListSetting(
+    'addresses of some database servers, as host:port,…; needs --storage cql; repeatable',
+    9042,
+  ),
+  cqlKeyspace: optionalTextSetting(
+    'keyspace that holds the tables of the store; "graveyar cql init" creates them',
+    '<name>',
+  ),
   cqlDatacenter: optionalTextSetting('the data centre of the database that is near this server', '<name>'),
   cqlConsistency: wordSetting(
-    'consistency level: quorum, a majority of all replicas; local-quorum, of those in --cql-datacenter, which is faster, and only safe if all servers name the same one',
+    'consistency level: quorum waits for a majority of all replicas; local-quorum waits for a majority in --cql-datacenter, which is faster, but safe only if all servers name the same data centre',
     ['quorum', 'local-quorum'],
     'quorum',
   ),
   cqlUsername: optionalTextSetting('database user', '<name>'),
   cqlPassword: {
-    ...optionalTextSetting("that user's password", '<text>'),
+    ...optionalTextSetting('password of the database user', '<text>'),
     secret: true,
     flagless: true,
   },
-  cqlPasswordFile: optionalTextSetting("file with that user's password; or set GRAVEYAR_CQL_PASSWORD", '<path>'),
+  cqlPasswordFile: optionalTextSetting(
+    'file with the password of the database user; or set GRAVEYAR_CQL_PASSWORD',
+    '<path>',
+  ),
   cqlTlsAuthority: optionalTextSetting(
     "PEM file with the CA of the database's certificates; enables TLS to the database",
     '<path>',
@@ -71,38 +80,46 @@ export const settings = {
   cqlAcceptUnsynced: switchSetting(
     'use a database that may acknowledge writes before they are on disk; a power failure can then lose events and damage the store',
   ),
-  initialMembers: memberListSetting('initial members of a new cluster, including this one: a=host:port,b=host:port,…'),
-  join: addressListSetting('addresses of members whose cluster to join: host:port,…', 4002),
+  initialMembers: memberListSetting(
+    'all members of a new cluster, including this one, as a=host:port,b=host:port,…; repeatable',
+  ),
+  join: addressListSetting(
+    'join the cluster of the members at these peer addresses, given as host:port,…; repeatable',
+    4002,
+  ),
   joinToken: {
-    ...optionalTextSetting('token that lets one new member join that cluster (graveyar cluster invite)', '<token>'),
+    ...optionalTextSetting('token from "graveyar cluster invite", which lets one new member join a cluster', '<token>'),
     secret: true,
     flagless: true,
   },
   joinTokenFile: optionalTextSetting(
-    'file with a token that lets one new member join that cluster (graveyar cluster invite); or set GRAVEYAR_JOIN_TOKEN',
+    'file with a token from "graveyar cluster invite", which lets one new member join a cluster; or set GRAVEYAR_JOIN_TOKEN',
     '<path>',
   ),
   heal: wordSetting(
-    'what a quarantined member does: ask waits for "graveyar cluster rejoin"; rejoin gives up its data by itself and copies them from the other members, one member at a time',
+    'what a quarantined member does: with ask, it waits for "graveyar cluster rejoin"; with rejoin, it discards its data and copies the data of the other members, which only one member does at a time',
     ['ask', 'rejoin'],
     'ask',
   ),
   waitForCluster: switchSetting(
     'with an empty data directory, wait until this member is bootstrapped or added to a cluster (graveyar cluster bootstrap, add-learner)',
   ),
-  peerHost: optionalTextSetting('address to listen on for other members; --host if not set', '<address>'),
+  peerHost: optionalTextSetting(
+    'address to listen on for other members; if not set, the address of --host',
+    '<address>',
+  ),
   peerPort: optionalIntegerSetting(
-    'port to listen on for other members; opened if this, --initial-members, --join or --wait-for-cluster is set (default: the port in --initial-members, else 4002)',
+    'port to listen on for other members; the server opens it only with this setting, --initial-members, --join or --wait-for-cluster; if not set, the port in --initial-members, or else 4002',
     PORTS,
   ),
   advertisePeer: optionalAddressSetting(
-    'address at which other members reach this one, if not --peer-host:--peer-port',
+    'address at which other members reach this member, if it differs from --peer-host and --peer-port',
   ),
   advertiseClient: optionalAddressSetting(
-    'address at which clients reach this member, if not --host:--port; with --host ::, the default is the host of --advertise-peer',
+    'address at which clients reach this member, if it differs from --host and --port; with --host ::, the default is the host of --advertise-peer',
   ),
   electionTimeout: durationSetting(
-    'how long members wait for a silent leader before they start an election; must be equal on all members',
+    'how long members wait for a silent leader before they start an election, rounded to whole heartbeat intervals; must be equal on all members',
     { min: 100, max: 60 * SECOND },
     '1s',
   ),
@@ -112,57 +129,61 @@ export const settings = {
     '100ms',
   ),
   maxClockStep: durationSetting(
-    'largest forward jump of the clock that event times follow at once; they follow a larger one after 15 minutes without another jump',
+    'largest forward jump of the clock that event times follow at once; after a larger jump, event times follow the clock once it has not jumped for 15 minutes',
     { min: SECOND, max: 366 * 24 * 3600 * SECOND },
     '720h',
   ),
   metricsHost: textSetting('address to listen on for --metrics-port', '<address>', '127.0.0.1'),
   metricsPort: integerSetting(
-    'port to listen on for /metrics, /livez and /readyz, and without --web-port for the page and the HTTP API; 0 picks a free one',
+    'port to listen on for /metrics, /livez and /readyz; without --web-port, it also serves the web page and the HTTP API; 0 picks a free port',
     PORTS,
     4001,
   ),
   web: wordSetting(
-    'who gets the page and the HTTP API: on, other machines too, at the address of --host; loopback, only this machine and port forwarding; off, nobody; auto is loopback in a pod of the operator, else on',
+    'who can reach the web page and the HTTP API: on allows other machines too, at the address of --host; loopback allows only this machine and port forwarding; off allows nobody; auto means loopback in a pod of the operator, and on elsewhere',
     ['auto', 'on', 'loopback', 'off'],
     'auto',
   ),
   webPort: optionalIntegerSetting(
-    'port of --host to which the page and the HTTP API move, so that the metrics port serves no events; 0 picks a free one',
+    'serve the web page and the HTTP API on this port of --host, so that the metrics port serves no events; 0 picks a free port',
     PORTS,
   ),
   webHosts: hostListSetting(
-    'further host names under which browsers may open the page, behind a proxy or without authentication: name,name,…',
+    'more host names under which browsers may open the web page, as name,name,…; needed behind a proxy or without authentication; repeatable',
   ),
   logLevel: wordSetting('lowest level to log; audit lines are always logged', LOG_LEVELS, 'info'),
-  logFormat: wordSetting('json, pretty, or auto: pretty on a terminal', ['auto', 'json', 'pretty'], 'auto'),
+  logFormat: wordSetting(
+    'format of the log: json, pretty or auto; auto means pretty on a terminal, and json elsewhere',
+    ['auto', 'json', 'pretty'],
+    'auto',
+  ),
   gracePeriod: durationSetting(
     'how long a shutdown may take to finish the calls in progress',
     { min: 0, max: 3600 * SECOND },
     '10s',
   ),
-  segmentSize: sizeSetting('size of one segment file of the log', { min: 1 * MiB, max: 1 * GiB }, '64MiB'),
+  segmentSize: sizeSetting('size of one segment file of the Raft log', { min: 1 * MiB, max: 1 * GiB }, '64MiB'),
   logSize: sizeSetting(
-    'how far the log may grow before it is compacted; bounds the restart time',
+    'how large the Raft log may grow before it is compacted; this limits the time that a restart takes',
     { min: 1 * MiB, max: 64 * GiB },
     '64MiB',
   ),
   reclaimRate: sizeSetting(
-    'how much to read and write per second to free the disk space of removed events; 0 pauses this, but not erasures',
+    'how many bytes per second the server may read and write to free the disk space of removed events; 0 pauses this work, but erasures continue',
     { min: 0, max: 64 * GiB },
     '32MiB',
   ),
   diskReserve: optionalSizeSetting(
-    'free disk space below which no events are appended; the rest is for deletions and upkeep; if not set, a tenth of the disk, at most 1GiB, and half of a small disk',
+    'the server refuses appends when less disk space than this is free, so that deletions and maintenance still work; if not set, a tenth of the disk but at most 1GiB, or half of a small disk',
     { min: 0, max: 1024 * GiB },
   ),
   archiveTo: optionalTextSetting(
-    'archive continuously to a directory that all members share, or to s3://bucket/prefix, with ?endpoint=URL for other providers than AWS; must be equal on all members',
+    'back up continuously to a directory that all members share, or to s3://bucket/prefix; add ?endpoint=URL for a provider other than AWS; must be equal on all members',
     '<target>',
   ),
   archiveKeyFile: optionalTextSetting('file with the key that encrypts the archive (openssl rand -hex 32)', '<path>'),
   archiveKeep: optionalDurationSetting(
-    'how far back the archive can restore; it frees what was deleted earlier; if not set, forever; must be equal on all members',
+    'how far back in time the archive can restore; events that were deleted before that time leave the archive; if not set, there is no limit; must be equal on all members',
     { min: 10 * SECOND, max: 36_500 * 24 * 3600 * SECOND },
   ),
   memoryLimit: optionalSizeSetting(
@@ -170,7 +191,7 @@ export const settings = {
     { min: 256 * MiB, max: 1024 * GiB },
   ),
   workers: integerOrAutoSetting(
-    "how many threads serve the connections of clients; 0 leaves that to the main thread; auto: the container's or the machine's cores minus 2, at most 4, and at most one for each 768MiB of memory",
+    'number of threads that serve client connections; with 0, the main thread serves them; auto means the number of available cores minus 2, but at most 4, and at most one for each 768MiB of memory',
     { min: 0, max: 64 },
     0,
   ),
@@ -189,7 +210,7 @@ export const settings = {
     '<path>',
   ),
   tlsOptional: switchSetting(
-    'use TLS only where the other side does: accept clients and members without it too, and connect to members without it; turns on TLS for a running cluster without downtime',
+    'also accept clients and members that do not use TLS, and connect to such members without TLS; use this to turn on TLS in a running cluster without downtime',
   ),
   authentication: switchSetting(
     'require clients to authenticate as users, and let them do only what their roles grant (graveyar users, roles, tokens)',
@@ -200,21 +221,21 @@ export const settings = {
     flagless: true,
   },
   adminPasswordFile: optionalTextSetting(
-    'file with the password of the user "admin", which is created if there has never been a user; or set GRAVEYAR_ADMIN_PASSWORD; with --operator-token-file and --kubernetes-pod or --kubernetes-pod-ip, the user always gets the password that the file has',
+    'file with the password of the user "admin", which is created if there has never been a user; or set GRAVEYAR_ADMIN_PASSWORD; in a pod of the operator (--operator-token-file with --kubernetes-pod or --kubernetes-pod-ip), the password follows every change of the file',
     '<path>',
   ),
   audit: wordSetting(
-    'what the audit log records besides refused calls: administration (administrative calls), appends (those and appends), or everything (reads too); needs --authentication',
+    'what the audit log records besides refused calls: administration records administrative calls, appends also records appends, and everything also records reads; needs --authentication',
     AUDIT_SCOPES,
     'administration',
   ),
   auditRetention: durationSetting(
-    'how long to keep the audit in the stream $audit too, which is replicated; 0s keeps it only in the log; must be equal on all members',
+    'how long to keep audit records in the replicated stream $audit; with 0s, they go only to the log of the server; must be equal on all members',
     { min: 0, max: 3660 * 24 * 3600 * SECOND },
     '0s',
   ),
   userAppendRate: optionalIntegerSetting(
-    'how many appends each user may make per second; with --authentication; if not set, there is no limit',
+    'how many appends each user may make per second; needs --authentication; if not set, there is no limit',
     { min: 1, max: 1_000_000 },
   ),
   userAppendBytes: optionalSizeSetting('how many bytes each user may append per second; needs --authentication', {
@@ -236,7 +257,7 @@ export const settings = {
     },
   ),
   jwtIssuer: optionalTextSetting(
-    'OpenID Connect issuer whose JWTs authenticate users; its URL, exactly as in the claim "iss"',
+    'URL of the OpenID Connect issuer whose JWTs authenticate users, exactly as in the claim "iss"',
     '<url>',
   ),
   jwtAudience: optionalTextSetting('what the claim "aud" of a JWT must contain', '<text>'),
@@ -253,37 +274,37 @@ export const settings = {
     '<path>',
   ),
   jwtUserClaim: textSetting(
-    'claim with the name of the user, or the path to it; the name becomes jwt:<name> here',
+    'name or path of the claim that holds the user name; the store calls that user jwt:<name>',
     '<claim>',
     'sub',
   ),
   jwtRolesClaim: textSetting(
-    'claim with the groups or roles that --jwt-roles translates, or the path to it, like realm_access.roles',
+    'name or path of the claim that holds the groups or roles for --jwt-roles, for example realm_access.roles',
     '<claim>',
     'roles',
   ),
   jwtRoles: roleMapSetting(
-    'maps values of the roles claim to roles: store-admins=admin,CN=Billing,DC=corp=writer,…, or a JSON object; others are ignored',
+    'maps values of the roles claim to roles of the store, as store-admins=admin,CN=Billing,DC=corp=writer,… or as a JSON object; other values grant nothing; repeatable',
   ),
   insecure: switchSetting(
     'start without TLS or authentication even if other machines can reach the server: they could then read and change everything',
   ),
   operatorTokenFile: optionalTextSetting(
-    'file with a token that allows reading the status and changing the members, even on a member that cannot read its users; for the Kubernetes operator',
+    'file with the token of the Kubernetes operator; the token allows reading the status and changing the members, even on a member that cannot read its users',
     '<path>',
   ),
   peerTlsCertificate: optionalTextSetting(
     'PEM file with the certificate to present to other members; enables TLS between members',
     '<path>',
   ),
-  peerTlsKey: optionalTextSetting("PEM file with that certificate's private key", '<path>'),
+  peerTlsKey: optionalTextSetting('PEM file with the private key of --peer-tls-certificate', '<path>'),
   peerTlsAuthority: optionalTextSetting("PEM file with the CA of all members' certificates", '<path>'),
   kubernetesPod: optionalTextSetting(
     'name of the pod that this server runs in; the server labels it graveyar.dev/role=leader while it leads',
     '<name>',
   ),
   kubernetesPodIp: optionalTextSetting(
-    'IP address of a pod without a stable name; --advertise-client then names its headless Service, and the server advertises itself under it, like 10-1-2-3.service.namespace.svc',
+    'IP address of a pod that has no stable name; --advertise-client must name the headless Service of the pod, and the server advertises a name like 10-1-2-3.service.namespace.svc',
     '<address>',
   ),
   kubernetesCredentials: textSetting(

@@ -6,13 +6,13 @@
 export interface Unit {
   /** The number of smallest units in one of this unit. */
   readonly factor: number;
-  /** How it is printed. Null: it is only read. */
+  /** The symbol to print. It is null for a unit that is parsed but never printed. */
   readonly symbol: string | null;
-  /** Matches all that people type for it, in lower case. */
+  /** Matches every spelling of the unit, in lower case. */
   readonly typed: RegExp;
 }
 
-/** Largest first; the last one has the factor 1. */
+/** The units are sorted from large to small, and the last one has the factor 1. */
 export type Units = readonly Unit[];
 
 /** A number with its unit. `value` is in the smallest unit, rounded down unless `isWhole`. */
@@ -22,7 +22,10 @@ export interface Amount {
   readonly isWhole: boolean;
 }
 
-/** Parses a decimal number with a unit in any case. Null: not that form, or not a safe integer. */
+/**
+ * Parses a decimal number with a unit in upper or lower case. Returns null if the text has another
+ * form, or if the value is not a safe integer.
+ */
 export function parseWithUnit(text: string, units: Units): Amount | null {
   const [, whole, fraction = '', name = ''] = /^(\d{1,16})(?:\.(\d{1,9}))?\s*([a-z]*)$/i.exec(text.trim()) ?? [];
   const unit = units.find(({ typed }) => typed.test(name.toLowerCase()));
@@ -33,7 +36,7 @@ export function parseWithUnit(text: string, units: Units): Amount | null {
   return Number.isSafeInteger(value) ? { unit, value, isWhole: scaled % scale === 0n } : null;
 }
 
-/** `value`, given in the smallest unit, in the largest printed unit that gives a whole number. */
+/** Converts `value` from the smallest unit to the largest printed one that keeps it whole. */
 export function inLargestUnit(value: number, units: Units): readonly [count: number, symbol: string] {
   const fits = ({ factor, symbol }: Unit): boolean => symbol !== null && value >= factor && value % factor === 0;
   const unit = units.find(fits) ?? units.at(-1);

@@ -17,7 +17,7 @@ export interface Variables {
   readonly warnings: readonly string[];
 }
 
-/** The environment without the empty variables that begin with `prefix`: they count as not set. */
+/** Removes the empty variables that begin with `prefix`, because they count as not set. */
 export function withoutEmpty(environment: Environment, prefix: string): Environment {
   return Object.fromEntries(
     Object.entries(environment).filter(([name, value]) => value !== '' || !name.startsWith(prefix)),
@@ -54,7 +54,7 @@ function isServiceLink(name: string, value: string): boolean {
 }
 
 /**
- * The one of `names` that `name` is a misspelling or an abbreviation (`DATA_DIR`) of; null if there
+ * Returns the entry of `names` that `name` misspells or abbreviates (`DATA_DIR`), or null if there
  * is none. Case and separators do not count.
  */
 export function nearestName(name: string, names: readonly string[]): string | null {
@@ -75,7 +75,7 @@ function wordsOf(name: string): string[] {
   return name.split(/[_-]|(?<=[a-z])(?=[A-Z])/).map((word) => word.toLowerCase());
 }
 
-/** Edit distance, in which swapping two neighbours is one edit (optimal string alignment). */
+/** Returns the edit distance. Swapping two neighbours is one edit (optimal string alignment). */
 function distance(a: string, b: string): number {
   let earlier: number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, column) => column);

@@ -3,7 +3,7 @@
  * Independent of any setting.
  */
 
-/** What else people type for a word. It counts only where that word is in the list. */
+/** People also type these synonyms. A synonym counts only where its word is allowed. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   true: ['yes', 'on', '1'],
   false: ['no', 'off', '0'],
@@ -16,7 +16,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   info: ['information'],
 };
 
-/** The one of `words`, which are in lower case, that the text means. Null: none. */
+/** Returns the word that the text means, or null. `words` must be in lower case. */
 export function parseWord<const W extends string>(text: string, words: readonly W[]): W | null {
   const typed = text.trim().toLowerCase().replaceAll('_', '-');
   return words.find((word) => word === typed || SYNONYMS[word]?.includes(typed) === true) ?? null;

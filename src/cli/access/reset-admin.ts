@@ -1,6 +1,6 @@
 /**
- * `graveyar users reset-admin`: leaves a new password for an administrator in a data directory.
- * Connects to nothing. `src/security/accounts/admin-reset.ts` carries the request out.
+ * `graveyar users reset-admin`: leaves a new password for an administrator in a data directory. The
+ * command connects to no server. `src/security/accounts/admin-reset.ts` carries the request out.
  */
 import { lchown, rename, rm, stat, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
@@ -11,8 +11,9 @@ import type { Terminal } from '../terminal.ts';
 import { readPassword } from './read-password.ts';
 
 const HELP = `
-Needs no credentials and no port, only the right to write to the data directory: run it as the user of the server, or as root.
-The user gets the password and the role admin, and is created if it is missing. Its other roles and its tokens stay.
+The command needs no credentials and no port, only the right to write to the data directory. Run it as the user of the
+server, or as root. The user of --user gets the password and the role admin, and is created if it is missing. It keeps
+its other roles and its tokens.
 
 The leader carries the reset out within seconds, or after its next start, and writes it to the audit log. Followers discard it.
 So on a cluster, run the command on the leader, or with the same password on every member. The cluster needs a quorum.
@@ -33,8 +34,8 @@ export function addResetAdminCommand(users: Command, terminal: Terminal): void {
     .command('reset-admin <data-directory>')
     .description('give an administrator a new password, without credentials')
     .requiredOption('--password-file <path>', 'file with the new password; - for standard input')
-    .option('--user <name>', 'who becomes administrator', 'admin')
-    .option('--cql', 'the server runs with --storage cql, so the directory has no data')
+    .option('--user <name>', 'the user who gets the password and the role admin', 'admin')
+    .option('--cql', 'accept a directory without data, for a server that runs with --storage cql')
     .addHelpText('after', HELP)
     .action((directory: string, flags: ResetFlags) => reset(directory, flags, terminal));
 }
@@ -46,7 +47,7 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
     throw new CommandFailure(message, EXIT.usage, { cause });
   });
   const isRoot = process.geteuid?.() === 0;
-  // With CQL the directory may be anybody's, like /tmp in a pod. The server checks the owner.
+  // With CQL, anybody may own the directory, like /tmp in a pod. The server checks the owner.
   if (!isRoot && !cql && process.geteuid?.() !== owner.uid) {
     throw new CommandFailure(
       `${directory} belongs to user ${owner.uid}: run this as that user, or as root`,

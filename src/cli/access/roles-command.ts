@@ -8,9 +8,10 @@ import type { Terminal } from '../terminal.ts';
 import { runsAccess, tableOf } from './access-command.ts';
 
 const HELP = `
-A grant is a list of actions, and for actions on streams "on" and the streams: a stream id, or the beginning of ids and "*".
-Actions on streams: read, append, delete, erase, metadata, backup. On the cluster: cluster-read, cluster-admin, users, full-backup.
-On consumer groups: group-consume, group-admin. Both need read too, for all streams that the consumer group delivers.
+A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
+Actions on streams: read, append, delete, erase, metadata, backup.
+Actions on the cluster: cluster-read, cluster-admin, users, full-backup.
+Actions on consumer groups: group-consume, group-admin. Both need read too, for all streams that the consumer group delivers.
 The action backup reads streams and their metadata whatever their ACLs say. A complete export needs it on *.
 The action full-backup, for "graveyar backup create", reads everything, including the hashes of passwords and tokens.
 The action users is as powerful as the role admin, because its holders can give themselves any role.
@@ -36,7 +37,11 @@ export function addRolesCommand(program: Command, terminal: Terminal): void {
   const set = roles
     .command('set <role>')
     .description('create a role, or replace what it grants')
-    .option('--grant <grant>', 'may be repeated', grantArgument);
+    .option(
+      '--grant <grant>',
+      'what the role allows, for example "read,append on orders-*"; repeatable',
+      grantArgument,
+    );
   runsAccess(set, terminal, async (client, name, { grant = [] }) => {
     await client.access.setRole(name, grant);
     return { value: { role: name }, text: `role ${name} was set` };

@@ -28,8 +28,8 @@ export function addTokensCommand(program: Command, terminal: Terminal): void {
   const create = tokens
     .command('create <user>')
     .description('create a token for a user, and print it')
-    .option('--description <text>', 'what it is for')
-    .option('--valid <duration>', 'how long it is valid (default: 2160h, 90 days)', durationArgument);
+    .option('--description <text>', 'what the token is for')
+    .option('--valid <duration>', 'how long the token is valid (default: 90d)', durationArgument);
   runsAccess(create, terminal, async (client, user, { description, valid }) => {
     const token = await client.access.createToken(user, {
       ...(description === undefined ? {} : { description }),

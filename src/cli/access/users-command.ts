@@ -14,7 +14,7 @@ import { addResetAdminCommand } from './reset-admin.ts';
 
 const HELP = `
 A user without a password can authenticate with a token (graveyar tokens) or with a client certificate that names it.
-What is not given stays as it is. Changes take effect on all members within a second.
+Whatever you give no flag for stays unchanged. Changes take effect on all members within a second.
 --roles replaces the user's roles, and they must exist. The last administrator cannot be removed, or lose the role admin.
 
 Examples:

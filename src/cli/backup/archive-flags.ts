@@ -37,7 +37,7 @@ const FROM_HELP = 'where the archive is: a directory, or s3://bucket/prefix';
 /** Adds `--key-file` and `--json`. */
 export function addKeyFlags(command: Command): Command {
   return command
-    .option('--key-file <path>', 'the key of an encrypted archive, as from "openssl rand -hex 32"')
+    .option('--key-file <path>', 'file with the key of an encrypted archive; "openssl rand -hex 32" creates a key')
     .option('--json', 'print JSON');
 }
 

@@ -33,7 +33,7 @@ the role of the pod or machine.`;
 export function addBackupCommand(program: Command, terminal: Terminal): void {
   const backup = program
     .command('backup')
-    .description('back up a store, and restore it to any moment')
+    .description('back up a store, and restore it to any point in time')
     .addHelpText('after', HELP);
   for (const add of SUBCOMMANDS) add(backup, terminal);
 }

@@ -1,5 +1,5 @@
 /**
- * `graveyar backup create`: adds to an archive what it lacks of a running or a stopped store.
+ * `graveyar backup create`: adds the new events of a running or a stopped store to an archive.
  */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
@@ -23,7 +23,9 @@ import type { KeyFlags } from './archive-flags.ts';
 import { RemoteStore } from './remote-store.ts';
 import { warnIfUnused } from '../unused-flags.ts';
 
-/** A server ends a call whose reader stops, and a chunk of records has about a MiB. */
+/**
+ * A lower rate would pause so long after each chunk of about 1 MiB that the server ends the call.
+ */
 const RATE_MIN = 100 * KiB;
 
 const HELP = `
@@ -49,9 +51,13 @@ export function addCreateCommand(backup: Command, terminal: Terminal): void {
     .requiredOption('--to <target>', 'where the archive is: a directory, or s3://bucket/prefix')
     .option(
       '--from <store>',
-      'a stopped data directory, or cql://host:port/keyspace?datacenter=name, instead of a server',
+      'read the data directory of a stopped server, or cql://host:port/keyspace?datacenter=name, instead of a running server',
     )
-    .option('--rate <size>', 'read at most this much in a second, for example 20MiB (default: no limit)', rateArgument);
+    .option(
+      '--rate <size>',
+      'read at most this many bytes per second, for example 20MiB (default: no limit)',
+      rateArgument,
+    );
   warnIfUnused(command, serverFlagNames(), 'with --from', terminal);
   addServerFlags(addKeyFlags(command))
     .addHelpText('after', HELP)

@@ -1,5 +1,6 @@
 /**
- * `graveyar backup list`: the lineages of a target, and the moments that each can restore.
+ * `graveyar backup list`: shows the lineages of a target, and the points in time that each can
+ * restore.
  */
 import type { Command } from 'commander';
 import { MiB } from '../../lib/sizes.ts';
@@ -42,7 +43,7 @@ interface Listed {
 /** Adds the command. */
 export function addListCommand(backup: Command, terminal: Terminal): void {
   addLineagesFlags(
-    backup.command('list').description('show the archives of a target, and their restorable moments'),
+    backup.command('list').description('show the archives of a target, and the points in time that each can restore'),
   ).action((flags: LineagesFlags) =>
     withTarget(flags.from, flags, terminal, async (target, key) => {
       const lineages: Listed[] = [];
@@ -78,7 +79,10 @@ function suspects({ files }: Archive): ReadonlySet<string> {
   return names;
 }
 
-/** A restore also reads later files, for their erasures. So any damaged file can stop it. */
+/**
+ * Returns the periods that can be restored. Any damaged file leaves none, because a restore also
+ * reads the later files for their erasures.
+ */
 async function offered(archive: Archive, problems: string[]): Promise<readonly RestorableWindow[] | null> {
   const names = suspects(archive);
   const { damaged, mixed } = await checkFiles(archive, undefined, ({ name }) => names.has(name));

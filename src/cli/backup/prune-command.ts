@@ -1,5 +1,5 @@
 /**
- * `graveyar backup prune`: frees what only old moments need.
+ * `graveyar backup prune`: frees the space that only restores to old points in time need.
  */
 import type { Command } from 'commander';
 import { defined } from '../../lib/assert.ts';
@@ -15,8 +15,9 @@ import { addLineagesFlags, sizeText, warn, withLineages } from './archive-flags.
 import type { LineagesFlags } from './archive-flags.ts';
 
 const HELP = `
-Events that were deleted, truncated or expired before that time leave the archive. All others stay, however old they are.
-It is safe beside a running archiver. Run the command again after an interruption.`;
+The command removes the events that were deleted, truncated or expired longer ago than --keep. All other events stay in
+the archive, however old they are. You can run it while a server writes to the archive. Run it again after an
+interruption.`;
 
 /** An archive lasts to the end of its last millisecond, so `--keep 1ms` keeps only its end. */
 const TICK_MICROS = 1000;
@@ -27,8 +28,12 @@ interface PruneFlags extends LineagesFlags {
 
 /** Adds the command. */
 export function addPruneCommand(backup: Command, terminal: Terminal): void {
-  addLineagesFlags(backup.command('prune').description('give up old moments, and free what only they need'))
-    .requiredOption('--keep <duration>', 'moments of this age stay restorable, for example 30d', durationArgument)
+  addLineagesFlags(backup.command('prune').description('free the space that only restores to old points in time need'))
+    .requiredOption(
+      '--keep <duration>',
+      'how far back in time the archive can still restore, for example 30d',
+      durationArgument,
+    )
     .addHelpText('after', HELP)
     .action((flags: PruneFlags) => prune(flags, terminal));
 }
@@ -50,7 +55,7 @@ async function prune(flags: PruneFlags, terminal: Terminal): Promise<void> {
 async function pruneAll({ archives, unusable }: Lineages, options: PruneOptions): Promise<PruneReport> {
   const reports: PruneReport[] = [];
   const skipped = unusable.map(({ error }) => `skipped a folder: ${error.message}`);
-  // The newest comes first, so that damage in an old lineage does not let it grow.
+  // The newest lineage comes first, so that damage in an old one cannot keep it from being pruned.
   for (const archive of archives.toReversed()) {
     if (archive.isLocked) skipped.push(`skipped lineage ${archive.manifest.lineage}: it needs another --key-file`);
     else reports.push(await pruneArchive(archive, options));

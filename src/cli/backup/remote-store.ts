@@ -127,7 +127,10 @@ export class RemoteStore {
     if (this.#currentAt === 0 && leader !== undefined) await this.#askForTime(open(leader));
   }
 
-  /** Closes the client. Without an answer, the backup is restorable only up to its last event. */
+  /**
+   * Asks the leader for its time, and closes the client. Without an answer, the backup is
+   * restorable only up to its last event.
+   */
   async #askForTime(leader: GraveyarClient): Promise<void> {
     const limits = { signal: this.#terminal.interrupted, silenceMillis: TIME_MILLIS };
     try {

@@ -11,8 +11,9 @@ import { addKeyFlags, warn, withArchive } from './archive-flags.ts';
 import type { ArchiveFlags } from './archive-flags.ts';
 
 const HELP = `
-After a restore or a fork, the archives of the old and the new lineage share events. Erasures reach the old one only after
-this command, which also carries out the past ones. It stays restorable. If it gets new events, erasures spare it again.`;
+After a restore or a fork, the archives of the old and the new lineage share events. Erasures in the new store reach the
+old archive only after this command, which also applies the past erasures. You can still restore from the old archive.
+If the old archive gets new events, later erasures no longer reach it.`;
 
 interface RetireFlags extends ArchiveFlags {
   readonly lineage: string;
@@ -27,7 +28,7 @@ export function addRetireCommand(backup: Command, terminal: Terminal): void {
     .description('let erasures reach the archive of a store that is gone for good')
     .requiredOption('--from <target>', 'where both archives are: a directory, or s3://bucket/prefix')
     .requiredOption('--lineage <id>', 'the lineage of the store that is gone')
-    .requiredOption('--successor <id>', 'the lineage whose erasures reach it')
+    .requiredOption('--successor <id>', 'the lineage whose erasures will also apply to the retired lineage')
     .option('--yes', 'do not ask for confirmation');
   addKeyFlags(command)
     .addHelpText('after', HELP)

@@ -15,7 +15,7 @@ import type { Terminal } from '../terminal.ts';
 import { addLineagesFlags, sizeText, withLineages } from './archive-flags.ts';
 import type { LineagesFlags } from './archive-flags.ts';
 
-/** The sums over all lineages, and each by itself. `--json` prints these names. */
+/** Holds the sums over all lineages, and the report of each. `--json` prints these names. */
 interface Verified extends VerifyReport {
   readonly lineages: readonly (VerifyReport & { readonly lineage: string })[];
 }
@@ -23,7 +23,7 @@ interface Verified extends VerifyReport {
 /** Adds the command. */
 export function addVerifyCommand(backup: Command, terminal: Terminal): void {
   addLineagesFlags(
-    backup.command('verify').description('read an archive, and find missing, cut and altered files'),
+    backup.command('verify').description('read an archive, and find missing, truncated and altered files'),
   ).action((flags: LineagesFlags) => verify(flags, terminal));
 }
 

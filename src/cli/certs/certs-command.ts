@@ -35,17 +35,22 @@ export function addCertsCommand(program: Command, terminal: Terminal): void {
     .description(`create an authority and certificates (default directory: ${DIRECTORY})`)
     .option(
       '--member <name=host,…>',
-      'a member, and the hosts at which other members and clients reach it; repeatable (default: node-1, on this machine)',
+      'create a certificate for this member, with the hosts at which other members and clients reach it; repeatable (default: node-1, on this machine)',
       memberArgument,
     )
-    .option('--client <name>', 'a client; repeatable (default: admin)', clientArgument)
-    .option('--add', 'use the authority that is in the directory')
+    .option('--client <name>', 'create a certificate for this client; repeatable (default: admin)', clientArgument)
+    .option('--add', 'issue more certificates with the authority that is already in the directory')
     .option(
       '--trust <directory>',
       'also trust the older authority in this directory, while you replace it; repeatable',
       listArgument,
     )
-    .option('--days <count>', 'how long the certificates are valid; the authority: 10 years', daysArgument, 365)
+    .option(
+      '--days <count>',
+      'number of days for which the certificates are valid; a new authority is valid for 10 years',
+      daysArgument,
+      365,
+    )
     .action((directory: string | undefined, flags: CreateFlags) =>
       createCertificates(directory ?? DIRECTORY, flags, terminal),
     );

@@ -55,7 +55,12 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
   cluster.addHelpText('after', HELP);
   const add = (usage: string, description: string, run: Run, waits = false): void => {
     const command = cluster.command(usage).description(description).option('--json', 'print JSON');
-    if (waits) command.option('--wait <duration>', 'how long to wait for the learner (default: 10m)', durationArgument);
+    if (waits)
+      command.option(
+        '--wait <duration>',
+        'how long to wait for the learner to catch up; the wait ends early if the learner is silent for 30s (default: 10m)',
+        durationArgument,
+      );
     addServerFlags(command).action((...given: unknown[]) => {
       // Commander passes the arguments, then the flags, then the command.
       const flags = given.at(-2) as ClusterFlags;
@@ -142,7 +147,10 @@ async function showStatus(
   else await print.text(statusText(state, systemClock.nowMicros()));
 }
 
-/** Servers over a CQL database have no peer port over which to report, so each is asked itself. */
+/**
+ * Asks a server for its version. Servers that share a CQL database have no peer port, so the leader
+ * does not know their versions.
+ */
 async function withVersion(member: ClusterMember, ask: Ask): Promise<ClusterMember> {
   if (member.version !== null || member.peerAddress !== '' || member.active !== true) return member;
   const state = await ask(member.clientAddress).catch((error: unknown) => {

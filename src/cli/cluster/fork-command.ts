@@ -42,15 +42,19 @@ export function addForkCommand(cluster: Command, terminal: Terminal): void {
   cluster
     .command('fork <data-directory...>')
     .description('turn a copied data directory into a new cluster')
-    .option('--name <name>', 'name of its only member, the same as --name of the server', 'node-1')
-    .option('--owner <text>', 'who will run it, the same as --owner of the server')
+    .option(
+      '--name <name>',
+      'name of the only member of the new cluster; start the server with the same --name',
+      'node-1',
+    )
+    .option('--owner <text>', 'owner of the new data directory; start the server with the same --owner')
     .option('--cluster-id <id>', 'id of the new cluster (default: a random one)')
     .option('--into <directory>', 'create the cluster here, from the most up-to-date of the copies')
     .option('--inspect', 'print a summary of each directory as a line of JSON, and change nothing')
     .addOption(
       new Option(
         '--report <file>',
-        'write what the directory holds, if anything, to this file for the operator, and change nothing',
+        'write a summary of the directory to this file for the Kubernetes operator, and change nothing',
       ).conflicts(['into', 'inspect']),
     )
     .option('--json', 'print JSON')

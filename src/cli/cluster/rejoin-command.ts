@@ -2,7 +2,7 @@
  * `graveyar cluster rejoin`: repairs a quarantined member. The member discards its data and joins
  * again under a new id. The other members replicate the data to it, and it replaces its old self as
  * a voter. The leader does all this instead for a member that cannot authenticate the command, and
- * for a learner: that is removed before it is added, so a repeated command would not find it.
+ * for a learner. A learner is removed before it is added, so a repeated command would not find it.
  *
  * Invariant: the command can be repeated after any interruption and continues where it stopped.
  */
@@ -45,7 +45,7 @@ export function addRejoinCommand(cluster: Command, terminal: Terminal): void {
     .command('rejoin <member>')
     .description('replace the data of a quarantined member by a copy from the other members')
     .option('--json', 'print JSON')
-    .option('--wait <duration>', 'how long to wait until it has caught up', durationArgument, 10 * 60_000)
+    .option('--wait <duration>', 'how long to wait until the member has caught up', durationArgument, 10 * 60_000)
     .addHelpText('after', HELP);
   addServerFlags(command).action((name: string, flags: RejoinFlags) => {
     return withClient(flags, terminal, (client) =>

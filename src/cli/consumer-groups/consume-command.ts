@@ -42,8 +42,12 @@ export function addConsumeCommand(program: Command, terminal: Terminal): void {
     .description('handle the events of a consumer group')
     .argument('<group>')
     .option('--exec <command>', 'run this command for each event (default: print the event)')
-    .option('--exec-timeout <duration>', 'kill a command that runs longer (default: no limit)', durationArgument)
-    .option('--concurrency <count>', 'events to handle at the same time', countArgument, 1)
+    .option(
+      '--exec-timeout <duration>',
+      'kill the command of --exec if it runs longer than this (default: no limit)',
+      durationArgument,
+    )
+    .option('--concurrency <count>', 'number of events to handle at the same time', countArgument, 1)
     .option('--limit <count>', 'stop after this many deliveries, including those that failed', countArgument)
     .option('--name <name>', 'name of this consumer in `graveyar groups show` (default: host and process id)')
     .option('--json', 'print one JSON object per line, in the format of import')

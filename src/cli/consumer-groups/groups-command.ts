@@ -61,9 +61,9 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     .command('create')
     .description('create a consumer group; by default, it begins with the first event')
     .argument('<name>')
-    .option('--stream <stream>', 'deliver the events of this stream (default: of the whole store)')
-    .option('--from-end', 'begin with new events')
-    .option('--after <number>', 'begin after this position (of a stream: revision)', countArgument)
+    .option('--stream <stream>', 'deliver only the events of this one stream (default: all streams)')
+    .option('--from-end', 'deliver only events that are appended from now on')
+    .option('--after <number>', 'begin after this position, or with --stream after this revision', countArgument)
     .option('--from-time <time>', 'begin with the first event at or after this time (ISO 8601)');
   addServerFlags(addSettingsFlags(addFilterFlags(create))).action((name: string, flags: CreateFlags) =>
     withClient(flags, terminal, async (client) => {
@@ -75,7 +75,7 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     .option('--json', 'print one JSON object per line')
     .action((flags: ServerFlags & { json?: boolean }) => list(flags, terminal));
   addServerFlags(groups.command('show').description('show a consumer group and its consumers').argument('<name>'))
-    .option('--watch', 'show it again every second')
+    .option('--watch', 'refresh the output every second')
     .option('--json', 'print the result as JSON')
     .action((name: string, flags: ShowFlags) => show(name, flags, terminal));
   const update = groups.command('update').description('change the settings of a consumer group').argument('<name>');

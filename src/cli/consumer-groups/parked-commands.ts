@@ -52,7 +52,7 @@ function addSelectionFlags(command: Command): Command {
   return addServerFlags(command)
     .option(
       '--id <id>',
-      'only this event, as `parked` shows it; repeat for more',
+      'only the parked event with this id, which `groups parked` shows; repeatable',
       (text, previous: readonly number[] | undefined) => [...(previous ?? []), countArgument(text)],
     )
     .option('--before <time>', 'only events that were parked before this time (ISO 8601)');

@@ -38,19 +38,31 @@ export function addSettingsFlags(command: Command): Command {
         'single',
       ]),
     )
-    .option('--tag-prefix <text>', 'with by-tag: order events by their first tag with this prefix')
+    .option('--tag-prefix <text>', 'with --strategy by-tag: order events by their first tag with this prefix')
     .addOption(
       wordFlag(
         '--after-parked <policy>',
-        'deliver the later events of the stream, or park them too (default: continue)',
+        'what happens to the later events of a stream after one is parked: continue delivers them, and hold parks them too (default: continue)',
         ['continue', 'hold'],
       ),
     )
-    .option('--consumers <count>', 'consumers at once (default: 100)', countArgument)
-    .option('--in-flight <count>', 'events that a consumer may hold (default: 100)', countArgument)
-    .option('--time-limit <duration>', 'how long a consumer may hold an event (default: 30s)', durationArgument)
-    .option('--retries <count>', 'retries before an event is parked (default: 10)', countArgument)
-    .option('--first-retry <duration>', 'delay before the first retry; it doubles (default: 1s)', durationArgument)
+    .option('--consumers <count>', 'maximum number of connected consumers (default: 100)', countArgument)
+    .option(
+      '--in-flight <count>',
+      'maximum number of unacknowledged events for each consumer (default: 100)',
+      countArgument,
+    )
+    .option(
+      '--time-limit <duration>',
+      'how long a consumer may take to acknowledge an event (default: 30s)',
+      durationArgument,
+    )
+    .option('--retries <count>', 'number of retries before an event is parked (default: 10)', countArgument)
+    .option(
+      '--first-retry <duration>',
+      'delay before the first retry; the delay doubles with each retry (default: 1s)',
+      durationArgument,
+    )
     .option('--longest-retry <duration>', 'longest delay before a retry (default: 1m)', durationArgument)
     .option('--checkpoint-events <count>', 'write a checkpoint after this many events (default: 1000)', countArgument)
     .option(
@@ -58,7 +70,11 @@ export function addSettingsFlags(command: Command): Command {
       'write a checkpoint at least this often (default: 1s)',
       durationArgument,
     )
-    .option('--buffer <count>', 'read ahead until this many events wait (default: 1000)', countArgument);
+    .option(
+      '--buffer <count>',
+      'number of events that the server reads ahead of the consumers (default: 1000)',
+      countArgument,
+    );
 }
 
 function wordFlag(flags: string, description: string, words: readonly string[]): Option {

@@ -40,12 +40,15 @@ export function addCopyCommand(program: Command, terminal: Terminal): void {
   program
     .command('copy')
     .description('copy a whole store to a new data directory or CQL keyspace')
-    .requiredOption('--from <store>', 'the source')
-    .requiredOption('--to <store>', 'the target')
-    .option('--partial', 'copy what the source has now, and leave the target open for a later run')
+    .requiredOption(
+      '--from <store>',
+      'the store to copy: a data directory, or cql://host:port/keyspace?datacenter=name',
+    )
+    .requiredOption('--to <store>', 'the new store: an empty directory, or cql://host:port/keyspace?datacenter=name')
+    .option('--partial', 'copy what the source has now, and let a later copy complete the target')
     .option(
       '--events <count>',
-      'fail if the source has fewer events; required if it is one of several members',
+      'fail if the source has fewer events than this; required if the source is one of several members',
       countArgument,
     )
     .option(

@@ -8,7 +8,7 @@
  * `dataBase64` any bytes. `metadata`, `metadataText` and `metadataBase64` work the same way. The
  * store assigns `revision`, `position` and `createdAt`; `import` ignores them, except for
  * `createdAt` with `--keep-times`. `erased` marks an event whose content was erased; it is imported
- * without content, and marked again.
+ * without content, and flagged as erased again.
  */
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { isStoreError } from '../../domain/errors.ts';

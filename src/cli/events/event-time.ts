@@ -8,14 +8,14 @@ import { formatEventTime } from '../../lib/text/event-time.ts';
 
 export { formatEventTime };
 
-/** RFC 3339, and what ISO 8601 and SQL tools leave out of it or write differently. */
+/** These match RFC 3339, and the variants of it that ISO 8601 and SQL tools write. */
 const DAY = /(?<year>\d{4})(?:-(?<month>\d\d)(?:-(?<day>\d\d))?)?/.source;
 const CLOCK = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?/.source;
 const ZONE = /(?<zone>Z|UTC|GMT|(?<hours>[+-]\d\d)(?::?(?<minutes>\d\d))?)/.source;
 const TIME = new RegExp(`^${DAY}(?:(?:T| +)${CLOCK} *${ZONE}?)?$`, 'i');
-/** Other forms that leave no doubt about day and month: `2026/01/31`, and the output of `date`. */
+/** Matches other forms in which day and month are clear: `2026/01/31`, and the output of `date`. */
 const OTHER_TIME = /^\d{4}[/-]\d\d?[/-]\d|^(?=.*\b\d{4}\b).*\b(jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i;
-/** Names that `date` prints for several zones, with their offsets in hours. */
+/** `date` prints each of these names for several zones. The numbers are offsets in hours. */
 const SHARED_ZONES: Readonly<Record<string, readonly number[]>> = {
   CST: [-6, -5, 8],
   CDT: [-5, -4],
@@ -23,7 +23,7 @@ const SHARED_ZONES: Readonly<Record<string, readonly number[]>> = {
   IST: [1, 2, 5.5],
 };
 const SHARED_NAME = new RegExp(`(?<![a-z])(?:${Object.keys(SHARED_ZONES).join('|')})\\b`, 'i');
-/** An offset after the time of day, or another name that `Date` knows. */
+/** Matches an offset after the time of day, or an unambiguous zone name that `Date` knows. */
 const CLEAR_ZONE = /:[\d.]+(?: *[ap]m)?(?: +\d{4})? *[+-]\d|(?<![a-z])(?:Z|UTC?|GMT|[EM][SD]T|PDT)\b/i;
 const HOUR_MICROS = 3_600_000_000;
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];

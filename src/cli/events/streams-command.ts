@@ -33,7 +33,7 @@ export function addStreamsCommand(program: Command, terminal: Terminal): void {
     .description('list streams in the order of their ids')
     .option('--prefix <text>', 'only streams whose id begins with this text; repeat for alternatives', listArgument)
     .option('--limit <count>', 'maximum number of streams', countArgument, 100)
-    .option('--all', 'list all streams')
+    .option('--all', 'list the streams without a limit')
     .option('--json', 'print one JSON object per line')
     .addHelpText('after', HELP);
   warnIfUnused(command, ['--limit'], 'with --all', terminal);

@@ -29,9 +29,10 @@ import { restoreInto } from './restore-command.ts';
 import { warnIfUnused } from '../unused-flags.ts';
 
 const HELP = `
-Restores into a temporary directory, verifies it as "graveyar check" does, compares each record with the running store, and
-removes the directory. That needs as much free space as the store, and the action full-backup. Exits with 1 on any problem.
-Of several lineages, it takes that of the running store. Without a running store, use --offline: it takes the newest.
+The command restores into a temporary directory, verifies it as "graveyar check" does, compares each record with the
+running store, and removes the directory. It needs as much free space as the store takes, and the action full-backup. It
+exits with 1 on any problem. If the target has several lineages, the command uses the lineage of the running store.
+Without a running store, give --offline; the command then uses the newest lineage.
 
 Example:
   graveyar backup drill --from s3://backups/orders --scratch /mnt/scratch`;
@@ -58,10 +59,15 @@ interface DrillReport {
 
 /** Adds the command to `graveyar backup`. */
 export function addDrillCommand(backup: Command, terminal: Terminal): void {
-  const command = addArchiveFlags(backup.command('drill')).description('try a restore, and compare it with the store');
+  const command = addArchiveFlags(backup.command('drill')).description(
+    'test a restore, and compare the result with the running store',
+  );
   addMomentFlags(command, '--to-time', '--to-position')
-    .option('--scratch <directory>', "where to make the temporary directory (default: the system's)")
-    .option('--offline', 'compare with no store')
+    .option(
+      '--scratch <directory>',
+      "where to make the temporary directory (default: the system's directory for temporary files)",
+    )
+    .option('--offline', 'do not compare the result with a running store')
     .addHelpText('after', HELP);
   warnIfUnused(command, serverFlagNames(), 'with --offline', terminal);
   addServerFlags(command).action((flags: DrillFlags) => drill(flags, terminal));

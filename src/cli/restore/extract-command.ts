@@ -19,14 +19,15 @@ import { portableMetadata } from '../transfer/metadata-line.ts';
 import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
 
 const HELP = `
-Writes the metadata and the events that the stream had at a moment to standard output, less later erasures. An import gives
-them new revisions, positions and times, so subscribers get them again.
+Writes the metadata and the events that the stream had at a point in time to standard output. Events that were erased
+later stay erased. An import gives the events new revisions, positions and times, so subscribers get them again.
 
 ${MOMENT_HELP}
 
-A deleted stream takes its events back at once. A truncated one still knows their ids and would skip them: save its newer
-events, delete it, and import both files. Before that, lift a wrong maximum count or age by importing the first line alone.
-A tombstoned name is closed for good: choose another with --as.
+If the stream was deleted, you can import the file at once. If it was truncated, the stream still knows the event ids,
+and an import would skip those events. In that case, save its newer events, delete the stream, and import both files. If
+a wrong maximum count or age removed the events, begin by importing only the first line, which restores the old limits.
+A tombstoned stream never takes events again, so choose another name with --as.
 
 Example:
   graveyar backup extract orders-1 --from /mnt/backups --at "10min ago" > orders-1.ndjson
@@ -43,10 +44,10 @@ interface ExtractFlags extends ArchiveFlags {
 /** Adds the command to `graveyar backup`. */
 export function addExtractCommand(backup: Command, terminal: Terminal): void {
   const command = addArchiveFlags(backup.command('extract <stream>')).description(
-    'write one stream as it was, for import',
+    'write one stream as it was at a point in time, in the format of import',
   );
   addMomentFlags(command, '--at', '--at-position')
-    .option('--as <stream>', 'write the lines for a stream of this name')
+    .option('--as <stream>', 'give the stream this name in the output')
     .addHelpText('after', HELP)
     .action((streamId: string, flags: ExtractFlags) => extract(streamId, flags, terminal));
 }

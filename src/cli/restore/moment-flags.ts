@@ -1,5 +1,5 @@
 /**
- * The flags that name a moment of an archive: a time, or a position.
+ * The flags that name a point in time of an archive, by a time or by a position.
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
@@ -11,9 +11,10 @@ import type { WantedMoment } from '../../transfer/restore/restore-store.ts';
 import { eventTimeOf } from '../events/event-time.ts';
 import { countArgument } from '../server-address.ts';
 
-export const MOMENT_HELP = `A time is like 2026-01-31T13:45:00Z, "2026-01-31 13:45" (local time) or "10min ago", and includes the events of that instant.
-A position is the first one to leave out; one inside a transaction leaves out all of it. The default is the newest moment.
-"graveyar backup list" shows the moments that an archive has.`;
+export const MOMENT_HELP = `A time looks like 2026-01-31T13:45:00Z, "2026-01-31 13:45" (local time) or "10min ago", and includes the events of that
+instant. A position names the first event to leave out. A position inside a transaction leaves out the whole
+transaction. The default is the newest point in time. "graveyar backup list" shows the points in time that an archive
+can restore.`;
 
 /** Adds two flags that exclude each other. */
 export function addMomentFlags(command: Command, time: string, position: string): Command {

@@ -26,8 +26,9 @@ it until it is complete. Run the command again after an interruption.
 
 ${MOMENT_HELP}
 
-Later erasures still hold. So does what was later taken from users: tokens, roles, grants and old passwords. The store keeps
-the cluster id and gets a new lineage. Subscribers resume if the store has their last event, and are refused otherwise.
+Events that were erased later stay erased. Tokens, roles, grants and passwords that were revoked later stay revoked. The
+store keeps the cluster id and gets a new lineage. Subscribers resume if the store has their last event, and are refused
+otherwise.
 
 Examples:
   graveyar backup restore --from /mnt/backups --into ./restored
@@ -51,20 +52,27 @@ interface RestoreFlags extends ArchiveFlags {
 /** Adds the command to `graveyar backup`. */
 export function addRestoreCommand(backup: Command, terminal: Terminal): void {
   const command = addArchiveFlags(backup.command('restore'))
-    .description('make a new store from an archive, as of any moment')
+    .description('make a new store from an archive, as of any point in time')
     .requiredOption('--into <store>', 'the new data directory, or cql://host:port/keyspace?datacenter=name');
   addMomentFlags(command, '--to-time', '--to-position')
     .addOption(
-      new Option('--salvage', 'also restore the events behind lost or damaged files, and name the gaps').conflicts([
-        'toTime',
-        'toPosition',
-      ]),
+      new Option(
+        '--salvage',
+        'also restore the events that follow lost or damaged files, and report the gaps',
+      ).conflicts(['toTime', 'toPosition']),
     )
-    .option('--name <name>', 'name of its only member, the same as --name of the server', DEFAULT_NAME)
-    .option('--owner <text>', 'who will run it, the same as --owner of the server')
-    .option('--cluster-id <id>', 'id of the new cluster (default: that of the archive)')
-    .option('--if-empty', 'succeed and change nothing if there is a store already')
-    .option('--if-archive-exists', 'succeed and change nothing if the target has no archive, as at a first start')
+    .option(
+      '--name <name>',
+      'name of the only member of the new cluster; start the server with the same --name',
+      DEFAULT_NAME,
+    )
+    .option('--owner <text>', 'owner of the new data directory; start the server with the same --owner')
+    .option('--cluster-id <id>', 'id of the new cluster (default: the cluster id in the archive)')
+    .option('--if-empty', 'succeed and change nothing if --into already has a store')
+    .option(
+      '--if-archive-exists',
+      'succeed and change nothing if --from has no archive, for example at the first start',
+    )
     .addHelpText('after', HELP)
     .action((flags: RestoreFlags) => restore(flags, terminal));
 }
@@ -116,7 +124,7 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   await (flags.json === true ? writeJson(stdout, report) : write(stdout, restoreText(report, into, options.member)));
 }
 
-/** A store with such a name could not be read again. */
+/** Refuses a name that is empty or too long, because the store could not be opened with it. */
 function checkName(flag: keyof typeof LENGTHS_MAX, text: string | null | undefined): void {
   if (typeof text !== 'string' || (text !== '' && Buffer.byteLength(text) <= LENGTHS_MAX[flag])) return;
   throw new CommandFailure(`${flag}: must have 1 to ${LENGTHS_MAX[flag]} bytes`, EXIT.usage);

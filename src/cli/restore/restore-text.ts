@@ -1,5 +1,6 @@
 /**
- * What `graveyar backup restore` prints: what it made, what stays taken away, and the next steps.
+ * Formats the report of `graveyar backup restore`: the new store, the rights that stay revoked, and
+ * the next steps.
  */
 import { counted } from '../../lib/text/quantities.ts';
 import { printable } from '../../lib/text/printable.ts';

@@ -20,7 +20,7 @@ import { keptEvents } from './kept-events.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 
-/** Nothing records from which stream an imported event came. */
+/** The user must find the other stream, because an imported event does not record its origin. */
 const OTHER_STREAMS =
   'note: if "backup extract --as" copied these events, the content remains in their first stream: erase that too\n';
 
@@ -35,7 +35,10 @@ interface EraseFlags extends ServerFlags {
 /** Adds both commands to `graveyar stream`. */
 export function addEraseCommands(stream: Command, terminal: Terminal): void {
   addServerFlags(stream.command('erase').description('erase the content of events for good').argument('<stream>'))
-    .requiredOption('--reason <text>', 'why, for the audit; kept forever, so do not repeat what you erase')
+    .requiredOption(
+      '--reason <text>',
+      'reason for the erasure; the store keeps it forever, so do not include the data that you erase',
+    )
     .option(
       '--revisions <list>',
       'erase only the events with these revisions, for example 3,7..9; repeatable (default: all events)',

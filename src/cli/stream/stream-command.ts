@@ -48,8 +48,9 @@ Examples:
   graveyar stream delete orders-1 --tombstone --yes
   graveyar stream erase person-7 --revisions 3,7..9 --reason 'request 12' --wait
 
-A list of the ACL decides instead of the users' roles. Give its names separated by commas, or as a JSON array; [] leaves
-only administrators, and $all means every user. What no flag names stays as it is.
+If the access control list (ACL) has a list for an action, that list decides instead of the users' roles. Give the names
+separated by commas, or as a JSON array. [] allows only administrators, and $all allows every user. Whatever you give no
+flag for stays unchanged.
 
 A deleted stream does not exist until its next append, which continues its revisions. With --tombstone, it can never
 be read or appended to again. Removed events cannot be restored. Erased events keep their id, type, place and time;
@@ -72,13 +73,17 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
       stream.command('set').description('change the retention, ACL and metadata of a stream').argument('<stream>'),
     ),
   )
-    .option('--max-count <count>', 'keep only this many of the newest events; none: no limit', orNone(countArgument))
+    .option(
+      '--max-count <count>',
+      'keep only this many of the newest events; "none" removes the limit',
+      orNone(countArgument),
+    )
     .option(
       '--max-age <duration>',
-      'remove events older than this, in whole seconds; none: no limit',
+      'remove events older than this, in whole seconds; "none" removes the limit',
       orNone(durationArgument),
     )
-    .option('--custom <json>', 'your own metadata, a JSON object')
+    .option('--custom <json>', 'replace the custom metadata of the stream with this JSON object')
     .option('--yes', 'do not ask for confirmation')
     .action((name: string, flags: SetFlags) => set(name, flags, terminal));
   addServerFlags(stream.command('truncate').description('remove the oldest events').argument('<stream>'))

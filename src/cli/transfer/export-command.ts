@@ -72,7 +72,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     .argument('<file>', 'the file, which must not exist, or - for standard output')
     .option('--from <position>', 'first position to export', countArgument)
     .option('--resume', 'continue after the last complete line of the file')
-    .option('--partial', 'export what the user may read, without the action backup')
+    .option('--partial', 'export only what the user may read; the user then does not need the action "backup"')
     .addHelpText('after', HELP);
   addServerFlags(addFilterFlags(command)).action((file: string, flags: ExportFlags) =>
     runExport(file, flags, terminal),

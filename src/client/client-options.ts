@@ -79,7 +79,7 @@ export interface ClientOptions {
    */
   readonly longestBackoffMillis?: number;
   /**
-   * Whether the client discovers the other members (a second after the first answer, then once a
+   * Whether the client discovers the other members (0.1 s after the first answer, then once a
    * minute) and uses them when the configured addresses fail. Default true. Turn it off where only
    * the configured addresses are reachable, such as behind a proxy.
    */

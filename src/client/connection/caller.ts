@@ -12,8 +12,10 @@ import type { Endpoints, Purpose } from './endpoints.ts';
 import { checkOptions } from '../arguments.ts';
 import { callMetadata } from './call-metadata.ts';
 import { connectFailure, deadlinePassed } from './connect-failure.ts';
+import { Discovery } from './discovery.ts';
+import type { Listing } from './discovery.ts';
 import { errorFromCall } from '../error-from-status.ts';
-import { DeadlineExceededError, GraveyarError } from '../errors.ts';
+import { DeadlineExceededError, GraveyarError, UnauthenticatedError, UnavailableError } from '../errors.ts';
 import { waitFor } from './pause.ts';
 import { isRedirect, Retries } from './retries.ts';
 import { deadlineForGrpc } from '../../wire/call-deadline.ts';
@@ -51,12 +53,14 @@ export interface OpenedCall {
 export class Caller {
   readonly settings: ClientSettings;
   readonly #endpoints: Endpoints;
+  readonly #discovery: Discovery | null;
   readonly #appends: SharedAppends;
   readonly #loads: SharedLoads;
 
   constructor(endpoints: Endpoints, settings: ClientSettings) {
     this.#endpoints = endpoints;
     this.settings = settings;
+    this.#discovery = endpoints.discovers ? new Discovery(settings.clock, (member) => this.#learn(member)) : null;
     this.#appends = new SharedAppends(settings.clock);
     this.#loads = new SharedLoads(settings.clock);
   }
@@ -112,7 +116,7 @@ export class Caller {
         const client = connection.ready ?? (await this.#connected(connection, deadline, signal));
         signal?.throwIfAborted();
         const answer = await attempt(client, request, deadline, authorization);
-        this.#answered(connection, client);
+        this.#answered(connection);
         return answer;
       } catch (error) {
         signal?.throwIfAborted();
@@ -145,7 +149,7 @@ export class Caller {
     if (connection.ready !== client) return null;
     try {
       const loaded = await this.#loads.load(client, attempt, authorization);
-      if (loaded !== null) this.#answered(connection, client);
+      if (loaded !== null) this.#answered(connection);
       return loaded;
     } catch (error) {
       this.#blame(connection, signal);
@@ -187,9 +191,11 @@ export class Caller {
     try {
       for await (const message of call) {
         isAnswered = true;
-        this.#answered(connection, client);
+        this.#answered(connection);
         yield message as Buffer;
       }
+      // A read without events has no message.
+      if (!isAnswered) this.#answered(connection);
     } catch (error) {
       if (!isAnswered) this.#blame(connection, signal);
       signal?.throwIfAborted();
@@ -210,8 +216,8 @@ export class Caller {
     const client = connection.ready ?? (await this.#connectedOrFailed(connection, Infinity, undefined));
     const metadata = callMetadata(this.#endpoints.requiresLeader, authorization);
     const call = client.makeBidiStreamRequest(path, identity, identity, metadata, {});
-    call.once('data', () => {
-      this.#answered(connection, client);
+    call.on('data', () => {
+      this.#answered(connection);
     });
     return { call, failed: (error) => this.#failed(connection, error) };
   }
@@ -221,33 +227,29 @@ export class Caller {
     return error instanceof GraveyarError && error.retryable && !this.#endpoints.givenUp;
   }
 
-  #answered(connection: Connection, client: Client): void {
+  #answered(connection: Connection): void {
     this.#endpoints.answered(connection);
-    if (this.#endpoints.takeLearning()) void this.#learn(connection, client);
+    this.#discovery?.answered(connection);
   }
 
   /**
    * Asks a member for the list of members. Never rejects: without an answer, the client keeps the
    * addresses it has.
    */
-  async #learn(connection: Connection, client: Client): Promise<void> {
+  async #learn(connection: Connection): Promise<Listing> {
+    const client = connection.ready;
+    if (client === null) return 'impossible';
     const { path } = ClusterService.listMembers;
     const deadline = this.#now() + LEARN_MILLIS;
     try {
-      const request = new Uint8Array(0);
-      const answer = await callOnce(
-        client,
-        path,
-        request,
-        callMetadata(false, await this.#authorizationFor(connection, deadline, undefined)),
-        this.#forGrpc(deadline),
-        undefined,
-      );
-      const { members } = ListMembersResponse.decode(answer);
-      const addresses = members.map(({ clientAddress }) => clientAddress);
+      const metadata = callMetadata(false, await this.#authorizationFor(connection, deadline, undefined));
+      const answer = await callOnce(client, path, new Uint8Array(0), metadata, this.#forGrpc(deadline), undefined);
+      const addresses = ListMembersResponse.decode(answer).members.map(({ clientAddress }) => clientAddress);
       this.#endpoints.learn(addresses, connection);
-    } catch {
-      // The client asks again later.
+      // A new cluster does not know the addresses of all its members yet.
+      return addresses.length === 0 || addresses.includes('') ? 'incomplete' : 'complete';
+    } catch (error) {
+      return errorFromCall(error) instanceof UnauthenticatedError ? 'impossible' : 'incomplete';
     }
   }
 
@@ -264,6 +266,9 @@ export class Caller {
       });
     }
     this.#endpoints.answered(connection);
+    // A client may get nothing but refusals for a long time, such as STREAM_NOT_FOUND.
+    const isServed = !(failure instanceof UnavailableError || failure instanceof UnauthenticatedError);
+    if (isServed) this.#discovery?.answered(connection);
     this.#endpoints.failed(connection, failure);
     return failure;
   }

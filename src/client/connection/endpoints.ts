@@ -22,11 +22,10 @@ const NAMED_LEADERS_MAX = 8;
 const DISCOVERED_MAX = 8;
 
 /**
- * When the members are listed after the first answer, and how often after that. A client that makes
- * a single call never lists them.
+ * How long all calls skip a discovered member that could not be reached. The member may never be
+ * reachable from here, but it may also be the only one that comes back after an outage.
  */
-const FIRST_LEARN_MILLIS = 1_000;
-const LEARN_MILLIS = 60_000;
+const SKIP_MILLIS = 10_000;
 
 /** How long reads avoid a member that failed. */
 const AVOID_MILLIS = 2_000;
@@ -75,6 +74,8 @@ export interface EndpointOptions {
 
 /** The connections of one client. */
 export class Endpoints {
+  /** Whether the client should list the members, and pass them to {@link learn}. */
+  readonly discovers: boolean;
   readonly #addresses: readonly string[];
   readonly #tls: OpenTls | null;
   readonly #clock: Clock;
@@ -82,11 +83,11 @@ export class Endpoints {
   readonly #reachability: Reachability;
   /** Until when reads avoid an address. */
   readonly #avoidedUntil = new Map<string, number>();
-  /** Discovered addresses of other members, tried when the configured ones fail. */
-  #learned: readonly string[] = [];
-  /** When to list the members next; null before the first answer. */
-  #learnAt: number | null = null;
-  readonly #discover: boolean;
+  /**
+   * The discovered addresses, each with the time until which it is skipped. They are tried in this
+   * order when the configured addresses fail.
+   */
+  #discovered = new Map<string, number>();
   readonly #useProxy: boolean;
   #current: string;
   #turn = 0;
@@ -95,7 +96,7 @@ export class Endpoints {
 
   /** `addresses`: at least one, as `host:port`. */
   constructor(addresses: readonly string[], { tls, clock, connectMillis, discover, useProxy }: EndpointOptions) {
-    this.#discover = discover;
+    this.discovers = discover;
     this.#useProxy = useProxy;
     this.#addresses = addresses;
     this.#current = defined(addresses[0], 'an address');
@@ -116,7 +117,7 @@ export class Endpoints {
    * the configured one.
    */
   isOnly({ address }: Connection): boolean {
-    return [...this.#addresses, ...this.#learned].every((other) => other === address);
+    return [...this.#addresses, ...this.#discovered.keys()].every((other) => other === address);
   }
 
   /**
@@ -137,27 +138,20 @@ export class Endpoints {
     this.#reachability.reached(address);
   }
 
-  /** Whether it is time to list the members. Returns true once for each time. */
-  takeLearning(): boolean {
-    if (!this.#discover) return false;
-    const now = this.#clock.monotonicMillis();
-    if (this.#learnAt !== null && now < this.#learnAt) return false;
-    const due = this.#learnAt !== null;
-    this.#learnAt = now + (due ? LEARN_MILLIS : FIRST_LEARN_MILLIS);
-    return due;
-  }
-
   /**
    * Stores the client addresses of the members, as the cluster reported them over this connection.
    * Ignores addresses like `127.0.0.1:4000` and `[::]:4000`, unless the connection uses one of the
    * addresses: behind a tunnel or on another machine, they lead to another store.
    */
   learn(addresses: readonly string[], { address: used }: Connection): void {
-    const isSameMachine = addresses.includes(used);
+    // A member that has lost its data knows no others, although they still serve.
+    if (addresses.length === 0) return;
+    const isSameMachine = addresses.map(numeric).includes(numeric(used));
+    const configured = this.#addresses.map(numeric);
     const others = addresses.filter(
-      (address) => isAddress(address) && (isSameMachine || !isLocal(address)) && !this.#addresses.includes(address),
+      (address) => isAddress(address) && (isSameMachine || !isLocal(address)) && !configured.includes(numeric(address)),
     );
-    this.#learned = others.slice(0, DISCOVERED_MAX);
+    this.#discovered = new Map(others.slice(0, DISCOVERED_MAX).map((address) => [address, -Infinity]));
   }
 
   /**
@@ -176,8 +170,8 @@ export class Endpoints {
     if (late) {
       return new DeadlineExceededError(`no answer within the deadline: ${message}`, false, options);
     }
-    // It may be unreachable only from here. Forget it until the cluster names it again.
-    this.#learned = this.#learned.filter((other) => other !== address);
+    // The address moves to the end, so that all others are tried before it.
+    if (this.#discovered.delete(address)) this.#discovered.set(address, this.#clock.monotonicMillis() + SKIP_MILLIS);
     const unreachable = new UnavailableError('UNAVAILABLE', message, options);
     this.failed(connection, unreachable);
     return unreachable;
@@ -205,6 +199,12 @@ export class Endpoints {
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
     this.#tls?.close();
+  }
+
+  /** The discovered addresses that are not skipped now. */
+  get #learned(): readonly string[] {
+    const now = this.#clock.monotonicMillis();
+    return [...this.#discovered].filter(([, skippedUntil]) => skippedUntil <= now).map(([address]) => address);
   }
 
   #connection(address: string): Connection {
@@ -255,6 +255,11 @@ export class Endpoints {
 
 function isAddress(text: string): boolean {
   return parseHostPort(text) !== null;
+}
+
+/** People write `localhost` for the address that a member reports as `127.0.0.1`. */
+function numeric(address: string): string {
+  return address.replace(/^localhost:/u, '127.0.0.1:');
 }
 
 function isLocal(address: string): boolean {

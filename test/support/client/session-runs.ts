@@ -48,7 +48,7 @@ function start(seed: number, isOrdered: boolean): Run {
     next: () => ({ ready: client, address: 'model' }),
     answered: nothing,
     failed: nothing,
-    takeLearning: () => false,
+    discovers: false,
     givenUp: false,
     requiresLeader: true,
   } as unknown as Endpoints;

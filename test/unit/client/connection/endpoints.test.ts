@@ -4,8 +4,9 @@ import { Endpoints } from '../../../../src/client/connection/endpoints.ts';
 import { NotLeaderError, UnavailableError } from '../../../../src/client/errors.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
+const clock = new ManualClock();
+
 function endpointsOf(...addresses: string[]): Endpoints {
-  const clock = new ManualClock();
   return new Endpoints(addresses, { tls: null, clock, connectMillis: Infinity, discover: true, useProxy: false });
 }
 
@@ -34,6 +35,24 @@ describe('a discovered member', () => {
     const endpoints = endpointsOf(configured);
     endpoints.learn([configured, other], endpoints.next('read'));
     expect(afterFailure(endpoints)).toBe(other);
+  });
+
+  it('is used by a client that calls its own machine localhost', () => {
+    const endpoints = endpointsOf('localhost:4000');
+    endpoints.learn(['127.0.0.1:4000', '127.0.0.1:4010'], endpoints.next('read'));
+    expect(afterFailure(endpoints)).toBe('127.0.0.1:4010');
+  });
+
+  it('is tried again 10 s after it was unreachable, and outlasts an empty list', () => {
+    const endpoints = endpointsOf('a:1');
+    endpoints.learn(['a:1', 'b:1'], endpoints.next('read'));
+    endpoints.learn([], endpoints.next('read'));
+    expect(afterFailure(endpoints)).toBe('b:1');
+    endpoints.unreachable(endpoints.next('append'), 'refused', new Error('refused'));
+    clock.advance(9_999);
+    expect(afterFailure(endpoints)).toBe('a:1');
+    clock.advance(1);
+    expect(afterFailure(endpoints)).toBe('b:1');
   });
 });
 

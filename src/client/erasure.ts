@@ -1,10 +1,10 @@
 /**
  * Erasing events: the requests, and waiting until all members have carried out an erasure.
  */
-import { randomUUID } from 'node:crypto';
 import type { Clock } from '../lib/clock.ts';
 import { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { ChangeOptions } from './append/append-options.ts';
+import { removalId } from './append/removal-id.ts';
 import { checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterClient, ErasureProgress } from './cluster-client.ts';
@@ -22,6 +22,11 @@ export interface EraseOptions extends ChangeOptions {
   readonly reason: string;
   /** Who asks, for the audit. Default: unknown. */
   readonly requestedBy?: string;
+  /**
+   * Any text that identifies this erasure. A repeated call with the same text gets the first
+   * answer, and keeps the events that were appended since. By default, each call erases anew.
+   */
+  readonly erasureId?: string | undefined;
 }
 
 /** Options of {@link GraveyarClient.eraseStream}. */
@@ -49,14 +54,17 @@ export function encodeEraseEvents(
     ...commonFields(streamId, options),
     ranges: revisions === 'all' ? [] : checkList(revisions, 'revisions', toRange),
     all: revisions === 'all',
+    id: removalId(options.erasureId, 'erasureId', { streamId, revisions }),
   }).finish();
 }
 
 /** Encodes an EraseStreamRequest likewise. */
 export function encodeEraseStream(streamId: string, options: EraseStreamOptions): Uint8Array {
+  const tombstone = checkBoolean(options.tombstone ?? false, 'tombstone');
   return EraseStreamRequest.encode({
     ...commonFields(streamId, options),
-    tombstone: checkBoolean(options.tombstone ?? false, 'tombstone'),
+    tombstone,
+    id: removalId(options.erasureId, 'erasureId', { streamId, tombstone }),
   }).finish();
 }
 
@@ -85,13 +93,12 @@ export async function untilErased(
 function commonFields(
   streamId: string,
   { reason, requestedBy = '', expectedVersion = 'any', store }: EraseOptions,
-): Pick<EraseEventsRequest, 'streamId' | 'reason' | 'requestedBy' | 'expectedVersion' | 'id' | 'store'> {
+): Pick<EraseEventsRequest, 'streamId' | 'reason' | 'requestedBy' | 'expectedVersion' | 'store'> {
   return {
     streamId: checkText(streamId, 'streamId'),
     reason: checkText(reason, 'reason'),
     requestedBy: checkText(requestedBy, 'requestedBy'),
     expectedVersion: expectedMessage(expectedVersion),
-    id: randomUUID(),
     store: checkStore(store),
   };
 }

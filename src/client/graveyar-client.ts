@@ -43,7 +43,7 @@ import type { NewEvent } from './new-event.ts';
 import { checkStore, consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
 import { decodeMetadataState, encodeDeleteStream, encodeSetMetadata } from './stream-metadata.ts';
-import type { StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
+import type { DeleteOptions, StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
 import { Subscription } from './read/subscription.ts';
 import type { SubscribeOptions } from './read/subscription.ts';
 import type { SubscriptionTarget } from './read/subscription-requests.ts';
@@ -76,12 +76,6 @@ export interface MetadataOptions extends CallOptions {
 export interface SetMetadataOptions extends ChangeOptions {
   /** A UUID that makes a repeated call set the metadata once. Default: a new one for each call. */
   readonly id?: string;
-}
-
-/** Options of {@link GraveyarClient.deleteStream}. */
-export interface DeleteOptions extends ChangeOptions {
-  /** Deletes the stream permanently: it can never be read or appended to again. Default: false. */
-  readonly tombstone?: boolean;
 }
 
 /** A page of streams. */
@@ -298,7 +292,8 @@ export class GraveyarClient {
 
   /**
    * Deletes a stream. Its next append creates it again; with `tombstone`, it is gone permanently.
-   * Idempotent. Resolves with the position from which reads no longer see the stream.
+   * Deleting a deleted stream succeeds. Resolves with the position from which reads no longer see
+   * the stream.
    */
   deleteStream(streamId: string, options: DeleteOptions = {}): Promise<number> {
     const request = (): Uint8Array => encodeDeleteStream(streamId, options);

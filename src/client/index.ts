@@ -26,7 +26,13 @@ export type {
   User,
 } from './access-client.ts';
 export type { Bytes, Expected, JsonInput, JsonValue, NewEvent } from './new-event.ts';
-export type { StreamAcl, StreamDeletion, StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
+export type {
+  DeleteOptions,
+  StreamAcl,
+  StreamDeletion,
+  StreamMetadata,
+  StreamMetadataState,
+} from './stream-metadata.ts';
 export type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 export type { RecordedEvent } from './read/recorded-event.ts';
 export type { EventStream } from './read/event-stream.ts';

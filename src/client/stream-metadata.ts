@@ -12,6 +12,7 @@ import {
 } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { Roles, StreamMetadata as MetadataMessage } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { ChangeOptions } from './append/append-options.ts';
+import { removalId } from './append/removal-id.ts';
 import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText } from './arguments.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { expectedMessage } from './new-event.ts';
@@ -87,12 +88,23 @@ export function encodeSetMetadata(
   }).finish();
 }
 
-/** Encodes a DeleteStreamRequest likewise. */
+/** Options of `GraveyarClient.deleteStream`. */
+export interface DeleteOptions extends ChangeOptions {
+  /** Deletes the stream permanently: it can never be read or appended to again. Default: false. */
+  readonly tombstone?: boolean;
+  /**
+   * Any text that identifies this deletion. A repeated call with the same text gets the first
+   * answer, and keeps the events that were appended since. By default, each call deletes anew.
+   */
+  readonly deletionId?: string | undefined;
+}
+
+/** Encodes a DeleteStreamRequest. Every attempt sends the same id, so retries delete once. */
 export function encodeDeleteStream(
   streamId: string,
-  { expectedVersion = 'any', tombstone = false, store }: ChangeOptions & Pick<StreamDeletion, 'tombstone'>,
+  { expectedVersion = 'any', tombstone = false, store, deletionId }: DeleteOptions,
 ): Uint8Array {
-  const deletion = deletionMessage({ streamId, expectedVersion, tombstone });
+  const deletion = deletionMessage({ streamId, expectedVersion, tombstone }, deletionId);
   return DeleteStreamRequest.encode({ ...deletion, store: checkStore(store) }).finish();
 }
 
@@ -105,16 +117,17 @@ export interface StreamDeletion {
   readonly tombstone?: boolean;
 }
 
-/** The message of a deletion, with a new id. `path` precedes the names of fields in errors. */
+/** Returns the message of a deletion. `path` precedes the names of fields in errors. */
 export function deletionMessage(
   { streamId, expectedVersion = 'any', tombstone = false }: StreamDeletion,
+  deletionId: string | undefined,
   path = '',
 ): DeleteStreamRequest {
   return {
     streamId: checkText(streamId, `${path}streamId`),
     expectedVersion: expectedMessage(expectedVersion),
     tombstone: checkBoolean(tombstone, `${path}tombstone`),
-    id: randomUUID(),
+    id: removalId(deletionId, 'deletionId', { streamId, tombstone }),
   };
 }
 

@@ -26,14 +26,25 @@ export interface DuplicatePart {
   readonly lastRevision: number;
 }
 
+/** All events of the append exist already. */
+export interface Duplicate {
+  readonly kind: 'duplicate';
+  /** One part for each of `wholeStreams`, except for those in `deletions`. */
+  readonly parts: readonly DuplicatePart[];
+  /**
+   * The deletions of a transaction, if any of them has a new id. The caller must find them right
+   * after the events, or else answer with `conflict`.
+   */
+  readonly deletions?: { readonly parts: readonly StreamAppend[]; readonly conflict: StoreError };
+}
+
 export type Decision =
   /**
    * One part for each stream, in the order of the append. Positions are consecutive from the
    * place's.
    */
   | { readonly kind: 'accepted'; readonly parts: readonly DecidedAppend[] }
-  /** All events exist already. One part for each of `wholeStreams`. */
-  | { readonly kind: 'duplicate'; readonly parts: readonly DuplicatePart[] }
+  | Duplicate
   /**
    * One of STREAM_TOMBSTONED, EVENT_ID_CONFLICT, STREAM_NOT_FOUND, WRONG_EXPECTED_VERSION,
    * BEYOND_END and APPEND_CONDITION_FAILED.
@@ -53,7 +64,8 @@ export type Decision =
  * 1. For each stream: if all event ids exist since its last deletion, contiguous and in this order,
  *    the part is a repetition. If none exists, it is new. Otherwise EVENT_ID_CONFLICT.
  * 2. If all parts are repetitions, the append succeeds with the original revisions. If only some
- *    are, EVENT_ID_CONFLICT, because an append is atomic.
+ *    are, EVENT_ID_CONFLICT, because an append is atomic. Deletions that follow repeated events
+ *    may have new ids, because most clients generate them: see {@link Duplicate.deletions}.
  * 3. Every stream must be at its expected version, else WRONG_EXPECTED_VERSION for the first that
  *    is not. Then all checks must hold, else the same error.
  * 4. The condition's position must exist, else BEYOND_END: it belongs to another store, and no
@@ -82,7 +94,10 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
   const repeated = duplicates[0];
   if (repeated !== undefined) {
     if (fresh === null) return { kind: 'duplicate', parts: duplicates };
-    return { kind: 'rejected', error: partlyRepeated(append, repeated, fresh) };
+    const conflict = partlyRepeated(append, repeated, fresh);
+    const count = whole.findLastIndex((part) => !isDeletion(part)) + 1;
+    if (count === 0 || whole.indexOf(fresh) < count) return { kind: 'rejected', error: conflict };
+    return { kind: 'duplicate', parts: duplicates.slice(0, count), deletions: { parts: whole.slice(count), conflict } };
   }
   for (const [index, part] of append.streams.entries()) {
     const error = checkPart(part, streams[index], view);
@@ -107,13 +122,17 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
   return { kind: 'accepted', parts: accept(append, streams, view, place) };
 }
 
+function isDeletion({ change }: StreamAppend): boolean {
+  return change === 'delete' || change === 'tombstone';
+}
+
 /**
  * Checks the expected version of the part's stream, or of the stream that it deletes. Null when it
  * holds.
  */
 function checkPart(part: StreamAppend, stream: StreamView | undefined, view: DecisionView): StoreError | null {
   if (part.erasure !== undefined) return checkErasure(part.erasure, part.expectedVersion, view);
-  const deletes = part.change === 'delete' || part.change === 'tombstone';
+  const deletes = isDeletion(part);
   const subject = deletes ? subjectOfPart(part) : part.streamId;
   const lastRevision = (deletes ? view.stream(subject) : stream)?.head.lastRevision ?? null;
   if (part.change === 'delete' && lastRevision === null) {
@@ -183,7 +202,9 @@ function partlyRepeated(append: Append, repeated: DuplicatePart, fresh: StreamAp
     part,
     0,
     repeated.firstRevision,
-    `events of the same transaction are not in stream "${fresh.streamId}"`,
+    isDeletion(fresh)
+      ? `it was not stored together with this deletion of stream "${subjectOfPart(fresh)}"`
+      : `events of the same transaction are not in stream "${fresh.streamId}"`,
   );
 }
 

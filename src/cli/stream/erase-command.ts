@@ -27,6 +27,7 @@ const OTHER_STREAMS =
 interface EraseFlags extends ServerFlags {
   readonly revisions?: readonly RevisionRange[];
   readonly reason: string;
+  readonly id?: string;
   readonly delete?: boolean;
   readonly yes?: boolean;
   readonly wait?: boolean;
@@ -44,6 +45,7 @@ export function addEraseCommands(stream: Command, terminal: Terminal): void {
       'erase only the events with these revisions, for example 3,7..9; repeatable (default: all events)',
       revisionsArgument,
     )
+    .option('--id <text>', 'name of this erasure; repeating it with the same id does nothing')
     .option('--delete', 'also delete the stream')
     .option('--yes', 'do not ask for confirmation')
     .option('--wait', 'wait until the content is gone from the disks of all members, and from the archive')
@@ -79,7 +81,7 @@ async function erase(name: string, flags: EraseFlags, terminal: Terminal): Promi
       revisions === 'all' ? await describeAll(client, name, terminal) : `${describe(revisions)} of stream "${name}"`;
     const deletion = flags.delete === true ? ', and delete the stream' : '';
     await confirm(`Erase for good the content of ${what}${deletion}?`, flags, terminal);
-    const options = { reason, requestedBy: userName(), signal: terminal.interrupted };
+    const options = { reason, requestedBy: userName(), erasureId: flags.id, signal: terminal.interrupted };
     const position =
       flags.delete === true
         ? await client.eraseStream(name, options)

@@ -33,6 +33,7 @@ interface SetFlags extends ServerFlags, AclFlags {
 
 interface DeleteFlags extends ServerFlags {
   readonly expect: Expected;
+  readonly id?: string;
   readonly tombstone?: boolean;
   readonly yes?: boolean;
 }
@@ -91,6 +92,7 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
     .option('--yes', 'do not ask for confirmation')
     .action((name: string, flags: ServerFlags & { before: number; yes?: boolean }) => truncate(name, flags, terminal));
   addServerFlags(stream.command('delete').description('delete a stream').argument('<stream>'))
+    .option('--id <text>', 'name of this deletion; repeating it with the same id does nothing')
     .option('--tombstone', 'delete for good: the stream can never be read or appended to again')
     .option(
       '--expect <version>',
@@ -193,10 +195,11 @@ async function truncate(
 ): Promise<void> {
   const { before } = flags;
   await withClient(flags, terminal, async (client) => {
-    const { metadata, revision } = await client.streamMetadata(name, { signal: terminal.interrupted });
+    const { metadata, revision, deleted } = await client.streamMetadata(name, { signal: terminal.interrupted });
     const events = await keptEvents(client, name, terminal);
-    if (events === null) throw notFound(name);
-    const removed = Math.max(0, Math.min(before, events.lastRevision + 1) - events.firstRevision);
+    const isRepeated = !deleted && metadata.truncateBefore === before;
+    if (events === null && !isRepeated) throw notFound(name);
+    const removed = events === null ? 0 : Math.max(0, Math.min(before, events.lastRevision + 1) - events.firstRevision);
     await confirm(`Remove the oldest ${eventCount(removed)} of stream "${name}"?`, flags, terminal);
     const expectedVersion = revision ?? 'no-stream';
     const changed = { ...metadata, truncateBefore: before };
@@ -220,7 +223,7 @@ async function remove(name: string, flags: DeleteFlags, terminal: Terminal): Pro
       flags,
       terminal,
     );
-    await client.deleteStream(name, { expectedVersion, tombstone, signal: terminal.interrupted });
+    await client.deleteStream(name, { expectedVersion, tombstone, deletionId: flags.id, signal: terminal.interrupted });
     await write(terminal.stdout, `deleted: ${name}\n`);
   });
 }

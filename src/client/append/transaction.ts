@@ -28,6 +28,11 @@ export interface TransactionOptions extends CallOptions {
   readonly condition?: { readonly query: Query; readonly afterPosition?: number | null | undefined };
   /** Streams to delete in the same transaction, other than those of the parts. */
   readonly deletions?: readonly StreamDeletion[];
+  /**
+   * Like the `deletionId` of `deleteStream`, for all deletions. A transaction with parts does not
+   * need it, because the store recognizes a repetition by the ids of the events.
+   */
+  readonly deletionId?: string | undefined;
   /** Like the `store` of an append, for all expected versions and the condition's position. */
   readonly store?: StoreIdentity | null | undefined;
 }
@@ -35,7 +40,7 @@ export interface TransactionOptions extends CallOptions {
 /** Throws {@link InvalidArgumentError}. */
 export function transactionMessage(
   parts: readonly TransactionPart[],
-  { condition, deletions = [], store }: TransactionOptions,
+  { condition, deletions = [], deletionId, store }: TransactionOptions,
 ): AppendTransactionRequest {
   return {
     appends: checkList(parts, 'parts', (part, field) => {
@@ -50,7 +55,7 @@ export function transactionMessage(
     store: checkStore(store),
     deletions: checkList(deletions, 'deletions', (deletion, field) => {
       checkOptions(deletion, field);
-      return deletionMessage(deletion as StreamDeletion, `${field}.`);
+      return deletionMessage(deletion as StreamDeletion, deletionId, `${field}.`);
     }),
   };
 }

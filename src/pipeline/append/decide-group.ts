@@ -3,11 +3,12 @@
  * before it. Accepted appends are added to the in-flight state. Synchronous: nothing happens
  * between two decisions.
  */
-import type { Append, AppendResult, DecidedAppend, DecisionFacts } from '../../domain/append.ts';
+import type { Append, AppendResult, DecidedAppend, DecisionFacts, StreamAppend } from '../../domain/append.ts';
 import { decide } from '../../domain/decide.ts';
-import type { DuplicatePart } from '../../domain/decide.ts';
+import type { Duplicate, DuplicatePart } from '../../domain/decide.ts';
 import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
 import { isStoreError, notServing, StoreError } from '../../domain/errors.ts';
+import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import type { Store } from '../../ports/store.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
@@ -79,7 +80,7 @@ export function decideGroup(
         break;
       }
       case 'duplicate':
-        decisions.push({ pending, answer: locateAll(decision.parts, view, inFlight, store) });
+        decisions.push({ pending, answer: locateDuplicate(decision, { view, inFlight, store }) });
         break;
       case 'rejected':
         decisions.push({ pending, answer: decision.error });
@@ -126,38 +127,88 @@ function acceptedResult(part: DecidedAppend): AppendResult {
   };
 }
 
+/** Where positions are found. An append leaves `inFlight` only after `store` has applied it. */
+interface PositionSources {
+  readonly view: DecisionOverlay;
+  readonly inFlight: InFlightState;
+  readonly store: Store;
+}
+
 /**
- * Finds the revisions and positions of duplicate events. It asks the in-flight state at once,
- * because the appends in it may be applied and dropped later.
+ * Finds the revisions and positions that a repeated append got the first time. It never rejects
+ * with a StoreError. Call it right after the decision, because later decisions change the view.
  */
-async function locateAll(
-  parts: readonly DuplicatePart[],
-  view: DecisionOverlay,
-  inFlight: InFlightState,
-  store: Store,
+async function locateDuplicate(
+  { parts, deletions }: Duplicate,
+  sources: PositionSources,
 ): Promise<readonly AppendResult[] | StoreError> {
-  const positionOf = async (streamId: string, revision: number): Promise<number> => {
-    const head = view.stream(streamId)?.head;
-    if (revision === head?.lastRevision) return head.lastPosition;
-    if (revision === 0 && head !== undefined) return head.streamNumber;
-    const known = inFlight.stream(streamId)?.positionOf(revision);
-    if (known !== undefined) return known;
-    const applied = await store.positionOf(streamId, revision);
-    if (applied !== null) return applied;
-    const reason = `stream "${streamId}" was deleted while the append was decided`;
-    throw new StoreError('OUTCOME_UNKNOWN', `${reason}; repeat the append`, { reason });
-  };
-  const places = parts.map(async ({ streamId, firstRevision, lastRevision }): Promise<AppendResult> => {
-    const [firstPosition, lastPosition] = await Promise.all([
-      positionOf(streamId, firstRevision),
-      positionOf(streamId, lastRevision),
-    ]);
-    return { firstRevision, lastRevision, firstPosition, lastPosition, duplicate: true };
-  });
   try {
-    return await Promise.all(places);
+    const located = Promise.all(parts.map((part) => locatePart(part, sources)));
+    if (deletions === undefined) return await located;
+    const end = located.then((results) => Math.max(...results.map(({ lastPosition }) => lastPosition)));
+    const count = deletions.parts.length;
+    const found = await Promise.all(deletions.parts.map((part) => locateDeletion(part, end, count, sources)));
+    return found.every((result) => result !== null) ? [...(await located), ...found] : deletions.conflict;
   } catch (error) {
     if (isStoreError(error)) return error;
     throw error;
   }
+}
+
+async function locatePart(part: DuplicatePart, sources: PositionSources): Promise<AppendResult> {
+  const { streamId, firstRevision, lastRevision } = part;
+  const [firstPosition, lastPosition] = await Promise.all([
+    positionOf(streamId, firstRevision, sources),
+    positionOf(streamId, lastRevision, sources),
+  ]);
+  return { firstRevision, lastRevision, firstPosition, lastPosition, duplicate: true };
+}
+
+/**
+ * A transaction stores its `count` deletions right after its last event, whose position is
+ * `lastEvent`. Resolves with null if the metadata of the stream did not change there, or if the
+ * stream still has events from before.
+ */
+async function locateDeletion(
+  part: StreamAppend,
+  lastEvent: Promise<number>,
+  count: number,
+  sources: PositionSources,
+): Promise<AppendResult | null> {
+  const { view } = sources;
+  const subject = subjectOfPart(part);
+  const { state, forgottenBelow } = view.retention(subject);
+  const hasNewEvents = (view.stream(subject)?.head.lastRevision ?? -1) >= forgottenBelow;
+  let high = view.stream(part.streamId)?.head.lastRevision;
+  const end = await lastEvent;
+  if (high === undefined) return null;
+  const locate = (revision: number): Promise<AppendResult> =>
+    locatePart({ streamId: part.streamId, firstRevision: revision, lastRevision: revision }, sources);
+  // A tombstone is final, and the store forgets the metadata events before it.
+  if (part.change === 'tombstone') return state === 'tombstoned' ? locate(high) : null;
+  if (forgottenBelow === 0) return null;
+  if (hasNewEvents && (await positionOf(subject, forgottenBelow, sources)) < end) return null;
+  // A binary search finds the first event of the metadata stream after `end`.
+  let low = 0;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    if ((await positionOf(part.streamId, middle, sources)) > end) high = middle;
+    else low = middle + 1;
+  }
+  const found = await locate(low);
+  return found.lastPosition > end && found.lastPosition <= end + count ? found : null;
+}
+
+async function positionOf(
+  streamId: string,
+  revision: number,
+  { view, inFlight, store }: PositionSources,
+): Promise<number> {
+  const head = view.stream(streamId)?.head;
+  if (revision === head?.lastRevision) return head.lastPosition;
+  if (revision === 0 && head !== undefined) return head.streamNumber;
+  const position = inFlight.stream(streamId)?.positionOf(revision) ?? (await store.positionOf(streamId, revision));
+  if (position !== null) return position;
+  const reason = `stream "${streamId}" was deleted while the append was decided`;
+  throw new StoreError('OUTCOME_UNKNOWN', `${reason}; repeat the append`, { reason });
 }

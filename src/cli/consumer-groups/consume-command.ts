@@ -28,6 +28,7 @@ const HELP = `
 Each event is handled at least once, by one of the consumers. With --exec, the shell runs the command for each event:
 it gets the event as a line of JSON on standard input, and the variables GRAVEYAR_STREAM, GRAVEYAR_TYPE,
 GRAVEYAR_POSITION and GRAVEYAR_ATTEMPT. The event is acknowledged when the command exits with 0, and retried otherwise.
+A command gets SIGTERM when its event is taken away, for example because the leader has changed.
 Ctrl-C waits for the commands that are running; a second Ctrl-C kills them.
 
 Examples:

@@ -2,12 +2,15 @@
  * Runs the shell command of `graveyar consume --exec` for one event.
  *
  * The command gets its own process group, so Ctrl-C lets it finish instead of costing the event an
- * attempt, and a timeout also kills its children. It is killed when this process exits.
+ * attempt, and a timeout also kills its children. It is killed when this process exits, and gets
+ * SIGTERM when its event is taken away.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Delivery } from '../../client/index.ts';
 import { formatDuration } from '../../config/duration.ts';
+import { errorMessage } from '../../lib/error-message.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
 import { formatEventLine } from '../events/event-line.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -22,7 +25,7 @@ function killAll(): void {
 export async function runCommand(
   command: string,
   millisMax: number,
-  { event, attempt }: Delivery,
+  { event, attempt, signal: takenAway }: Delivery,
   terminal: Terminal,
 ): Promise<void> {
   const child = spawn(command, {
@@ -42,12 +45,12 @@ export async function runCommand(
   // A command need not read its input.
   child.stdin.on('error', () => undefined);
   child.stdin.end(`${formatEventLine(event)}\n`);
-  const kill = (): void => {
+  const kill = (signal: NodeJS.Signals = 'SIGKILL'): void => {
     try {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+      if (child.pid !== undefined) process.kill(-child.pid, signal);
     } catch {
       // It has ended, or the system has no process groups.
-      child.kill('SIGKILL');
+      child.kill(signal);
     }
   };
   const limit = { isOver: false };
@@ -57,13 +60,16 @@ export async function runCommand(
   });
   if (running.size === 0) process.on('exit', killAll);
   running.add(kill);
+  const forget = onAbort(takenAway, () => kill('SIGTERM'));
   try {
     const [code, signal] = (await once(child, 'close')) as [number | null, string | null];
     if (code === 0) return;
     if (limit.isOver) throw new Error(`the command did not finish within ${formatDuration(millisMax)}`);
+    if (takenAway.aborted) throw new Error(`the command was stopped: ${errorMessage(takenAway.reason)}`);
     throw new Error(`the command ended with ${code ?? signal ?? 'an error'}`);
   } finally {
     cancel();
+    forget();
     running.delete(kill);
     if (running.size === 0) process.off('exit', killAll);
   }

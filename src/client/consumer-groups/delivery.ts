@@ -1,6 +1,7 @@
 /**
  * An event that a consumer group has delivered, and the messages that deliver it.
  */
+import { setMaxListeners } from 'node:events';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -18,11 +19,12 @@ export type Refusal =
 
 /** What settles deliveries: the connection that delivered them. */
 export interface Settler {
-  /** Aborted when the connection ends with unsettled deliveries. */
-  readonly signal: AbortSignal;
   acknowledge(delivery: Delivery): void;
   refuse(delivery: Delivery, refusal: Refusal): void;
 }
+
+/** The key of the method that aborts the signal of a delivery. Applications do not get it. */
+export const ABORT: unique symbol = Symbol('abort');
 
 /** An event to handle. Settle it once: acknowledge or refuse it. */
 export class Delivery {
@@ -32,6 +34,8 @@ export class Delivery {
   /** Identifies it in its connection. */
   readonly id: number;
   readonly #settler: Settler;
+  /** It is created on first use, because most handlers never look at their signal. */
+  #controller: AbortController | null = null;
 
   constructor(event: RecordedEvent, attempt: number, id: number, settler: Settler) {
     this.event = event;
@@ -41,17 +45,31 @@ export class Delivery {
   }
 
   /**
-   * Aborted when this consumer has lost its connection, for example because the leader or the
-   * settings have changed. The event is then delivered again, and later events of its stream may
-   * follow. A slow handler should stop.
+   * Aborted when the event is taken away from its handler: the handler has thrown or exceeded
+   * `handlerMillisMax`, the time limit of the consumer group has run out, or the consumer has left
+   * or lost its connection. The event may then be delivered again, and later events of its stream
+   * may follow, so the handler should stop.
    */
   get signal(): AbortSignal {
-    return this.#settler.signal;
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      // A handler may pass the signal to any number of concurrent calls.
+      setMaxListeners(0, this.#controller.signal);
+    }
+    return this.#controller.signal;
   }
 
   /**
-   * The event was handled. Has no effect when the connection is lost: another consumer may get the
-   * event again.
+   * Aborts the signal.
+   * @internal
+   */
+  [ABORT](reason: unknown): void {
+    (this.#controller ??= new AbortController()).abort(reason);
+  }
+
+  /**
+   * The event was handled. Has no effect when the event was taken away: another consumer may get
+   * it again.
    */
   acknowledge(): void {
     this.#settler.acknowledge(this);

@@ -17,6 +17,7 @@ import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { Traces } from '../traces/traces.ts';
 import { Deliveries } from './deliveries.ts';
 import type { DeliveriesOptions } from './deliveries.ts';
+import { ABORT } from './delivery.ts';
 import type { Delivery, Refusal } from './delivery.ts';
 
 /** Handles one event. `delivery` has the number of the attempt. */
@@ -41,9 +42,9 @@ export interface ConsumeOptions extends Omit<DeliveriesOptions, 'window'> {
    */
   readonly onError?: (error: unknown, delivery: Delivery) => Refusal | undefined | Promise<Refusal | undefined>;
   /**
-   * How long a handler may run. After that, its event is refused as if it had thrown, and may be
-   * delivered again while it still runs. Default: no limit. Then no other consumer gets the event,
-   * even if the handler never returns.
+   * How long a handler may run. After that, the signal of its delivery is aborted. Its event is
+   * refused as if it had thrown, and may be delivered again while it still runs. Default: no limit.
+   * Then no other consumer gets the event, even if the handler never returns.
    */
   readonly handlerMillisMax?: number;
 }
@@ -137,6 +138,8 @@ export class Worker {
     } catch (error) {
       metrics.failed += 1;
       await this.#refuse(delivery, error);
+      // Work that the handler has begun may still go on.
+      delivery[ABORT](error);
     }
     metrics.running -= 1;
     this.#ended?.();
@@ -147,7 +150,8 @@ export class Worker {
     if (limit === undefined) return this.#handler(delivery.event, delivery);
     const late = (): Error => new Error(`the handler did not return within ${describeDuration(limit)}`);
     const never = new AbortController().signal;
-    return withDeadline(this.#clock, limit, never, late, async () => {
+    return withDeadline(this.#clock, limit, never, late, async (expired) => {
+      onAbort(expired, () => delivery[ABORT](expired.reason));
       await this.#handler(delivery.event, delivery);
     });
   }

@@ -23,6 +23,14 @@ export interface ConsumerHost {
   left(consumer: GroupConsumer, clean: boolean): void;
 }
 
+/** What a consumer must be told about its earlier deliveries. */
+export interface Notice {
+  /** The deliveries that were taken back, because their time ran out. */
+  readonly revoked: number[];
+  /** Whether the consumer should give back the events that it has not begun. */
+  recall: boolean;
+}
+
 /** Deliveries are handed over in parts of about this size. */
 const PART_BYTES = 1024 * 1024;
 
@@ -32,7 +40,10 @@ export class GroupConsumer {
   readonly name: string;
   /** How long it may hold an event. */
   readonly acknowledgeMillis: number;
+  /** Whoever sets this must call {@link takeNotice} after each {@link next}. */
+  acceptsNotices = false;
   readonly #host: ConsumerHost;
+  #notice: Notice | null = null;
   #part: Dispatched[] = [];
   /** Bytes of the last deliveries, which are being sent until {@link next} is called again. */
   #sending = 0;
@@ -57,7 +68,8 @@ export class GroupConsumer {
   }
 
   /**
-   * The next deliveries, at least one. An event stays with the consumer group until this is called.
+   * Resolves with the next deliveries. The list is empty only if there is a notice. An event stays
+   * with the consumer group until this is called.
    * Rejects when the consumer group ends: with the reason, for example NOT_LEADER.
    */
   async next(): Promise<readonly Dispatched[]> {
@@ -70,15 +82,22 @@ export class GroupConsumer {
       const left = part.filter(({ delivery }) => dispatcher.holds(this.id, delivery));
       // The client cannot return the credits of events that it never sees.
       if (left.length < part.length) this.request(part.length - left.length);
-      if (left.length > 0) return left;
+      if (left.length > 0 || this.#notice !== null) return left;
     }
+  }
+
+  /** Returns what the consumer has not been told yet, or null. */
+  takeNotice(): Notice | null {
+    const notice = this.#notice;
+    this.#notice = null;
+    return notice;
   }
 
   async #nextPart(): Promise<readonly Dispatched[]> {
     const { dispatcher } = this.#host;
     this.#sent();
     dispatcher.makeRoom(this.id, PART_BYTES);
-    while (this.#part.length === 0) {
+    while (this.#part.length === 0 && this.#notice === null) {
       if (this.#ended !== null) throw this.#ended;
       this.#host.changed();
       await new Promise<void>((resolve) => {
@@ -126,6 +145,17 @@ export class GroupConsumer {
     this.#host.changed();
   }
 
+  /** The consumer cannot begin its events. They are recalled if another consumer could. */
+  reportStuck(): void {
+    if (this.acceptsNotices && this.#host.dispatcher.canRelieve(this.id)) this.#notify().recall = true;
+  }
+
+  /** Gives back events that the consumer has not begun. It gets no more until {@link request}. */
+  giveBack(deliveries: readonly number[]): void {
+    this.#host.dispatcher.giveBack(this.id, deliveries);
+    this.#host.changed();
+  }
+
   /**
    * Leaves the consumer group. Others get the events that it has not settled. `clean`: it says so
    * itself. Does nothing when it has left, or when the consumer group has ended.
@@ -144,12 +174,22 @@ export class GroupConsumer {
     this.#wakeUp();
   }
 
+  /** Called by the host for each delivery whose time has run out. */
+  revoke(delivery: number): void {
+    if (this.acceptsNotices) this.#notify().revoked.push(delivery);
+  }
+
   /** Called by the host when the consumer group ends. */
   end(reason: Error): void {
     if (this.#ended !== null) return;
     this.#ended = reason;
     this.#sent();
     this.#wakeUp();
+  }
+
+  #notify(): Notice {
+    this.#wakeUp();
+    return (this.#notice ??= { revoked: [], recall: false });
   }
 
   #sent(): void {

@@ -302,7 +302,7 @@ export class GroupRunner implements ConsumerHost {
   #pump(): void {
     const { dispatcher } = this;
     const now = this.now();
-    dispatcher.tick(now);
+    for (const { consumer, delivery } of dispatcher.tick(now)) this.#consumers.get(consumer)?.revoke(delivery);
     const dispatched = this.#ending ? [] : dispatcher.dispatch(now);
     for (const one of dispatched) this.#consumers.get(one.consumer)?.offer(one);
     if (!this.#ending) this.#postponed?.pump(now, !this.#hasRoom());

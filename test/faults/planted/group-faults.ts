@@ -42,8 +42,8 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
   {
     name: 'in-flight-limit-ignored',
     mistake: 'a consumer gets all events that it asks for, beyond the limit of the consumer group',
-    find: 'if (credits === 0 || room <= 0 || held.size >= this.#settings.inFlightMax) return null;',
-    replace: 'if (credits === 0 || room <= 0) return null;',
+    find: 'return credits > 0 && !isPaused && held.size < this.#inFlightMax;',
+    replace: 'return credits > 0 && !isPaused;',
     caughtBy: LIVES,
   },
   {

@@ -41,6 +41,8 @@ function randomSettings(random: SeededRandom): GroupSettings {
 
 /** Places of one life: enough for every combination, and quick to judge. */
 const PLACES_MAX = 120;
+/** After this time, other consumers take the events that wait for a busy one. */
+const STUCK_MILLIS = 1_000;
 
 export class DispatcherWorld {
   readonly #random: SeededRandom;
@@ -82,7 +84,7 @@ export class DispatcherWorld {
     else if (step === 'leave') this.#leave(this.#random.chance(0.5));
     else if (step === 'request') this.#request();
     else if (step === 'settle') for (let i = this.#random.below(4); i >= 0; i--) this.#settleOne();
-    else if (step === 'wait') this.#wait(this.#random.between(1, 60));
+    else if (step === 'wait') this.#wait(this.#random.chance(0.03) ? STUCK_MILLIS : this.#random.between(1, 60));
     else if (step === 'write') this.#write(this.#random.weighted({ done: 8, lost: 1, crash: 1 }));
     else if (step === 'remove') this.#remove();
     else if (step === 'forget') this.#dispatcher.forgetContents();
@@ -175,7 +177,7 @@ export class DispatcherWorld {
     if (member === undefined || delivery === undefined) return;
     const fact = member.held.get(delivery);
     member.isSilent = false;
-    const action = this.#random.weighted({ acknowledge: 12, retry: 3, park: 1, skip: 1, extend: 2 });
+    const action = this.#random.weighted({ acknowledge: 12, retry: 3, park: 1, skip: 1, extend: 2, giveBack: 1 });
     if (action === 'acknowledge') {
       this.#acknowledge(member, delivery);
       return;
@@ -185,6 +187,10 @@ export class DispatcherWorld {
       return;
     }
     member.held.delete(delivery);
+    if (action === 'giveBack') {
+      this.#dispatcher.giveBack(member.id, [delivery]);
+      return;
+    }
     if (action === 'skip' && fact !== undefined) this.#settled(fact);
     const delayMillis = this.#random.chance(0.5) ? null : this.#random.below(30);
     const refusal = action === 'retry' ? { kind: action, delayMillis } : { kind: action };

@@ -29,17 +29,21 @@ export class ConsumeCall extends ConsumingCall {
     try {
       await this.authorize(request.group);
       const consumer = await this.groups.join(request.group, request.consumer);
+      consumer.acceptsNotices = request.acceptsNotices === true;
       if (this.attach(consumer, () => this.#deliver(request.group, consumer))) this.#settle(consumer, request);
     } catch (error) {
       this.fail(error);
     }
   }
 
-  #settle(consumer: GroupConsumer, { credits, acknowledged, refused, extended }: ConsumerRequest): void {
+  #settle(consumer: GroupConsumer, request: ConsumerRequest): void {
+    const { credits, acknowledged, refused, extended, returned, stuck } = request;
     if (acknowledged.length > 0) consumer.acknowledge(acknowledged);
     for (const { delivery, refusal, reason } of refused) consumer.refuse(delivery, refusal, reason);
     if (extended.length > 0) consumer.extend(extended);
     if (credits > 0) consumer.request(credits);
+    if (returned !== undefined) consumer.giveBack(returned.deliveries);
+    if (stuck === true) consumer.reportStuck();
     this.readOn();
   }
 
@@ -58,7 +62,12 @@ export class ConsumeCall extends ConsumingCall {
   /** A separate function, so that sent events are not retained while waiting for the next ones. */
   async #deliverNext(group: string, consumer: GroupConsumer): Promise<void> {
     const dispatched = await consumer.next();
-    await checkDeliveries(this, group, consumer, dispatched);
-    await this.sendFlushed(encodeDeliveries(dispatched, this.context.clock.monotonicMillis()));
+    if (dispatched.length > 0) {
+      await checkDeliveries(this, group, consumer, dispatched);
+      await this.sendFlushed(encodeDeliveries(dispatched, this.context.clock.monotonicMillis()));
+    }
+    // The notice comes last, because it may be about these deliveries.
+    const notice = consumer.takeNotice();
+    if (notice !== null) await this.sendFlushed(ConsumeResponse.encode({ kind: { $case: 'notice', notice } }).finish());
   }
 }

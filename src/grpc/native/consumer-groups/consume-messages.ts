@@ -24,9 +24,7 @@ export interface RefusedDelivery {
 }
 
 /** A request of a consumer. */
-export interface ConsumerRequest extends Pick<ConsumeRequest, 'group' | 'consumer' | 'credits'> {
-  readonly acknowledged: readonly number[];
-  readonly extended: readonly number[];
+export interface ConsumerRequest extends Omit<ConsumeRequest, 'refused'> {
   readonly refused: readonly RefusedDelivery[];
 }
 

@@ -16,7 +16,7 @@ import type { Checkpoint, Parking } from './checkpoint.ts';
 import type { Dispatched, DispatcherCounts, Refusal } from './delivery.ts';
 import type { Entry, EventQueue, SourceEvent } from './entry.ts';
 import { Holders } from './holders.ts';
-import type { Holder } from './holders.ts';
+import type { Holder, Overdue } from './holders.ts';
 import { KeyedQueue } from './keyed-queue.ts';
 import { OpenEvents } from './open-events.ts';
 import { ParkingLot } from './parking-lot.ts';
@@ -35,9 +35,7 @@ export class Dispatcher {
   readonly postponed: PostponedKeys;
   readonly #settings: GroupSettings;
   readonly #queue: EventQueue;
-  readonly #holders = new Holders((active) => {
-    this.#queue.rebalance(active);
-  });
+  readonly #holders: Holders;
   readonly #open = new OpenEvents();
   readonly #delayed = new Set<Entry>();
   #missing: number[] = [];
@@ -50,6 +48,8 @@ export class Dispatcher {
   /** No place above it was ever delivered or settled. */
   #begun: number;
   #turn = 0;
+  /** When the next consumer becomes stuck, so that others may take the events of its keys. */
+  #nextStuckAt = Infinity;
   #redeliveries = 0;
   /** How often an event was settled, or a delivery failed. A checkpoint contains both. */
   changes = 0;
@@ -63,6 +63,9 @@ export class Dispatcher {
     this.parked = new ParkingLot(settings, parked);
     const { strategy, inFlightMax } = settings;
     this.#queue = isKeyed(settings) ? new KeyedQueue() : new SharedQueue(strategy === 'single' ? inFlightMax : null);
+    this.#holders = new Holders(inFlightMax, (active) => {
+      this.#queue.rebalance(active);
+    });
   }
 
   /** The last place that was examined; null: none. */
@@ -118,9 +121,9 @@ export class Dispatcher {
     return oldest === Infinity ? null : oldest;
   }
 
-  /** When {@link tick} has something to do next; Infinity: never. */
+  /** When {@link tick} or {@link dispatch} has something to do next; Infinity: never. */
   get dueAt(): number {
-    let { dueAt } = this.#holders;
+    let dueAt = Math.min(this.#holders.dueAt, this.#nextStuckAt);
     for (const entry of this.#delayed) dueAt = Math.min(dueAt, entry.dueAt);
     return dueAt;
   }
@@ -161,7 +164,7 @@ export class Dispatcher {
    * events.
    */
   postpone(): void {
-    if (!this.#holders.canAnyTake(this.#settings.inFlightMax)) return;
+    if (!this.#holders.canAnyTake()) return;
     this.#queue.trim((entries, isWhole) => {
       if (!this.postponed.add(entries)) return false;
       for (const entry of entries) {
@@ -174,10 +177,10 @@ export class Dispatcher {
 
   /** Postponed events that a consumer could take soon. Null: none. */
   nextPostponed(now: number): Postponed | null {
+    const canAnyTake = this.#holders.canAnyTake();
     for (const key of this.postponed.drained) {
       const owner = this.#queue.ownerOf(key);
-      const isBusy = owner === null || !this.#holders.isActive(owner, this.#settings.inFlightMax, now);
-      if (!isBusy) return this.postponed.get(key);
+      if (canAnyTake || (owner !== null && this.#holders.isActive(owner, now))) return this.postponed.get(key);
     }
     return null;
   }
@@ -243,25 +246,56 @@ export class Dispatcher {
     return this.#holders.extend(id, delivery, now + this.#settings.acknowledgeMillis);
   }
 
-  /** Takes back events that were held too long, and ends delays. */
-  tick(now: number): void {
-    for (const entry of this.#holders.takeOverdue(now)) {
-      this.#failed(entry, 'the consumer did not settle it in time', 0, now);
+  /**
+   * Whether another consumer could begin the events that this one has prefetched. Workers ask for
+   * twice as many events as they have handlers, so a worker with a free handler holds fewer events
+   * than it has credits.
+   */
+  canRelieve(id: number): boolean {
+    if (this.#settings.strategy === 'single') return false;
+    const holders = this.#holders;
+    return holders.active.some((other) => other.id !== id && holders.canTake(other) && other.held.size < other.credits);
+  }
+
+  /**
+   * Takes back events that the consumer has not begun, without counting an attempt. The consumer
+   * gets nothing until its next {@link request}.
+   */
+  giveBack(id: number, deliveries: readonly number[]): void {
+    this.#holders.pause(id);
+    for (const delivery of deliveries) {
+      const entry = this.#holders.release(id, delivery);
+      if (entry === null) continue;
+      entry.attempts -= 1;
+      this.changes += 1;
+      this.#putBack(entry);
     }
+  }
+
+  /** Ends delays, and takes back the deliveries that were held too long, which it returns. */
+  tick(now: number): readonly Overdue[] {
+    // A consumer group that is ending no longer calls `dispatch`, which would renew this time.
+    if (this.#nextStuckAt <= now) this.#nextStuckAt = Infinity;
+    const overdue = this.#holders.takeOverdue(now);
+    for (const { entry } of overdue) this.#failed(entry, 'the consumer did not settle it in time', 0, now);
     for (const entry of this.#delayed) if (entry.dueAt <= now) this.#putBack(entry);
+    return overdue;
   }
 
   /** Hands out the events that wait, one to each consumer in turn. */
   dispatch(now: number): Dispatched[] {
     const dispatched: Dispatched[] = [];
     const holders = this.#holders.active;
+    const owners = isKeyed(this.#settings) && holders.length > 1 ? holders : [];
+    const stuck = owners.filter((owner) => this.#holders.stuckAt(owner) <= now);
     for (let idle = 0; idle < holders.length; idle++) {
       const holder = holders[this.#turn++ % holders.length];
-      const entry = holder === undefined ? null : this.#next(holder, now);
+      const entry = holder === undefined ? null : this.#next(holder, stuck, now);
       if (holder === undefined || entry === null) continue;
       dispatched.push(this.#send(holder, entry, now));
       idle = -1;
     }
+    this.#nextStuckAt = Math.min(...owners.map((owner) => this.#holders.stuckAt(owner)).filter((at) => at > now));
     return dispatched;
   }
 
@@ -316,11 +350,11 @@ export class Dispatcher {
   }
 
   /** The next event for the consumer. Parks the events that are held on the way. */
-  #next({ id, credits, room, held }: Holder, now: number): Entry | null {
-    if (credits === 0 || room <= 0 || held.size >= this.#settings.inFlightMax) return null;
+  #next(holder: Holder, stuck: Holder[], now: number): Entry | null {
+    if (holder.room <= 0 || !this.#holders.canTake(holder)) return null;
     if (this.#holders.count >= HELD_EVENTS_MAX) return null;
     for (;;) {
-      const entry = this.#loading.size < LOADING_MAX ? this.#queue.take(id) : null;
+      const entry = this.#loading.size < LOADING_MAX ? (this.#queue.take(holder.id) ?? this.#steal(stuck)) : null;
       if (entry === null) return null;
       this.#begun = Math.max(this.#begun, entry.place);
       if (this.parked.holds(entry)) {
@@ -340,6 +374,16 @@ export class Dispatcher {
         return entry;
       }
     }
+  }
+
+  /** Takes an event that waits for a stuck consumer. Removes those without events from `stuck`. */
+  #steal(stuck: Holder[]): Entry | null {
+    for (let owner = stuck.at(-1); owner !== undefined; owner = stuck.at(-1)) {
+      const entry = this.#queue.take(owner.id);
+      if (entry !== null) return entry;
+      stuck.pop();
+    }
+    return null;
   }
 
   #isLoadingBefore({ place }: Entry): boolean {

@@ -5,6 +5,9 @@
  * A consumer that lets an event time out may be frozen although its connection is open. It stands
  * by until it answers again, so that the others get its share. Disconnecting it would also take the
  * events that have not timed out.
+ *
+ * A consumer is stuck when it has been unable to take an event for a second. It keeps its keys, but
+ * consumers that have nothing else to do take the events that wait for it.
  */
 import type { Entry } from './entry.ts';
 
@@ -19,17 +22,27 @@ export interface Holder {
   deliveries: number;
   /** When it got the last one. Milliseconds of the monotonic clock. */
   gotAt: number;
+  /** It has given events back, and has not asked for more since. */
+  isPaused: boolean;
   /** By delivery. In the order in which they are due, because each gets the same time. */
   readonly held: Map<number, Entry>;
 }
 
-/** A busy consumer takes events at least this often. */
-const ACTIVE_MILLIS = 1_000;
+/** A delivery that was not settled in time. */
+export interface Overdue {
+  readonly consumer: number;
+  readonly delivery: number;
+  readonly entry: Entry;
+}
+
+/** A consumer that is busy, but not stuck, takes events at least this often. */
+const STUCK_MILLIS = 1_000;
 
 export class Holders {
   readonly #holders = new Map<number, Holder>();
   /** Consumers that have not answered since one of their events timed out. */
   readonly #silent = new Set<number>();
+  readonly #inFlightMax: number;
   readonly #rebalance: (active: readonly number[]) => void;
   /** Events that are held. */
   count = 0;
@@ -37,7 +50,8 @@ export class Holders {
   active: readonly Holder[] = [];
 
   /** `rebalance` gets the ids of the active consumers whenever they may have changed. */
-  constructor(rebalance: (active: readonly number[]) => void) {
+  constructor(inFlightMax: number, rebalance: (active: readonly number[]) => void) {
+    this.#inFlightMax = inFlightMax;
     this.#rebalance = rebalance;
   }
 
@@ -61,17 +75,25 @@ export class Holders {
     return this.#holders.get(id)?.held.has(delivery) === true;
   }
 
+  /** Whether the consumer could take an event. */
+  canTake({ credits, held, isPaused }: Holder): boolean {
+    return credits > 0 && !isPaused && held.size < this.#inFlightMax;
+  }
+
   /** Whether any consumer could take an event. */
-  canAnyTake(inFlightMax: number): boolean {
-    for (const { credits, held } of this.active) if (credits > 0 && held.size < inFlightMax) return true;
-    return false;
+  canAnyTake(): boolean {
+    return this.active.some((holder) => this.canTake(holder));
+  }
+
+  /** From when the consumer counts as stuck, or Infinity while it could take an event. */
+  stuckAt(holder: Holder): number {
+    return this.canTake(holder) ? Infinity : holder.gotAt + STUCK_MILLIS;
   }
 
   /** Whether a consumer could take an event now, or took one a moment ago. */
-  isActive(id: number, inFlightMax: number, now: number): boolean {
+  isActive(id: number, now: number): boolean {
     const holder = this.#holders.get(id);
-    if (holder === undefined) return false;
-    return (holder.credits > 0 && holder.held.size < inFlightMax) || now - holder.gotAt < ACTIVE_MILLIS;
+    return holder !== undefined && now < this.stuckAt(holder);
   }
 
   /** How many more events a consumer has asked for. */
@@ -81,7 +103,15 @@ export class Holders {
 
   /** Adds a consumer without credits and room. */
   join(id: number): void {
-    this.#holders.set(id, { id, credits: 0, room: 0, deliveries: 0, gotAt: -Infinity, held: new Map() });
+    this.#holders.set(id, {
+      id,
+      credits: 0,
+      room: 0,
+      deliveries: 0,
+      gotAt: -Infinity,
+      isPaused: false,
+      held: new Map(),
+    });
     this.#activate();
   }
 
@@ -95,10 +125,18 @@ export class Holders {
     return held;
   }
 
-  /** Adds credits. */
+  /** Gives the consumer no events until its next {@link request}. */
+  pause(id: number): void {
+    const holder = this.#holders.get(id);
+    if (holder !== undefined) holder.isPaused = true;
+  }
+
+  /** Adds credits, and ends a pause. */
   request(id: number, credits: number): void {
     const holder = this.#holders.get(id);
-    if (holder !== undefined) holder.credits += credits;
+    if (holder === undefined) return;
+    holder.credits += credits;
+    holder.isPaused = false;
     this.#answered(id);
   }
 
@@ -141,14 +179,14 @@ export class Holders {
   }
 
   /** Takes the events that were due before or at `now`. */
-  takeOverdue(now: number): readonly Entry[] {
-    const overdue: Entry[] = [];
+  takeOverdue(now: number): readonly Overdue[] {
+    const overdue: Overdue[] = [];
     const late = new Set<Holder>();
     for (const holder of this.#holders.values()) {
       for (const [delivery, entry] of holder.held) {
         if (entry.dueAt > now) break;
         holder.held.delete(delivery);
-        overdue.push(entry);
+        overdue.push({ consumer: holder.id, delivery, entry });
         late.add(holder);
       }
     }

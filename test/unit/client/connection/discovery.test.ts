@@ -7,7 +7,8 @@ import { ManualClock } from '../../../support/manual-clock.ts';
 
 it('lists without further calls, sooner after a failure, and after a lost connection only when answered', async () => {
   const clock = new ManualClock();
-  const member = (host: string): Connection => new Connection({ host, port: 1 }, { tls: null, clock, channel: {}, proxy: null });
+  const member = (host: string): Connection =>
+    new Connection({ host, port: 1 }, { tls: null, clock, channel: {}, proxy: null });
   const outcomes: Listing[] = ['incomplete', 'incomplete', 'complete', 'impossible'];
   const listings: string[] = [];
   const discovery = new Discovery(clock, ({ address }) => {

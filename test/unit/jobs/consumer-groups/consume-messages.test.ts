@@ -9,7 +9,6 @@ import { RecordedEvent } from '../../../../src/wire/gen/graveyar/v1/event_store.
 import { eventId } from '../../../support/events.ts';
 
 const settler: Settler = {
-  signal: new AbortController().signal,
   acknowledge: () => undefined,
   refuse: () => undefined,
 };

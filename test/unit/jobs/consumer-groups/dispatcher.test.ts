@@ -120,3 +120,24 @@ it('bounds the events that all consumers hold together, however many there are',
   dispatcher.acknowledge(1, 1);
   expect(dispatcher.dispatch(0)).toHaveLength(1);
 });
+
+it.each(['ordered', 'by-tag'] as const)('lends the keys of a consumer that is stuck for a second (%s)', (strategy) => {
+  const dispatcher = dispatcherWith({ strategy }, [1, 100]);
+  for (let place = 0; place < 40; place++) dispatcher.read(eventAt(place, `stream-${place % 20}`));
+  const first = deliverAt(dispatcher, 0);
+  expect(first.length).toBeLessThan(20);
+  expect(deliverAt(dispatcher, 999)).toEqual([]);
+  expect(dispatcher.dueAt).toBe(1_000);
+  const places = [...first, ...deliverAt(dispatcher, 1_000)].map(({ content }) => content[0]);
+  expect(new Set(places)).toEqual(new Set(Array(20).keys()));
+  expect(dispatcher.dueAt).toBe(LATE);
+});
+
+it.each(STRATEGIES)('recalls events only for a consumer that could begin them (%s)', (strategy) => {
+  const dispatcher = dispatcherWith({ strategy }, [2, 0]);
+  expect(dispatcher.canRelieve(1)).toBe(false);
+  dispatcher.request(2, 2);
+  expect(dispatcher.canRelieve(1)).toBe(strategy !== 'single');
+  dispatcher.giveBack(2, []);
+  expect(dispatcher.canRelieve(1)).toBe(false);
+});

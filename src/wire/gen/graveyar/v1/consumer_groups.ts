@@ -329,6 +329,28 @@ export interface ConsumeRequest {
   refused: Refusal[];
   /** Deliveries that need more time: each gets the full time again. */
   extended: number[];
+  /** Whether the server may send notices. Only in the first request. Servers before 0.3.0 send none. */
+  acceptsNotices?:
+    | boolean
+    | undefined;
+  /**
+   * The consumer holds deliveries that it cannot begin, because its handlers are busy. If another
+   * consumer could take them, the server sends a notice with `recall`.
+   */
+  stuck?:
+    | boolean
+    | undefined;
+  /**
+   * Deliveries that the consumer has not begun, and gives back after a recall. They do not count as
+   * attempts. The consumer gets no more events until a later request has credits.
+   */
+  returned?: ConsumeRequest_Returned | undefined;
+}
+
+/** See returned. */
+export interface ConsumeRequest_Returned {
+  /** The ids of the deliveries. */
+  deliveries: number[];
 }
 
 /** An event that a consumer did not handle. */
@@ -369,7 +391,21 @@ export interface ConsumeResponse {
     | //
     /** Events to handle. */
     { $case: "deliveries"; deliveries: ConsumeResponse_Deliveries }
+    | //
+    /** News about earlier deliveries. Only sent to a consumer that has set accepts_notices. */
+    { $case: "notice"; notice: ConsumeResponse_Notice }
     | undefined;
+}
+
+/** See notice. */
+export interface ConsumeResponse_Notice {
+  /**
+   * Deliveries that the server has taken back, because their time ran out. Their handlers should
+   * stop. The list may include deliveries that were never sent.
+   */
+  revoked: number[];
+  /** The consumer should return the deliveries that it has not begun. */
+  recall: boolean;
 }
 
 /** See joined. */
@@ -1648,7 +1684,17 @@ export const ListGroupsResponse: MessageFns<ListGroupsResponse> = {
 };
 
 function createBaseConsumeRequest(): ConsumeRequest {
-  return { group: "", consumer: "", credits: 0, acknowledged: [], refused: [], extended: [] };
+  return {
+    group: "",
+    consumer: "",
+    credits: 0,
+    acknowledged: [],
+    refused: [],
+    extended: [],
+    acceptsNotices: undefined,
+    stuck: undefined,
+    returned: undefined,
+  };
 }
 
 export const ConsumeRequest: MessageFns<ConsumeRequest> = {
@@ -1678,6 +1724,15 @@ export const ConsumeRequest: MessageFns<ConsumeRequest> = {
         writer.uint64(v);
       }
       writer.join();
+    }
+    if (message.acceptsNotices !== undefined) {
+      writer.uint32(56).bool(message.acceptsNotices);
+    }
+    if (message.stuck !== undefined) {
+      writer.uint32(64).bool(message.stuck);
+    }
+    if (message.returned !== undefined) {
+      ConsumeRequest_Returned.encode(message.returned, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1756,6 +1811,90 @@ export const ConsumeRequest: MessageFns<ConsumeRequest> = {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
                 message.extended.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.acceptsNotices = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.stuck = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.returned = ConsumeRequest_Returned.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseConsumeRequest_Returned(): ConsumeRequest_Returned {
+  return { deliveries: [] };
+}
+
+export const ConsumeRequest_Returned: MessageFns<ConsumeRequest_Returned> = {
+  encode(message: ConsumeRequest_Returned, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.deliveries.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.deliveries) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConsumeRequest_Returned {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConsumeRequest_Returned();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.deliveries.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.deliveries.push(longToNumber(reader.uint64()));
               }
 
               continue;
@@ -1951,6 +2090,9 @@ export const ConsumeResponse: MessageFns<ConsumeResponse> = {
       case "deliveries":
         ConsumeResponse_Deliveries.encode(message.kind.deliveries, writer.uint32(18).fork()).join();
         break;
+      case "notice":
+        ConsumeResponse_Notice.encode(message.kind.notice, writer.uint32(26).fork()).join();
+        break;
     }
     return writer;
   },
@@ -1985,6 +2127,85 @@ export const ConsumeResponse: MessageFns<ConsumeResponse> = {
               $case: "deliveries",
               deliveries: ConsumeResponse_Deliveries.decode(reader, reader.uint32()),
             };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.kind = { $case: "notice", notice: ConsumeResponse_Notice.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseConsumeResponse_Notice(): ConsumeResponse_Notice {
+  return { revoked: [], recall: false };
+}
+
+export const ConsumeResponse_Notice: MessageFns<ConsumeResponse_Notice> = {
+  encode(message: ConsumeResponse_Notice, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revoked.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.revoked) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.recall !== false) {
+      writer.uint32(16).bool(message.recall);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConsumeResponse_Notice {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConsumeResponse_Notice();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.revoked.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.revoked.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.recall = reader.bool();
             continue;
           }
         }

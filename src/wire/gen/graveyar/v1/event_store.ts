@@ -286,7 +286,8 @@ export interface AppendTransactionRequest {
     | undefined;
   /**
    * Streams to delete in the same transaction, different from those of the appends. With deletions,
-   * appends may be empty.
+   * appends may be empty. The ids of the events identify a repeated transaction. Without appends,
+   * a transaction is safe to repeat only if every deletion has an id.
    */
   deletions: DeleteStreamRequest[];
 }
@@ -866,7 +867,10 @@ export interface EraseEventsRequest {
   expectedVersion:
     | ExpectedVersion
     | undefined;
-  /** UUID that makes the call safe to repeat. Empty: the server generates one. */
+  /**
+   * UUID that makes the call safe to repeat. Empty: the server generates one. Each erasure
+   * needs its own id, also in another stream: a call with a known id erases nothing.
+   */
   id: string;
   /** See AppendEventRequest. It also covers the ranges. */
   store?: StoreIdentity | undefined;
@@ -895,7 +899,10 @@ export interface EraseStreamRequest {
   expectedVersion:
     | ExpectedVersion
     | undefined;
-  /** UUID that makes the call safe to repeat. Empty: the server generates one. */
+  /**
+   * UUID that makes the call safe to repeat. Empty: the server generates one. Each erasure
+   * needs its own id, also in another stream.
+   */
   id: string;
   /** See AppendEventRequest. */
   store?: StoreIdentity | undefined;

@@ -10,6 +10,7 @@ import { recordsIn } from '../../src/record/removed-records.ts';
 import { openArchive } from '../../src/transfer/backup/open-archive.ts';
 import { openTarget } from '../../src/transfer/backup/target/open-target.ts';
 import { verifyArchive } from '../../src/transfer/backup/upkeep/verify-archive.ts';
+import { isPlain } from '../simulation/whole/life/record.ts';
 import { eventually } from '../support/eventually.ts';
 import type { LogEvent } from '../support/history/history.ts';
 import type { Fault } from './faults/fault.ts';
@@ -60,7 +61,7 @@ export async function judgeArchive(path: string, log: readonly LogEvent[]): Prom
   const ids = new Map(log.map(({ position, id }) => [position, id]));
   const missing = new Set(ids.keys());
   for (const file of archive.files) {
-    for (const record of recordsIn(await archive.io.items(file)).filter(({ isSystem }) => !isSystem)) {
+    for (const record of recordsIn(await archive.io.items(file)).filter(({ streamId }) => isPlain(streamId))) {
       for (let i = 0; i < record.count; i += 1) {
         const position = record.firstPosition + i;
         if (ids.get(position) !== record.eventId(i)) found.push(`${file.name} has another event at ${position}`);

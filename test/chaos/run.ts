@@ -9,6 +9,8 @@ import { runGraveyar } from '../support/processes/server-process.ts';
 import { judgeArchive, loseTarget, untilArchived } from './archive.ts';
 import type { Fault } from './faults/fault.ts';
 import { judgeHistory } from './judge.ts';
+import { LONE_GROUP, LONE_STREAM, LoneClients } from './lone-clients.ts';
+import { nth } from '../support/nth.ts';
 import { runSdkClients } from '../support/client/sdk-clients.ts';
 import { readFinalLogs } from '../support/client/final-logs.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
@@ -98,7 +100,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
   try {
     await store.start(START_MILLIS);
     onEvent('serving');
-    await createGroup(connect());
+    await createGroups(connect());
     if (target !== null) await untilArchived(store, 1);
     const faults = await underLoad(options, store, recorder, random, crowd);
     const logs = await readFinalLogs(store.members, directory);
@@ -174,7 +176,12 @@ async function underLoad(
     restMillis,
     signal: ended.signal,
   });
-  const clients = Promise.all([plain, options.sideWork?.(addresses, ended.signal)]);
+  const lone = new LoneClients();
+  const clients = Promise.all([
+    plain,
+    lone.run(nth(addresses, 0), ended.signal),
+    options.sideWork?.(addresses, ended.signal),
+  ]);
   const consuming = consume(crowd, ended.signal);
   // It is awaited at the end. Until then, a rejection must not count as unhandled.
   consuming.catch(() => undefined);
@@ -182,10 +189,13 @@ async function underLoad(
     // A client that fails ends the run at once.
     const target = targetOf(options);
     const more = target === null ? [] : [loseTarget(target)];
-    const nemesis = untilInUse(recorder, crowd).then(() => runNemesis({ ...options, store, random, more }));
+    const nemesis = untilInUse(recorder, crowd)
+      .then(() => loseFirstMember(store, lone))
+      .then(() => runNemesis({ ...options, store, random, more }));
     const faults = await Promise.race([nemesis, clients.then(() => Promise.reject(new Error('the clients stopped')))]);
     await store.heal();
     await store.waitUntilServing(RECOVERY_MILLIS);
+    await Promise.race([lone.progress(RECOVERY_MILLIS), clients]);
     ended.abort();
     await within(RECOVERY_MILLIS, 'the clients to stop', Promise.all([clients, consuming]));
     await catchUp(store, subscribers);
@@ -202,8 +212,26 @@ async function untilInUse({ lines }: Recorder, crowd: ConsumerCrowd): Promise<vo
   await eventually('an append and a delivery', () => crowd.counts.deliveries > 0 && isAppended(), START_MILLIS);
 }
 
-async function createGroup(client: GraveyarClient): Promise<void> {
+/** Other faults end by themselves, so they would not show that a client waits for its one address. */
+async function loseFirstMember(store: StoreUnderTest, lone: LoneClients): Promise<void> {
+  if (store.members.length === 1) return;
+  await Promise.all(store.addresses.map(untilServing));
+  await lone.progress(START_MILLIS);
+  const first = nth(store.members, 0);
+  await first.kill();
+  await lone.progress(RECOVERY_MILLIS);
+  first.start();
+  await untilServing(first.clientAddress);
+}
+
+async function untilServing(address: string): Promise<void> {
+  using client = new GraveyarClient(address, { discover: false, deadlineMillis: RECOVERY_MILLIS });
+  await client.listStreamsPage({ pageSize: 1 });
+}
+
+async function createGroups(client: GraveyarClient): Promise<void> {
   await client.groups.create(GROUP, { settings: CROWD_SETTINGS });
+  await client.groups.create(LONE_GROUP, { stream: LONE_STREAM, settings: CROWD_SETTINGS });
   client.close();
 }
 

@@ -59,7 +59,7 @@ async function lastPosition(members: readonly ReadableMember[]): Promise<number 
 }
 
 async function readLog(member: ReadableMember, last: number): Promise<LogEvent[]> {
-  const client = new GraveyarClient(member.clientAddress);
+  const client = new GraveyarClient(member.clientAddress, { discover: false });
   const log: LogEvent[] = [];
   try {
     const options = { consistency: { atLeastPosition: last }, deadlineMillis: READ_MILLIS };

@@ -166,7 +166,7 @@ function rejectionOf(error: unknown): Answer | null {
  * Whether the error leaves the outcome of the call unknown, as a missing or late answer does. A
  * full disk refuses only the last attempt: an earlier one may have taken effect.
  */
-function isUnknown(error: unknown): boolean {
+export function isUnknown(error: unknown): boolean {
   if (error instanceof DeadlineExceededError || error instanceof DiskFullError) return true;
   return error instanceof GraveyarError && error.retryable;
 }

@@ -101,9 +101,10 @@ export class AccessClient {
   }
 
   /**
-   * Changes the caller's own password, and needs no right. Clients that sign in with the old one,
-   * this one included, are refused from then on; tokens stay valid. After an error that leaves the
-   * outcome unknown, or an UnauthenticatedError for a right password, try the new one.
+   * Changes the caller's own password, and needs no right. From then on, the store refuses every
+   * client that signs in with the old password, including this client. Tokens stay valid. The
+   * change may have taken effect after an error with an unknown outcome, or after an
+   * UnauthenticatedError although the old password was right. Try the new password then.
    */
   changePassword(current: string, next: string, options: CallOptions & { readonly user?: string } = {}): Promise<void> {
     const request = (): Uint8Array =>

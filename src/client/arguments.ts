@@ -40,15 +40,16 @@ export function checkOptionalWhole(value: unknown, field: string, min = 0): numb
 }
 
 /**
- * A bigint or decimal digits as a number, as SQL drivers and HTTP headers deliver revisions and
- * positions. Any other value is returned unchanged, for the check that follows.
+ * Converts a bigint or decimal digits to a number, because SQL drivers and HTTP headers deliver
+ * revisions and positions in these forms. Any other value is returned unchanged, for the check that
+ * follows.
  */
 export function asNumber<T>(value: T): T | number {
   const isDigits = typeof value === 'bigint' || (typeof value === 'string' && /^\d+$/u.test(value));
   return isDigits && Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }
 
-/** A Set or another iterable object as an array. Any other value is returned unchanged. */
+/** Converts a Set or another iterable object to an array. Any other value is returned unchanged. */
 export function asArray(value: unknown): unknown {
   const isIterable = typeof value === 'object' && value !== null && Symbol.iterator in value;
   return isIterable ? [...(value as Iterable<unknown>)] : value;

@@ -34,7 +34,7 @@ import type { ReadLimits } from './read/read-limits.ts';
 export interface ErasureProgress {
   /** The erased content is in no file of any member's data directory, or of the archive. */
   readonly done: boolean;
-  /** What keeps the content although the erasure is done. Only with the CQL engine. */
+  /** Says what keeps the content although the erasure is done. Only the CQL engine sets it. */
   readonly caveat?: string;
   /** All members, sorted by name. */
   readonly members: readonly {
@@ -44,7 +44,7 @@ export interface ErasureProgress {
     /** Whether it answers. A member that does not keeps the erasure open. */
     readonly active: boolean;
   }[];
-  /** The continuous archive. Absent when the store has none. */
+  /** The progress in the continuous archive. It is absent if the store has no archive. */
   readonly archive?: {
     readonly target: string;
     readonly done: boolean;

@@ -43,8 +43,9 @@ export interface ClusterMember {
   /** The free space of its disk, in bytes. Null until it has reported it. */
   readonly disk: MemberDisk | null;
   /**
-   * The version and commit that it runs, such as `0.2.0+1a2b3c4d5e6f`. Null until it has reported
-   * it, and for members before 0.2.0. A server over a CQL database knows only its own.
+   * The version and commit that the member runs, such as `0.2.0+1a2b3c4d5e6f`. It is null until the
+   * member has reported its version, and for members before 0.2.0. A server over a CQL database
+   * knows only its own.
    */
   readonly version?: string | null;
 }
@@ -72,11 +73,17 @@ export interface ArchiveState {
   readonly target: string;
   /** The events below this position are in the archive. */
   readonly archivedEvents: number;
-  /** The age of the oldest event that is not in the archive. 0: there is none. */
+  /** The age of the oldest event that is not in the archive, or 0 if all events are archived. */
   readonly oldestUnarchivedMillis: number;
-  /** From the earliest moment that can be restored to the newest archived event. Null: none yet. */
+  /**
+   * The period from the earliest restorable point in time to the newest archived event. It is null
+   * while nothing can be restored.
+   */
   readonly restorable: Moments | null;
-  /** Moments whose events were reclaimed before they were archived. The newest 16, oldest first. */
+  /**
+   * The periods whose events were reclaimed before they were archived. The list has the newest 16
+   * periods, oldest first.
+   */
   readonly lost: readonly Moments[];
   /** Why archiving fails, or which settings differ between members. Null when all is well. */
   readonly error: string | null;
@@ -148,7 +155,7 @@ function archiveOf(message: ArchiveMessage): ArchiveState {
   return { ...message, restorable: message.restorable ?? null, error: textOrNull(message.error) };
 }
 
-/** Null for the empty text, which a message has for a field that is not set. */
+/** Returns null for empty text, which is how a message shows that a field is not set. */
 export function textOrNull(text: string): string | null {
   return text === '' ? null : text;
 }

@@ -50,7 +50,7 @@ export class WrongExpectedVersionError extends GraveyarError {
   readonly expected: string;
   /** The stream's last revision; null when it does not exist. */
   readonly actualRevision: number | null;
-  /** Private, so that logs of the error have no content of events. */
+  /** The field is private, so that a logged error does not show the content of events. */
   readonly #missed: Uint8Array | undefined;
 
   constructor(
@@ -66,9 +66,9 @@ export class WrongExpectedVersionError extends GraveyarError {
   }
 
   /**
-   * All events after the expected version, if the append asked for `missedEvents`. Undefined when
-   * they are many, when the caller may not read them, when the stream was deleted or truncated
-   * since, and with an older server: read the stream then.
+   * All events after the expected version, if the append asked for `missedEvents`. It is undefined
+   * when there are too many events, when the caller may not read them, when the stream was deleted
+   * or truncated since, and with an older server. Read the stream in those cases.
    */
   get missedEvents(): RecordedEvent[] | undefined {
     return this.#missed === undefined ? undefined : decodeEvents(this.#missed);

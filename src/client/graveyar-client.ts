@@ -102,9 +102,9 @@ export class GraveyarClient {
   readonly #warn: (message: string) => void;
 
   /**
-   * `addresses`: `host:port` of one or more members, in an array or separated by commas; a
-   * connection string such as `graveyar://user:password@a,b,c?tls=true`; or
-   * `{ connectionDirectory }`. `overrides` take precedence over the last two.
+   * `addresses` is the `host:port` of one or more members, in an array or separated by commas; a
+   * connection string such as `graveyar://user:password@a,b,c?tls=true`; or `{ connectionDirectory
+   * }`. `overrides` take precedence over the last two.
    */
   constructor(addresses: string | readonly string[] | ConnectionDirectory, overrides: ClientOptions = {}) {
     const { addresses: list, options } = isConnectionDirectory(addresses)
@@ -325,7 +325,8 @@ export class GraveyarClient {
 
   /**
    * Resolves when the content of an erasure is in no file of any member's data directory. Waits for
-   * members that are down. `position` is what {@link eraseEvents} returned; null: no erasure.
+   * members that are down. `position` is what {@link eraseEvents} returned. With null, it resolves
+   * at once.
    */
   untilErased(position: number | null, options: UntilErasedOptions = {}): Promise<void> {
     return untilErased(this.cluster, position, this.#caller.settings.clock, options);

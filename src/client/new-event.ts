@@ -62,7 +62,10 @@ export interface NewEvent {
    * as JSON ("application/json"). Default: empty.
    */
   readonly data?: Bytes | JsonInput;
-  /** A UUID, unique within the stream: the idempotency key. Default, and null: a random one. */
+  /**
+   * The idempotency key, a UUID that is unique within the stream. If it is missing or null, the
+   * client generates a random UUID.
+   */
   readonly id?: string | null;
   /** Default: depends on `data`, see there; empty for bytes. */
   readonly contentType?: string;

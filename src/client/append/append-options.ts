@@ -1,5 +1,5 @@
 /**
- * The options of an append, typed or not. Only types.
+ * Declares the options that typed and untyped appends share. This file has only types.
  */
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { CallOptions } from '../client-options.ts';
@@ -11,13 +11,14 @@ export interface ChangeOptions extends CallOptions {
   readonly expectedVersion?: Expected;
   /**
    * The `store` of the read that gave the call's revisions. The call fails with StoreChangedError
-   * if a restore has lost one, or if the store was replaced. Default, and null: any store.
+   * if a restore has lost one of those revisions, or if the store was replaced. If the option is
+   * missing or null, any store is accepted.
    */
   readonly store?: StoreIdentity | null | undefined;
 }
 
 /** Options of `GraveyarClient.append`. */
 export interface AppendOptions extends ChangeOptions {
-  /** Asks that a WrongExpectedVersionError have the `missedEvents`. Default: false. */
+  /** If true, a WrongExpectedVersionError includes the `missedEvents`. Default: false. */
   readonly missedEvents?: boolean;
 }

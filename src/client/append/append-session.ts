@@ -60,7 +60,7 @@ interface PendingAppend extends ListedRequest {
   readonly expiresAt: number;
   readonly resolve: (result: AppendResult) => void;
   readonly reject: (error: Error) => void;
-  /** Its deadline has passed, and its caller was told. */
+  /** Whether the append was rejected because its deadline has passed. */
   expired: boolean;
 }
 

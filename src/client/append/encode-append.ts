@@ -27,7 +27,7 @@ const EXPECTED_VERSION = 0x1a;
 const STORE = 0x32;
 const CLUSTER_ID = 0x0a;
 const LINEAGE = 0x12;
-/** Field numbers 4 and 5, as varints. */
+/** These are the tags of the fields 4 and 5, whose values are varints. */
 const CREATED_AT = 0x20;
 const MISSED_EVENTS = 0x28;
 const ID = 0x0a;

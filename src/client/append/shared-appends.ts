@@ -1,10 +1,10 @@
 /**
- * Sends appends and transactions to a member. Those in quick succession share an AppendUnordered
- * call, which costs a fraction of a unary call for each. Others, and large ones, are unary calls.
- * The caller sees no difference. Makes one attempt; the caller retries. A session would not do:
- * there, an append waits for the answers before it, and one with an unknown outcome cancels those
- * behind it. Unary calls take over while shared ones get no answer, because some proxies forward
- * nothing until a call ends.
+ * Sends appends and transactions to a member. Requests in quick succession share an AppendUnordered
+ * call, which costs a fraction of a unary call for each. Single requests and large requests are
+ * unary calls. The caller sees no difference. This class makes one attempt, and its caller retries.
+ * It does not use a session, because there an append waits for all earlier answers, and an unknown
+ * outcome cancels all later appends. Unary calls take over while shared ones get no answer, because
+ * some proxies forward nothing until a call ends.
  */
 import { status as Code } from '@grpc/grpc-js';
 import type { Client, ServiceError } from '@grpc/grpc-js';
@@ -27,11 +27,11 @@ import type { SharedLine } from '../connection/shared-line.ts';
 
 /** How long appends are unary calls after the shared call did not work. */
 const UNARY_MILLIS = 60_000;
-/** The same after the server had no place for it. */
+/** How long appends are unary calls after the server has refused another streaming call. */
 const REFUSED_MILLIS = 1_000;
 /** Appends that got no answer in the time that their callers allowed end with these codes. */
 const GIVEN_UP: ReadonlySet<unknown> = new Set([Code.DEADLINE_EXCEEDED, Code.CANCELLED]);
-/** How a server that takes no transactions in a list refuses one. It has done nothing. */
+/** An older server refuses a transaction in a list with this message, and stores nothing. */
 const NO_TRANSACTIONS = 'append: must be set';
 
 /** The result of an append or a transaction. */
@@ -71,9 +71,9 @@ export interface AppendAttempt {
   readonly request: Uint8Array;
   /** Whether followers must refuse it instead of forwarding it. */
   readonly requiresLeader: boolean;
-  /** The header `authorization`; null: none. */
+  /** The value of the header `authorization`, or null to send no such header. */
   readonly authorization: string | null;
-  /** On the monotonic clock. */
+  /** The deadline is a time on the monotonic clock. */
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
 }

@@ -33,7 +33,10 @@ export interface TransactionOptions extends CallOptions {
    * need it, because the store recognizes a repetition by the ids of the events.
    */
   readonly deletionId?: string | undefined;
-  /** Like the `store` of an append, for all expected versions and the condition's position. */
+  /**
+   * This works like the `store` of an append. It covers all expected versions and the position of
+   * the condition.
+   */
   readonly store?: StoreIdentity | null | undefined;
 }
 

@@ -7,7 +7,7 @@ import { InvalidArgumentError } from '../errors.ts';
 /** The default port of a server for clients. */
 export const DEFAULT_PORT = 4000;
 
-/** What gRPC's names of targets have before `host:port`. */
+/** Matches the scheme that precedes `host:port` in the name of a gRPC target. */
 const GRPC_SCHEME = /^(?:dns:(?:\/\/\/)?|ipv[46]:)(?=.+:\d+$)/u;
 
 /** Returns each address as `host:port`. Throws InvalidArgumentError. */
@@ -21,7 +21,7 @@ export function readAddresses(addresses: string | readonly string[]): readonly s
     if (place !== null) return printHostPort(place);
     const field = typeof addresses === 'string' ? 'addresses' : `addresses[${at}]`;
     const rule = 'host:port, with an IPv6 address in brackets: [::1]:4000';
-    // What precedes an @ may be a password, and what follows a ? a token.
+    // What precedes an @ may be a password, and what follows a ? may be a token.
     const shown = typeof address === 'string' ? address.replace(/^.*@/su, '…@').replace(/\?.*/su, '?…') : address;
     throw new InvalidArgumentError(
       `${field}: ${JSON.stringify(shown)} is not an address; allowed: ${rule}`,

@@ -32,7 +32,10 @@ export class Authorization {
   }
 }
 
-/** Whether a header can carry it. gRPC would reject other text with a message that contains it. */
+/**
+ * Whether a header can carry the text. gRPC would reject any other text with an error that quotes
+ * the secret.
+ */
 export function isToken(text: string): boolean {
   return /^[\x21-\x7e]+$/.test(text);
 }

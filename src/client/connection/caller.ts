@@ -130,14 +130,15 @@ export class Caller {
     }
   }
 
-  /** The member whose turn it is to be read from. */
+  /** Returns the connection to the member that gets the next read. */
   reader(): Connection {
     return this.#endpoints.next('read');
   }
 
   /**
-   * Tries once to read in one piece, on a call that concurrent reads share. Null: use
-   * {@link stream}, which also connects. Rejects like that.
+   * Tries once to read in one piece, on a call that concurrent reads share. If the result is null,
+   * the caller must use {@link stream}, which also connects. Both methods reject with the same
+   * errors.
    */
   async load(connection: Connection, attempt: LoadAttempt): Promise<Loaded> {
     const { signal } = attempt;

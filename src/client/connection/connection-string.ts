@@ -1,5 +1,6 @@
 /**
- * Parses `graveyar://user:password@host1,host2?tls=true`. `URL` cannot: it allows one host.
+ * Parses `graveyar://user:password@host1,host2?tls=true`. The class `URL` cannot do that, because
+ * it allows only one host.
  *
  * Invariant: errors quote no value from the string. After a typing mistake, any part of it may be a
  * piece of the password.
@@ -20,12 +21,12 @@ const PARAMETERS = ['tls', ...Object.keys(TLS_KEYS), 'token', ...SWITCHES, ...DU
 
 /** Where a client connects, and how. */
 export interface Destination {
-  /** Each as `host:port`. */
+  /** Each address has the form `host:port`. */
   readonly addresses: readonly string[];
   readonly options: ClientOptions;
 }
 
-/** Whether it is meant as a connection string, valid or not. */
+/** Whether the value is meant as a connection string, valid or not. */
 export function isConnectionString(text: string): boolean {
   return SCHEME.test(text);
 }
@@ -60,7 +61,10 @@ export function overrideOptions(own: ClientOptions, options: ClientOptions): Cli
   return { ...merged, tls };
 }
 
-/** `isTlsOff`: it says `tls=false`. Throws InvalidArgumentError. */
+/**
+ * Parses a connection string. `isTlsOff` is true if the string says `tls=false`. Throws
+ * InvalidArgumentError.
+ */
 export function parseConnectionString(text: string): Destination & { readonly isTlsOff: boolean } {
   const rest = text.replace(SCHEME, '').trimEnd();
   const at = rest.lastIndexOf('@');

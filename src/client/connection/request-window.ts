@@ -1,6 +1,7 @@
 /**
- * The unanswered requests of a call that carries many: first those in flight, then those that wait
- * for the window. Knows neither calls nor what the requests mean.
+ * Holds the unanswered requests of a streaming call. The requests in flight come first, and those
+ * that wait for the window follow. This file must not depend on calls, or on what the requests
+ * mean.
  *
  * Invariant: correlation ids increase by one from request to request, and requests are sent in that
  * order.
@@ -82,19 +83,25 @@ export class RequestWindow<Request extends { readonly correlationId: number }> {
     this.#inFlightBytes -= this.#bytesOf(request);
   }
 
-  /** Its caller gave up: it is never sent. If it is in flight, it keeps its slot until answered. */
+  /**
+   * Drops a request whose caller has given up. If the request is in flight already, it keeps its
+   * slot until it is answered.
+   */
   withdraw(request: Request): void {
     if (request.correlationId > this.#lastSentId) this.#requests.delete(request.correlationId);
   }
 
-  /** The call has ended: all requests wait again. */
+  /** Lets all requests wait again, after their call has ended. */
   rewind(): void {
     this.#lastSentId = (this.oldest?.correlationId ?? this.nextId) - 1;
     this.#inFlight = 0;
     this.#inFlightBytes = 0;
   }
 
-  /** All requests, oldest first. A copy, so the window may change while the caller iterates. */
+  /**
+   * Returns all requests, oldest first. The list is a copy, so the window may change while the
+   * caller iterates.
+   */
   all(): Request[] {
     return this.#requests.values();
   }

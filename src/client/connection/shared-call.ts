@@ -20,7 +20,8 @@ import { RequestWindow } from './request-window.ts';
 const UNAVAILABLE: number = Code.UNAVAILABLE;
 
 /**
- * The server has no more requests of one call in flight. The bytes limit a small request's wait.
+ * The server handles at most this many requests of one call at a time. The limit on bytes keeps a
+ * small request from waiting long behind large ones.
  */
 const WINDOW = { requests: 1_024, bytes: 1024 * 1024 };
 /**
@@ -46,11 +47,11 @@ interface SharedRequest<Result> extends ListedRequest {
 /** What differs between the methods. */
 export interface SharedMethod<Result> {
   readonly path: string;
-  /** The answers in a message of the server. Throws when it is invalid. */
+  /** Decodes the answers in a message of the server. Throws if the message is invalid. */
   readonly read: (message: Buffer) => readonly ListedAnswer<Result>[];
   /**
-   * For requests that can simply be made again in calls of their own. They resolve with `result`
-   * when this call ends, and it ends when the server was silent for `silenceMillis`.
+   * This is set for requests that can simply be made again in calls of their own. They resolve with
+   * `result` when this call ends, and it ends when the server was silent for `silenceMillis`.
    */
   readonly handsBack?: { readonly result: Result; readonly silenceMillis: number };
 }
@@ -63,7 +64,7 @@ export class SharedCall<Result> {
   /** How many callers wait for an answer. */
   #awaited = 0;
   #open = true;
-  /** When the server last answered; null before its first answer. */
+  /** When the server last answered, or null before its first answer. */
   #heardAt: number | null = null;
   #usedAt = 0;
   #alarm: { readonly at: number; readonly cancel: CancelTimer } | null = null;
@@ -116,7 +117,8 @@ export class SharedCall<Result> {
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       const abort = (): void => {
-        // See #check. An abort alone says nothing, because it may come at any time.
+        // As in #check, a silent call is not used again. An abort alone does not show that the call
+        // is broken, because it may come at any time.
         if (this.#clock.monotonicMillis() - this.#silentSince >= SILENCE_MILLIS) this.#open = false;
         this.#abandon(shared, serviceError(Code.CANCELLED, 'the request was aborted'));
       };
@@ -132,7 +134,10 @@ export class SharedCall<Result> {
     });
   }
 
-  /** Since when the server has sent nothing although it owes an answer; Infinity: it owes none. */
+  /**
+   * Since when the server has sent nothing although it owes an answer. It is Infinity if the server
+   * owes no answer.
+   */
   get #silentSince(): number {
     const oldest = this.#requests.oldest;
     if (oldest === undefined || this.#requests.inFlight === 0) return Infinity;
@@ -173,7 +178,7 @@ export class SharedCall<Result> {
     this.#left();
   }
 
-  /** Its caller gives up. A request that was already sent may still take effect. */
+  /** Settles a request without an answer. A request that was already sent may still take effect. */
   #abandon(request: SharedRequest<Result>, outcome: Error | { readonly result: Result }): void {
     if (request.settled) return;
     request.settled = true;
@@ -189,13 +194,13 @@ export class SharedCall<Result> {
     this.#awaited--;
     this.#usedAt = this.#clock.monotonicMillis();
     if (this.#awaited > 0) return;
-    // Like a unary call whose caller gave up: the server cancels requests that are not decided.
+    // As with a cancelled unary call, the server then drops the requests that it has not decided.
     if (this.#requests.inFlight > 0) this.#call.cancel();
     if (this.#requests.inFlight > 0 || !this.#open) this.#finish();
     else this.#wakeAt(this.#usedAt + IDLE_MILLIS);
   }
 
-  /** No request waits for an answer, and none will. */
+  /** Ends the call, once no caller waits for an answer. */
   #finish(): void {
     this.#open = false;
     for (const request of this.#requests.all()) this.#requests.remove(request);
@@ -203,14 +208,14 @@ export class SharedCall<Result> {
     this.#call.end();
   }
 
-  /** The call has ended. */
+  /** Settles all remaining requests after the call has ended. */
   #ended(error: Error): void {
     this.#open = false;
     for (const request of this.#requests.all()) this.#abandon(request, this.#method.handsBack ?? error);
     this.#finish();
   }
 
-  /** One timer for all deadlines, because nearly every request is answered long before. */
+  /** One timer serves all deadlines, because nearly every request is answered long before. */
   #wakeAt(at: number): void {
     if ((this.#alarm?.at ?? Infinity) <= at) return;
     this.#alarm?.cancel();

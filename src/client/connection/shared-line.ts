@@ -27,12 +27,12 @@ export class SharedLine<Result> {
     this.#method = method;
   }
 
-  /** When the first call began that, like all later ones, was not answered. */
+  /** When the current sequence of calls without any answer began. */
   get silentSince(): number {
     return this.#silentSince;
   }
 
-  /** Whether a request that is made now should share a call. Ask once for each. */
+  /** Whether a request that is made now should share a call. Ask once for each request. */
   admits(request: Uint8Array): boolean {
     const now = this.#clock.monotonicMillis();
     // A single request is not worth a call that stays open.
@@ -46,7 +46,7 @@ export class SharedLine<Result> {
     this.#pausedUntil = this.#clock.monotonicMillis() + millis;
   }
 
-  /** The open call with these headers, or a new one. */
+  /** Returns the open call if it has these headers, and otherwise opens a new call. */
   call(requiresLeader: boolean, authorization: string | null): SharedCall<Result> {
     const isAlike = this.#requiresLeader === requiresLeader && this.#authorization === authorization;
     if (this.#call?.isOpen === true && isAlike) return this.#call;
@@ -60,7 +60,7 @@ export class SharedLine<Result> {
   }
 }
 
-/** Gives the line of a connection, which lives as long as its client. */
+/** Returns a function that finds the SharedLine of a gRPC client. Both live equally long. */
 export function sharedLines<Result>(
   clock: Clock,
   method: SharedMethod<Result>,

@@ -127,7 +127,10 @@ export class GroupsClient {
     return this.#unpark(ConsumerGroupsService.discardParked.path, group, selection, options);
   }
 
-  /** Null: it was created. Looks first, because an existing group's start may be invalid by now. */
+  /**
+   * Returns the existing consumer group, or creates it and returns null. The look-up comes first,
+   * because the start of an existing group may be invalid by now.
+   */
   async #getOrCreate(name: string, group: NewGroup, nextCall: () => CallOptions): Promise<ConsumerGroup | null> {
     try {
       return await this.get(name, nextCall());

@@ -58,7 +58,7 @@ export interface ConsumerGroupsOptions {
   /** Default: this process always leads. */
   readonly leadership?: Leadership;
   readonly clock?: Clock;
-  /** Is told when a consumer group stalls. */
+  /** The logger gets a warning when a consumer group stalls. */
   readonly logger?: Logger;
   /** Resolves in the next turn of the event loop, which a simulation replaces. */
   readonly nextTurn?: () => Promise<void>;

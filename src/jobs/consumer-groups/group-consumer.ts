@@ -57,7 +57,7 @@ export class GroupConsumer {
     this.#host = host;
   }
 
-  /** It does not change while the consumer is there. */
+  /** The definition does not change while the consumer is connected. */
   get definition(): GroupDefinition {
     return this.#host.definition;
   }
@@ -110,12 +110,15 @@ export class GroupConsumer {
     return part;
   }
 
-  /** The consumer may read its last deliveries. */
+  /** Records that the consumer has the right to read its last deliveries. */
   mayRead(): void {
     this.#host.stalls.set('hidden-stream', null);
   }
 
-  /** It may not, for this reason. It leaves without having seen them, and others get them. */
+  /**
+   * Records why the consumer may not read its last deliveries. The consumer leaves without having
+   * seen the events, and other consumers get them.
+   */
   mayNotRead(reason: string): void {
     this.#host.stalls.set('hidden-stream', reason);
     this.leave(true);

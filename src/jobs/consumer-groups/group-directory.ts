@@ -35,13 +35,13 @@ const SMALL_DEFINITION_BYTES = 6 * 1024;
 export interface GroupUpdate {
   readonly settings: GroupSettings;
   readonly annotation?: string;
-  /** Only for a consumer group that has not begun. */
+  /** This may be set only for a consumer group that has not begun. */
   readonly start?: GroupStart;
 }
 
 /**
- * Decides an update, or throws. May be called twice. `hasBegun`: the consumer group has delivered
- * events, or recorded progress.
+ * Decides an update, or throws. It may be called twice. `hasBegun` is true if the consumer group
+ * has delivered events, or recorded progress.
  */
 export type Redefinition = (definition: GroupDefinition, hasBegun: boolean) => GroupUpdate;
 
@@ -130,7 +130,7 @@ export class GroupDirectory implements JobInstance {
       if ((await this.#planUpdate(group, redefine)) === null) return;
       const reason = notServing(`the settings of consumer group "${name}" have changed: connect again`);
       await group.pause(reason, async () => {
-        // It may have made progress until it stopped.
+        // The consumer group may have made progress before it stopped.
         const plan = await this.#planUpdate(group, redefine);
         if (plan !== null) await this.#append({ kind: 'updated', ...plan.update }, plan.others);
       });
@@ -169,7 +169,7 @@ export class GroupDirectory implements JobInstance {
     return this.#parts.pipeline;
   }
 
-  /** What to append for an update. Null: it changes nothing. */
+  /** Returns what to append for an update, or null if the update changes nothing. */
   async #planUpdate(
     group: ServedGroup,
     redefine: Redefinition,

@@ -165,7 +165,7 @@ export class GroupRunner implements ConsumerHost {
     return [...this.#consumers.values()];
   }
 
-  /** Whether it has read all events of its source. */
+  /** Whether the consumer group has read all events of its source. */
   get isCaughtUp(): boolean {
     return this.#feed.isCaughtUp;
   }

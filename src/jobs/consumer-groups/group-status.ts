@@ -1,5 +1,5 @@
 /**
- * What people and metrics see of a consumer group.
+ * Computes the status of consumer groups, which users and metrics see.
  */
 import type { GroupStats } from '../../domain/consumer-group.ts';
 import { settledUntil } from './dispatch/checkpoint.ts';
@@ -10,23 +10,23 @@ import type { Tally } from './lag/tally.ts';
 import type { ServedGroup } from './served-group.ts';
 import type { GroupDefinition } from './state/records.ts';
 
-/** A consumer. */
+/** The status of one consumer. */
 export interface ConsumerStatus {
   readonly name: string;
-  /** Events that it holds. */
+  /** How many events the consumer holds. */
   readonly inFlight: number;
-  /** How many more it takes. */
+  /** How many more events the consumer has asked for. */
   readonly credits: number;
 }
 
-/** A consumer group now. */
+/** The current status of a consumer group. */
 export interface GroupStatus extends GroupStats {
   readonly definition: GroupDefinition;
-  /** In the order in which they joined. */
+  /** The consumers are listed in the order in which they joined. */
   readonly consumers: readonly ConsumerStatus[];
-  /** The place up to which every event is settled; null: none. */
+  /** The place up to which every event is settled, or null if there is no such place. */
   readonly settledUntil: number | null;
-  /** The events of the lag lie between these places, inclusive. Null: there is no lag. */
+  /** The events of the lag lie between these places, inclusive. It is null without lag. */
   readonly waiting: { readonly first: number; readonly last: number } | null;
 }
 
@@ -36,12 +36,12 @@ export interface StatusParts extends LagParts {
   readonly end: () => number;
 }
 
-/** Time per call for counting the lag: of one consumer group, and of several together. */
+/** How long a call may count the lag of one consumer group, or of several together. */
 const COUNT_MILLIS = { one: 500, several: 100 };
-/** Consumer groups whose progress is read at the same time. */
+/** The progress of this many consumer groups is read at the same time. */
 const AT_ONCE = 32;
 
-/** A status without what must be counted. */
+/** The part of a status that is known without counting the lag. */
 interface Progress {
   readonly group: ServedGroup;
   readonly facts: Pick<GroupStatus, 'consumers' | 'inFlight' | 'delayed' | 'parked' | 'redeliveries'>;
@@ -49,8 +49,8 @@ interface Progress {
 }
 
 /**
- * The status of consumer groups. They share one time budget for counting their lag. The next call
- * begins with those that were counted least recently.
+ * Returns the status of consumer groups. They share one time budget for counting their lag. The
+ * next call begins with those that were counted least recently.
  */
 export async function groupStatuses(
   parts: StatusParts,
@@ -117,7 +117,10 @@ function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag
   };
 }
 
-/** In milliseconds. Clocks of members differ, so an event may seem to come from the future. */
+/**
+ * Returns the age in milliseconds. Clocks of members differ, so an event may seem to come from the
+ * future.
+ */
 function age({ clock }: StatusParts, createdAt: number): number {
   return Math.max(0, Math.round((clock.nowMicros() - createdAt) / 1000));
 }

@@ -41,7 +41,7 @@ export async function parkedPage(
     const found = await source.load([parked.place], signal);
     const content = found.events[0]?.content ?? null;
     const record = await eventFrom(pipeline, groupStreams(definition.name).parked, parked.id, signal, LOCAL);
-    // It may have been replayed or discarded meanwhile.
+    // The event may have been replayed or discarded meanwhile.
     events.push({ parked, content, reason: record?.revision === parked.id ? parkedReason(record) : '' });
     bytes += content?.length ?? 0;
     if (bytes >= PAGE_BYTES) break;

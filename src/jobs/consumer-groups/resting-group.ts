@@ -1,5 +1,5 @@
 /**
- * Reads how far a consumer group without consumers is.
+ * Reads the progress of a consumer group that has no consumers.
  */
 import { groupStreams } from '../../domain/consumer-group.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
@@ -14,7 +14,10 @@ import { lastEvent, LOCAL } from './state/stream-reads.ts';
 /** The last checkpoint of a consumer group. */
 export type RestingGroup = Checkpoint & Unsettled;
 
-/** Reads the checkpoint and its first open event. `hasWritten`: under the current leader. */
+/**
+ * Reads the checkpoint and its first open event. `hasWritten` is true if the current leader may
+ * have written a checkpoint.
+ */
 export async function readResting(
   pipeline: SourcePipeline,
   definition: GroupDefinition,

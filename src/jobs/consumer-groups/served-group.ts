@@ -59,7 +59,7 @@ export class ServedGroup {
     }
   }
 
-  /** A consumer was refused, or has left, with this error. */
+  /** Records that a consumer was refused, or has left, with this error. */
   refused(error: unknown): void {
     const isDeserted = (this.runner?.consumers.length ?? 0) === 0;
     if (isDeserted && isStoreError(error) && error.is('PERMISSION_DENIED')) this.stalls.set('rights', error.message);

@@ -1,6 +1,6 @@
 /**
- * Why a consumer group cannot go on, as far as its leader has seen. Logs once when a reason arises,
- * and once when it ends.
+ * Tracks why a consumer group cannot go on, as far as its leader has seen. It logs once when a
+ * reason arises, and once when it ends.
  */
 import type { GroupStall, StallReason } from '../../domain/consumer-group.ts';
 import { countText } from '../../domain/validate/validate-text.ts';
@@ -21,12 +21,14 @@ export class Stalls {
     this.#logger = logger;
   }
 
-  /** The newest reason; null: there is none. */
+  /** The newest reason, or null if the consumer group is not stalled. */
   get current(): GroupStall | null {
     return this.#stalls.at(-1) ?? null;
   }
 
-  /** Records a reason, with what happened and what to do. Null: the reason has ended. */
+  /**
+   * Records a reason. `message` says what happened and what to do, or is null once that is over.
+   */
   set(reason: StallReason, message: string | null): void {
     if (message === null && this.#stalls.length === 0) return;
     const others = this.#stalls.filter((stall) => stall.reason !== reason);

@@ -31,7 +31,7 @@ import { RoomForRemovals } from './room-for-removals.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
 export class AppendPipeline {
-  /** Filled by loads, for the conditions that follow them. */
+  /** Reads fill this, so that the conditions of later appends can use their results. */
   readonly gaps: QueryGaps;
   readonly #store: Store;
   readonly #options: AppendOptions;

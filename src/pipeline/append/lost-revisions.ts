@@ -7,8 +7,8 @@ import { foreignOrigins, readForks, refusalOfOrigin } from '../check-store-ident
 import type { PendingAppend } from './pending-append.ts';
 
 /**
- * Fails such appends of the group with STORE_CHANGED. The store must have caught up. Null: no
- * append names another store, so there is nothing to wait for.
+ * Fails such appends of the group with STORE_CHANGED. The store must have caught up. Returns null
+ * if no append names another store, because then there is nothing to wait for.
  */
 export function refuseLostRevisions(group: readonly PendingAppend[], store: Store): Promise<unknown> | null {
   const { identity } = store;

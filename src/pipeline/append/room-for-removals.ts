@@ -1,5 +1,6 @@
 /**
- * Lets deletions outlast a compaction, which can take the reserve of a full disk for a moment.
+ * Lets deletions wait for the end of a compaction, which can take the reserve of a full disk for a
+ * moment.
  *
  * Invariant: appends wait only while the store would refuse all of them, so they keep their order
  * and lose nothing. A disk that stays exhausted delays them once, and then refuses them at once.
@@ -10,7 +11,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { Store } from '../../ports/store.ts';
 import type { PendingAppend } from './pending-append.ts';
 
-/** The longest wait. It covers several measurements of each member's disk. */
+/** Appends wait at most this long, which covers several measurements of each member's disk. */
 export const ROOM_WAIT_MILLIS = 5000;
 const LOOK_MILLIS = 100;
 

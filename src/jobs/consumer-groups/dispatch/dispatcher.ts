@@ -27,7 +27,7 @@ import { SharedQueue } from './shared-queue.ts';
 
 /** An event that finds no room among the parked ones waits at least this long for its retry. */
 const OVERFLOW_RETRY_MILLIS = 10_000;
-/** Events whose content is read at once. A replay may bring back many more. */
+/** The contents of at most this many events are read at once. A replay may bring back many more. */
 const LOADING_MAX = 1_000;
 
 export class Dispatcher {
@@ -334,7 +334,7 @@ export class Dispatcher {
     return { checkpoint: { ...checkpoint, parked: this.parked.durable + parkings.length }, parkings };
   }
 
-  /** Like a checkpoint, but with all events in memory: it ends with the last examined place. */
+  /** Returns a checkpoint that lists all events in memory, up to the last examined place. */
   unsettled(now: number): Omit<Checkpoint, 'parked'> {
     return checkpointOf(this.#open.all, this.postponed, Infinity, this.#examined, now);
   }

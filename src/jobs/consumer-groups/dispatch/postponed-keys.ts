@@ -33,7 +33,7 @@ export class PostponedKeys {
   #text = 0;
   /** Postponed events, at most: some may no longer exist. */
   events = 0;
-  /** Whether a key found no room, and none has left since. */
+  /** Whether a key could not be postponed for lack of room, and no key was removed since. */
   isFull = false;
 
   /** Continues from a checkpoint, which covers the places up to `after`. */

@@ -61,7 +61,7 @@ export class EventSource {
   readonly #catchUpEvents: number | undefined;
   #filter: CompiledFilter | null = null;
 
-  /** `batchEvents`: the most stored events in a step of {@link follow}. 0: any number. */
+  /** `batchEvents` limits the stored events in one step of {@link follow}. 0 means no limit. */
   constructor(pipeline: SourcePipeline, { source, settings, aclNames }: GroupDefinition, batchEvents = 0) {
     this.#catchUpEvents = batchEvents || undefined;
     this.#visibility = aclNames === undefined ? null : pipeline.acls.visibleTo(aclNames);
@@ -71,7 +71,7 @@ export class EventSource {
     this.keys = new EventKeys(settings);
   }
 
-  /** Whether ACLs decide which events it has. */
+  /** Whether ACLs decide which events the source has. */
   get dependsOnAcls(): boolean {
     return this.#visibility !== null;
   }

@@ -1,7 +1,7 @@
 /**
  * The lag of a consumer group: the events that it still has to handle. These are its open events,
  * its postponed ones, and those that it has not read. All are looked up in the store, because they
- * may have been removed. What there is no time for counts as if it were still there.
+ * may have been removed. If time runs out, the remaining events count as if they still existed.
  */
 import type { Clock } from '../../../lib/clock.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
@@ -22,15 +22,18 @@ export interface LagParts {
   readonly removals: Removals;
 }
 
-/** How far a consumer group is. */
+/** The events that a consumer group has not settled. */
 export interface Unsettled extends Omit<Checkpoint, 'parked'> {
-  /** When its oldest open or postponed event was created; null: there is none. */
+  /** When its oldest open or postponed event was created, or null without such an event. */
   readonly oldestCreatedAt: number | null;
   /** Whether it is known that no event above `after` waits. */
   readonly isCaughtUp: boolean;
 }
 
-/** The events of a stream above a revision. Two reads suffice, because only the oldest vanish. */
+/**
+ * Counts the events of a stream above a revision. Two reads suffice, because a stream loses only
+ * its oldest events.
+ */
 export async function unreadOfStream(
   { pipeline }: LagParts,
   streamId: string,
@@ -48,7 +51,7 @@ export class GroupLag {
   readonly #parts: LagParts;
   readonly #unread = new UnreadEvents();
   #counting: Promise<unknown> = Promise.resolve();
-  /** When it last read the store. Milliseconds of the monotonic clock. */
+  /** When a count last read the store, in milliseconds of the monotonic clock. */
   readAt = -1;
 
   constructor(parts: LagParts) {
@@ -56,8 +59,9 @@ export class GroupLag {
   }
 
   /**
-   * The lag, without {@link unreadOfStream}. Begins no read once it is `late`. `end` is the number
-   * of positions in the store. Concurrent callers take turns, and so read new events once.
+   * Counts the lag, except for the part that {@link unreadOfStream} counts. No read begins after
+   * the time `late`. `end` is the number of positions in the store. Concurrent callers take turns,
+   * and so read new events once.
    */
   count(group: GroupDefinition, unsettled: Unsettled, end: number, late: number, signal: AbortSignal): Promise<Tally> {
     const { pipeline, clock, removals } = this.#parts;

@@ -1,17 +1,20 @@
 /**
- * Counts of the events that a consumer group still has to handle. Pure.
+ * Counts of the events that a consumer group still has to handle. All functions are pure.
  */
 import type { SourceEvent } from '../dispatch/entry.ts';
 
-/** Some events that wait. */
+/** A summary of events that wait. */
 export interface Tally {
   readonly count: number;
-  /** Their lowest and highest place. Without events: Infinity and -1. */
+  /** The lowest and the highest place of the events. Without events, they are Infinity and -1. */
   readonly first: number;
   readonly last: number;
-  /** When the oldest was created, in microseconds since the epoch; Infinity: unknown or none. */
+  /**
+   * When the oldest event was created, in microseconds since the epoch. It is Infinity if the time
+   * is unknown, or if there are no events.
+   */
   readonly oldest: number;
-  /** False: there may be fewer events, between the same places. */
+  /** If this is false, there may be fewer events between the same places. */
   readonly isExact: boolean;
 }
 
@@ -26,7 +29,7 @@ export function tallyOf(events: readonly Pick<SourceEvent, 'place' | 'createdAt'
   return { count: events.length, first: first.place, last: last.place, oldest: first.createdAt, isExact: true };
 }
 
-/** The events of both, which have none in common. */
+/** Adds two tallies, which must have no event in common. */
 export function sum(a: Tally, b: Tally): Tally {
   return {
     count: a.count + b.count,

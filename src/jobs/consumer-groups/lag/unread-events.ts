@@ -17,7 +17,7 @@ import type { Tally } from './tally.ts';
 export interface Counting {
   readonly source: EventSource;
   readonly removals: Removals;
-  /** Asked before each read. */
+  /** It is called before each read, and ends the count by returning false. */
   readonly hasTime: () => boolean;
   readonly signal: AbortSignal;
 }
@@ -27,10 +27,10 @@ interface Range {
   readonly after: number;
   readonly upTo: number;
   readonly tally: Tally;
-  /** {@link Removals.version} when it was counted, and the number of that call. */
+  /** The {@link Removals.version} at which the range was counted, and the number of that call. */
   readonly version: number;
   readonly call: number;
-  /** Whether it has events of a stream with a maximum age or count. */
+  /** Whether the range has events of a stream with a maximum age or count. */
   readonly mayExpire: boolean;
 }
 
@@ -42,7 +42,7 @@ export class UnreadEvents {
   #ranges: readonly Range[] = [];
   #calls = 0;
 
-  /** The events above position `after`, up to `upTo`. One call at a time. */
+  /** Counts the events above position `after`, up to `upTo`. Calls must not overlap. */
   async count(after: number, upTo: number, counting: Counting): Promise<Tally> {
     const now = { version: counting.removals.version, call: ++this.#calls };
     const isStale = ({ tally, version, call, mayExpire }: Range): boolean =>
@@ -87,7 +87,7 @@ function above(range: Range, after: number, below: number): Range {
   return { ...range, after, tally };
 }
 
-/** The parts that were counted, and the rest of the range if the time is over. */
+/** Counts a range again, in parts. If time runs out, the last part is the uncounted rest. */
 async function recount(range: Range, now: Pick<Range, 'version' | 'call'>, counting: Counting): Promise<Range[]> {
   const { source, removals, hasTime, signal } = counting;
   const parts: Range[] = [];

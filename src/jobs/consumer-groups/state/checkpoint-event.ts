@@ -39,7 +39,7 @@ export function startEvent(after: number | null): ProposedEvent {
   return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked: 0, isStart: true });
 }
 
-/** Whether a checkpoint is a {@link startEvent}. Older releases did not mark it. */
+/** Whether a checkpoint is a {@link startEvent}. Older releases did not record that. */
 export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'revision'>): boolean {
   return revision === 0 || parseObject(new TextDecoder().decode(data))?.['isStart'] === true;
 }

@@ -21,7 +21,7 @@ export class CheckpointSchedule {
   #changes = 0;
   #after: number;
 
-  /** `changesMin`: time causes a checkpoint only after this many changes. */
+  /** The interval causes a checkpoint only if there are at least `changesMin` changes. */
   constructor(settings: GroupSettings, { after }: Checkpoint, now: number, changesMin = 1) {
     this.#changesMin = changesMin;
     this.#settings = settings;
@@ -41,7 +41,7 @@ export class CheckpointSchedule {
     return progress.counts.open === 0 && (progress.examined ?? -1) - this.#after >= IDLE_POSITIONS;
   }
 
-  /** When to write at the latest. Infinity: there is too little to write. */
+  /** When to write at the latest, or Infinity while there are too few changes. */
   dueAt({ changes }: Progress): number {
     return changes - this.#changes >= this.#changesMin ? this.#writtenAt + this.#settings.checkpointMillis : Infinity;
   }

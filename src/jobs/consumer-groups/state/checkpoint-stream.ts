@@ -19,9 +19,9 @@ export class CheckpointStream {
   readonly #definition: GroupDefinition;
   /** The checkpoint that {@link open} has read. */
   readonly checkpoint: Checkpoint;
-  /** When it was written, in microseconds since the epoch. */
+  /** When the checkpoint was written, in microseconds since the epoch. */
   readonly createdAt: number;
-  /** Whether it records no progress yet. */
+  /** Whether the checkpoint records no progress yet. */
   readonly isAtStart: boolean;
 
   private constructor(parts: CheckpointParts, definition: GroupDefinition, last: RecordedEvent) {

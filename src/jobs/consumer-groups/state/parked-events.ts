@@ -44,7 +44,7 @@ export function applyParked(parked: Map<number, ParkedEvent>, event: RecordedEve
   parked.set(revision, { id: revision, parkedAt: createdAt, place, key, attempts });
 }
 
-/** Why the event was parked that this event of the stream of parked events refers to. */
+/** Reads the reason for parking from an entry in the stream of parked events. */
 export function parkedReason({ data }: RecordedEvent): string {
   const reason = parseObject(new TextDecoder().decode(data))?.['reason'];
   return typeof reason === 'string' ? reason : '';

@@ -36,7 +36,7 @@ export class ParkedList {
     this.#memory = memory;
   }
 
-  /** Up to `limit` parked events after an id, in the order in which they were parked. */
+  /** Returns up to `limit` parked events after an id, in the order in which they were parked. */
   read(
     definition: GroupDefinition,
     signal: AbortSignal,

@@ -23,9 +23,14 @@ export interface GroupDefinition {
   readonly settings: GroupSettings;
   /** Id of the event that created it, so that a repeated request is recognised. */
   readonly id: string;
-  /** The place after which it began; null: with the first event. Absent: not recorded. */
+  /**
+   * The place after which the consumer group began. It is null if the group began with the first
+   * event, and absent if the start was not recorded.
+   */
   readonly startsAfter?: number | null;
-  /** Text that its creator keeps with it. Consumer groups read only their tuning from it. */
+  /**
+   * Text that the creator stores with the consumer group. The group reads only its tuning there.
+   */
   readonly annotation?: string;
   /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
   readonly aclNames?: readonly string[];

@@ -43,7 +43,10 @@ export function lastEvent(
   return oneEvent(pipeline, { streamId, direction: 'backwards', fromRevision: null, limit: 1, consistency }, signal);
 }
 
-/** The first event of a stream at or after a revision that it has reached; null: there is none. */
+/**
+ * Returns the first event of a stream at or after a revision, or null if there is none. The stream
+ * must have reached that revision.
+ */
 export function eventFrom(
   pipeline: EventPipeline,
   streamId: string,

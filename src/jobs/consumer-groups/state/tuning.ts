@@ -1,6 +1,6 @@
 /**
  * The settings of persistent subscriptions. Every release stores them as they were given in the
- * annotation of the consumer group, under their names in that protocol. Pure.
+ * annotation of the consumer group, under their names in that protocol. All functions are pure.
  *
  * Invariant: the stored `settings` stay within `GROUP_RANGES`, because earlier releases do not
  * serve a consumer group with others. A larger value takes effect from the annotation.
@@ -11,7 +11,10 @@ import { parseObject } from '../../../lib/text/raw-members.ts';
 import { isCount } from './records.ts';
 import type { GroupDefinition } from './records.ts';
 
-/** The largest number of the protocol. As a timeout it is almost 25 days, and stands for none. */
+/**
+ * The largest number of the protocol. As a timeout it is almost 25 days, and means that there is no
+ * timeout.
+ */
 const SUBSCRIPTION_NUMBER_MAX = 2 ** 31 - 1;
 /** Clients acknowledge slightly after a short timeout, and expect that to be accepted. */
 const SHORTEST_TIMEOUT_MILLIS = 1_000;
@@ -27,17 +30,22 @@ const SHARED = {
 } as const;
 type SharedSetting = keyof typeof SHARED;
 
-/** All are numbers of events. */
+/** The settings that only persistent subscriptions have. Each is a number of events. */
 export interface GroupTuning {
   /** Replaces `bufferEvents` once the consumer group has caught up. */
   readonly liveBufferSize: number;
-  /** The most stored events that it takes at once while it catches up. 0: only bytes limit them. */
+  /**
+   * How many stored events the consumer group reads at once while it catches up. With 0, only their
+   * size limits them.
+   */
   readonly readBatchSize: number;
   /** Time causes a checkpoint only after this many settled events or failed deliveries. */
   readonly minCheckpointCount: number;
 }
 
-/** What is in effect. Total: a value that is missing or 0 has its default. */
+/**
+ * Returns the tuning in effect, and never throws. A value that is missing or 0 gets its default.
+ */
 export function tuningOf(definition: GroupDefinition): GroupTuning {
   const settings = settingsInEffect(definition);
   const kept = parseObject(definition.annotation ?? '') ?? {};

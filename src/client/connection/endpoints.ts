@@ -13,7 +13,7 @@ import { isThisMachine, proxyFor } from '../../net/proxy.ts';
 import { Connection } from '../../wire/connection.ts';
 import { DeadlineExceededError, GraveyarError, NotLeaderError, UnavailableError } from '../errors.ts';
 import type { OpenTls } from './open-tls.ts';
-import { Reachability } from './reachability.ts';
+import { Reachability } from './members/reachability.ts';
 
 /** How many connections are kept to leaders that are not among the configured addresses. */
 const NAMED_LEADERS_MAX = 8;

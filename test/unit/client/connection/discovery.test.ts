@@ -1,7 +1,7 @@
 // When a client lists the members. No connection is opened.
 import { expect, it } from 'vitest';
-import { Discovery } from '../../../../src/client/connection/discovery.ts';
-import type { Listing } from '../../../../src/client/connection/discovery.ts';
+import { Discovery } from '../../../../src/client/connection/members/discovery.ts';
+import type { Listing } from '../../../../src/client/connection/members/discovery.ts';
 import { Connection } from '../../../../src/wire/connection.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

@@ -4,8 +4,8 @@
  *
  * Invariant: keeps the reasons of at most {@link REASONS_MAX} addresses, those that failed last.
  */
-import type { Clock } from '../../lib/clock.ts';
-import { dropOldest } from '../../lib/collections/drop-oldest.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 
 const REASONS_MAX = 16;
 

@@ -4,9 +4,9 @@
  *
  * Invariant: at most one listing is scheduled or in flight.
  */
-import { defined } from '../../lib/assert.ts';
-import type { Clock } from '../../lib/clock.ts';
-import type { Connection } from '../../wire/connection.ts';
+import { defined } from '../../../lib/assert.ts';
+import type { Clock } from '../../../lib/clock.ts';
+import type { Connection } from '../../../wire/connection.ts';
 
 /** A client that closes right after its only call is gone before the first listing. */
 const FIRST_MILLIS = 100;

@@ -212,7 +212,7 @@ async function untilInUse({ lines }: Recorder, crowd: ConsumerCrowd): Promise<vo
   await eventually('an append and a delivery', () => crowd.counts.deliveries > 0 && isAppended(), START_MILLIS);
 }
 
-/** Other faults end by themselves, so they would not show that a client waits for its one address. */
+/** Other faults end by themselves, so they would hide that a client waits for its one address. */
 async function loseFirstMember(store: StoreUnderTest, lone: LoneClients): Promise<void> {
   if (store.members.length === 1) return;
   await Promise.all(store.addresses.map(untilServing));

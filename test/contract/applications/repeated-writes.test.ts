@@ -1,4 +1,4 @@
-// Every kind of write, and every mix in a transaction, is repeated by a new client after a failover.
+// Every kind of write and every mix in a transaction is repeated by a new client after a failover.
 // The repetition must get the first answer and store nothing, although the streams have grown.
 import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -93,7 +93,7 @@ for (const appends of [0, 1, 2]) {
   }
 }
 
-/** Each engine yields the store of its leader, ends that leader, and yields the successor's store. */
+/** Each engine yields the store of its leader, ends that leader, and yields the next store. */
 const ENGINES: Record<string, () => AsyncGenerator<Store>> = {
   async *Raft() {
     // The clients know only the leader, so a busy machine must not cause an election.

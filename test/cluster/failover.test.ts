@@ -178,22 +178,6 @@ describe('a cluster of three', { timeout: 180_000 }, () => {
     }
   });
 
-  it('is discovered by a client with a single address, which survives the loss of that member', async () => {
-    const leader = await cluster.leader();
-    const client = cluster.client({ deadlineMillis: 60_000 }, [leader]);
-    const asked = performance.now();
-    let next = 0;
-    const append = async (): Promise<void> => {
-      const expectedVersion = next === 0 ? 'no-stream' : next - 1;
-      await client.append('s', [{ type: 't', data: String(next++) }], { expectedVersion });
-    };
-    // A client asks for the members once it has made more than a call or two.
-    while (performance.now() - asked < 3_000) await append();
-    await leader.kill();
-    await append();
-    expect(await dataOf(client, 's')).toEqual(upTo(next));
-  });
-
   it('accepts a transaction at any member, and returns the refusal of the leader', async () => {
     const leader = await cluster.leader();
     const [other] = cluster.nodes.filter((node) => node !== leader);

@@ -6,6 +6,7 @@ import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
+import { systemAuthorities } from '../net/tls/system-authorities.ts';
 import { trustAnchors } from '../net/tls/trust-anchors.ts';
 
 /** Supplies the certificates of connections. */
@@ -37,7 +38,7 @@ export function secureChannel(
   const { ca, cert, key } = tls.current;
   const name = tls.serverName ?? host;
   return {
-    credentials: credentials.createSsl(ca === null ? null : trustAnchors(ca), key, cert, {
+    credentials: credentials.createSsl(ca === null ? defaultAuthorities() : trustAnchors(ca), key, cert, {
       checkServerIdentity: (_, certificate) => {
         const problem = checkServerIdentity(name, certificate);
         return problem !== undefined &&
@@ -50,4 +51,9 @@ export function secureChannel(
     // A server name must not be an IP address (RFC 6066): Node warns about it on standard error.
     options: { 'grpc.ssl_target_name_override': isIP(name) === 0 ? name : NO_NAME },
   };
+}
+
+/** Returns null to leave the choice to grpc-js, which trusts only the file in its own variable. */
+function defaultAuthorities(): Buffer | null {
+  return (process.env['GRPC_DEFAULT_SSL_ROOTS_FILE_PATH'] ?? '') === '' ? systemAuthorities() : null;
 }

@@ -99,7 +99,8 @@ export class Connector {
       if (!keyIsProvisional) this.#proven.add(peer.id);
       return connection;
     } catch (error) {
-      const reason = explain(error);
+      const isCutOff = error === connection.end && !(error instanceof FrameError);
+      const reason = isCutOff ? cutOff(error, this.#options.tls !== null) : explain(error);
       connection.close(reason);
       throw reason;
     }
@@ -146,6 +147,14 @@ function explain(error: unknown): Error {
   }
   if (error instanceof FrameError) return refused('this is not a peer port');
   return error instanceof Error ? error : new Error(String(error));
+}
+
+/** A TLS server that refuses its client only closes the connection, without giving a reason. */
+function cutOff(cause: unknown, usesTls: boolean): Error {
+  const suspicion = usesTls ? 'refuse the certificate of this member' : 'require TLS';
+  return new Error(`the other side closed the connection during the greeting: it may ${suspicion}, see its log`, {
+    cause,
+  });
 }
 
 function refused(reason: string): StoreError {

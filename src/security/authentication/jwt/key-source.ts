@@ -10,6 +10,7 @@ import https from 'node:https';
 import { z } from 'zod';
 import { secretText } from '../../../lib/text/secret-text.ts';
 import { certificatesOf } from '../../../net/tls/pem.ts';
+import { systemAuthorities } from '../../../net/tls/system-authorities.ts';
 import { trustAnchors } from '../../../net/tls/trust-anchors.ts';
 import { isTrustedUrl, isWebUrl } from '../../../net/web-url.ts';
 
@@ -88,7 +89,7 @@ async function optionsOf(files: IssuerFiles): Promise<https.RequestOptions> {
     'user-agent': 'graveyar',
     ...(token === null ? {} : { authorization: `Bearer ${token.trim()}` }),
   };
-  return { headers, ...(ca === null ? {} : { ca }) };
+  return { headers, ca: ca ?? systemAuthorities() ?? undefined };
 }
 
 async function read<T>(flag: string, path: string | null, parse: (bytes: Buffer) => T): Promise<T | null> {

@@ -6,6 +6,7 @@ import type { X509Certificate } from 'node:crypto';
 import { limits as storeLimits } from '../../src/client/index.ts';
 import type { Clock } from '../../src/lib/clock.ts';
 import { dropOldest } from '../../src/lib/collections/drop-oldest.ts';
+import { alternativeNames } from '../../src/net/tls/alternative-names.ts';
 import { certificatesOf } from '../../src/net/tls/pem.ts';
 import { KIND } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
@@ -188,10 +189,7 @@ function authorityOf(certificate: X509Certificate): ObservedAuthority {
 }
 
 function certificateOf(certificate: X509Certificate, signer: X509Certificate | null): ObservedCertificate {
-  const { subjectAltName = '' } = certificate;
-  const hosts = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,\s"]+)/g)].map(([, host = '']) =>
-    canonicalHost(host),
-  );
+  const hosts = alternativeNames(certificate.subjectAltName, ['DNS', 'IP Address']).map(canonicalHost);
   const isCurrent = signer !== null && certificate.checkIssued(signer) && certificate.verify(signer.publicKey);
   return { ...periodOf(certificate), hosts, isCurrent };
 }

@@ -2,14 +2,16 @@
  * What a certificate says, in words, and what is wrong with it. Knows no files.
  */
 import type { X509Certificate } from 'node:crypto';
+import { alternativeNames } from '../net/tls/alternative-names.ts';
 import { KEY_USAGES } from '../net/tls/tls-parameters.ts';
 import { EXPIRES_SOON_MILLIS } from '../net/tls/tls-files.ts';
 
 const DAY_MILLIS = 24 * 3600 * 1000;
+const NO_NAME = '(no name)';
 
 /** What a certificate says. */
 export interface CertificateFacts {
-  /** The common name, or else the whole subject. */
+  /** The only common name, or else the whole subject, or else the first alternative name. */
   readonly name: string;
   readonly purpose: string;
   /** DNS names and IP addresses at which its holder is reached. */
@@ -22,12 +24,12 @@ export interface CertificateFacts {
 
 /** Reads what a certificate says. */
 export function factsOf(certificate: X509Certificate): CertificateFacts {
-  const { subject, issuer, subjectAltName = '', validFrom, validTo } = certificate;
+  const { subject, issuer, subjectAltName, validFrom, validTo } = certificate;
   return {
-    name: nameIn(subject),
+    name: nameIn(subject) ?? alternativeNames(subjectAltName, ['DNS', 'email', 'URI', 'IP Address'])[0] ?? NO_NAME,
     purpose: purposeOf(certificate),
-    hosts: [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,\s"]+)/g)].map(([, host = '']) => shortened(host)),
-    issuer: certificate.checkIssued(certificate) ? null : nameIn(issuer),
+    hosts: alternativeNames(subjectAltName, ['DNS', 'IP Address']).map(shortened),
+    issuer: certificate.checkIssued(certificate) ? null : (nameIn(issuer) ?? NO_NAME),
     from: new Date(validFrom),
     until: new Date(validTo),
   };
@@ -56,8 +58,13 @@ function daysIn(millis: number): string {
   return days === 1 ? '1 day' : `${days} days`;
 }
 
-function nameIn(distinguishedName: string): string {
-  return /^CN=(.*)$/m.exec(distinguishedName)?.[1] ?? distinguishedName.replaceAll('\n', ', ');
+/** Node gives undefined for an empty name, and escapes special characters as in RFC 2253. */
+function nameIn(distinguishedName: string | undefined): string | null {
+  if (distinguishedName === undefined) return null;
+  const attributes = distinguishedName.split(/\n| \+ /);
+  const [common, second] = attributes.filter((attribute) => attribute.startsWith('CN='));
+  if (common === undefined || second !== undefined) return attributes.join(', ');
+  return common.slice('CN='.length).replace(/\\(\W)/g, '$1');
 }
 
 function purposeOf(certificate: X509Certificate): string {

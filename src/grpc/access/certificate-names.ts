@@ -2,17 +2,18 @@
  * The names in a client certificate that a user may have: DNS names and e-mail addresses of the
  * subject's alternative names, then the subject's common name.
  */
+import { alternativeNames } from '../../net/tls/alternative-names.ts';
 import type { Call } from '../calls/call.ts';
 
-/** Empty if the client has presented no certificate that a trusted authority has signed. */
+/** The list is empty only if the client has presented no certificate of a trusted authority. */
 export function certificateNames({ certificate }: Call): readonly string[] {
   if (certificate === undefined) return [];
-  const { subject, subjectaltname = '' } = certificate as {
+  const { subject, subjectaltname } = certificate as {
     readonly subject?: { readonly CN?: string | readonly string[] };
     readonly subjectaltname?: string;
   };
-  // Node quotes names with special characters, and escapes commas in them. No user has such a name.
-  const names = subjectaltname.split(', ').flatMap((entry) => /^(?:DNS|email):([^"]+)$/.exec(entry)?.[1] ?? []);
-  const common = subject?.CN;
-  return typeof common === 'string' ? [...names, common] : names;
+  // Of several common names, none counts: `CN=ann,CN=admin` may be a user within a group. No user
+  // has the empty name.
+  const common = typeof subject?.CN === 'string' ? subject.CN : '';
+  return [...alternativeNames(subjectaltname, ['DNS', 'email']), common];
 }

@@ -79,7 +79,9 @@ export class Authenticator {
     const user = names.find((name) => this.#directory.user(name) !== null);
     if (user !== undefined) return { user, by: 'certificate', proof: '', expiresAt: Infinity, address };
     if (names.length === 0) throw unauthenticated('the call has no credentials: a user and password, or a token');
-    throw unauthenticated('no name in the client certificate is a user, and the call has no other credentials');
+    throw unauthenticated(
+      'no name in the client certificate is a user, and the call has no other credentials; the names that count are DNS names, e-mail addresses, and the common name if there is only one',
+    );
   }
 
   /** Our own tokens have no dots; JWTs always do. */

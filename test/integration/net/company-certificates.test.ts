@@ -1,8 +1,10 @@
 // Certificates as companies issue them: by intermediate authorities, and in other forms than PEM.
 import { execSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { factsOf } from '../../../src/certificates/certificate-facts.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { keyPairOf } from '../../../src/net/tls/tls-rotation.ts';
 import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
@@ -121,5 +123,54 @@ describe('the error names the form, and a command that makes it usable', () => {
       run(/^openssl (pkey|pkcs12)/.test(command) ? `${command} -passin pass:word` : command);
     }
     expect(open(converted)).toBe('CN=ours-host');
+  });
+});
+
+describe('unusual subjects and names', () => {
+  function unusual(subject: string, names: string): ReturnType<typeof materialOf> {
+    const signing = '-key ours-host.key -CA ours.crt -CAkey ours.key -addext extendedKeyUsage=serverAuth,clientAuth';
+    const naming = `-utf8 -subj '${subject}' -addext 'subjectAltName=${names}'`;
+    run(`openssl req -x509 -config /dev/null ${signing} ${naming} -out ours-unusual.crt`);
+    return materialOf('ours', 'unusual');
+  }
+
+  async function signIn(subject: string, names: string): Promise<unknown> {
+    const { port } = await startSecured({ tls: fixedTls(unusual('/', 'critical,DNS:localhost')) });
+    const client = new GraveyarClient(`localhost:${port}`, { tls: unusual(subject, names), discover: false });
+    onTestFinished(() => client.close());
+    return client.append('s', [{ type: 't' }]);
+  }
+
+  it.each([
+    ['/', 'critical,DNS:a.test,IP:::1', 'a.test', ['a.test', '::1']],
+    ['/', 'URI:spiffe://shop/DNS:b', 'spiffe://shop/DNS:b', []],
+    ['/CN=Müller, Inc. \\+ Co', 'email:a@b.test', 'Müller, Inc. + Co', []],
+    ['/CN=ann+OU=billing', 'DNS:*.a.test', 'ann', ['*.a.test']],
+    ['/CN=billing+OU=it', 'DNS:a', 'billing', ['a']],
+    ['/DC=corp/CN=Users/CN=ann', 'DNS:a', 'DC=corp, CN=Users, CN=ann', ['a']],
+  ])('are described: %s with %s', (subject, names, name, hosts) => {
+    expect(factsOf(new X509Certificate(unusual(subject, names).cert))).toMatchObject({ name, hosts, issuer: 'ours' });
+  });
+
+  it.each([
+    ['/', 'critical,URI:spiffe://shop/a,DNS:admin'],
+    ['/CN=admin+OU=it', 'IP:::1'],
+  ])('sign a user in: %s with %s', async (subject, names) => {
+    await expect(signIn(subject, names)).resolves.toBeDefined();
+  });
+
+  it.each([
+    ['/', 'URI:spiffe://shop/DNS:admin'],
+    ['/CN=admin/CN=ann', 'IP:::1'],
+  ])('sign nobody in, and the error says why: %s with %s', async (subject, names) => {
+    await expect(signIn(subject, names)).rejects.toThrow('no name in the client certificate is a user');
+  });
+
+  it('work between members', async () => {
+    const tls = unusual('/', 'critical,URI:spiffe://shop/a,DNS:LOCALHOST,IP:127.0.0.1');
+    const a = await startMember({ id: 1, tls });
+    const b = await startMember({ id: 2, tls });
+    a.transport.setPeers([b.peer]);
+    await expect.poll(() => b.connected).toContain(1);
   });
 });

@@ -8,6 +8,7 @@
  */
 import type { PeerCertificate } from 'node:tls';
 import { checkServerIdentity } from 'node:tls';
+import { alternativeNames } from '../../../net/tls/alternative-names.ts';
 import { KEY_USAGES } from '../../../net/tls/tls-parameters.ts';
 
 /**
@@ -32,9 +33,15 @@ export function certificateProblem(certificate: PeerCertificate, host: string | 
  * a name within it. Clusters may share an authority, and names like `localhost`.
  */
 export function clusterProblem(own: Names, host: string, other: Names): string | null {
-  const wildcard = wildcardOf(host.toLowerCase());
-  if (!dnsNames(own).includes(wildcard) || dnsNames(other).map(wildcardOf).includes(wildcard)) return null;
+  const wildcard = clusterWildcard(own, host);
+  if (wildcard === null || dnsNames(other).map(wildcardOf).includes(wildcard)) return null;
   return `it has no name within ${wildcard}, so it belongs to another cluster`;
+}
+
+/** The wildcard in a member's own certificate that covers its host, or null if there is none. */
+export function clusterWildcard(own: Names, host: string): string | null {
+  const wildcard = wildcardOf(host.toLowerCase());
+  return dnsNames(own).includes(wildcard) ? wildcard : null;
 }
 
 type Names = Pick<PeerCertificate, 'subjectaltname'>;
@@ -43,7 +50,6 @@ function wildcardOf(name: string): string {
   return name.replace(/^[^.]*/, '*');
 }
 
-/** Node quotes names with special characters, and escapes commas in them. */
-function dnsNames({ subjectaltname = '' }: Names): readonly string[] {
-  return subjectaltname.split(', ').flatMap((entry) => /^DNS:([^"]+)$/.exec(entry)?.[1]?.toLowerCase() ?? []);
+function dnsNames({ subjectaltname }: Names): readonly string[] {
+  return alternativeNames(subjectaltname, ['DNS']).map((name) => name.toLowerCase());
 }

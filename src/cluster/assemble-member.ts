@@ -8,7 +8,8 @@ import type { QuarantineReason } from '../ports/member-health.ts';
 import { Attester, endOf } from './attestation/attester.ts';
 import type { MemberStart } from './attestation/attestation.ts';
 import { addressesOf } from './member-options.ts';
-import type { Beginning } from './member-options.ts';
+import type { Beginning, MemberAddresses } from './member-options.ts';
+import { MemberContacts } from './attestation/member-contacts.ts';
 import { MemberReports } from './membership/member-report.ts';
 import { ToldVoters } from './attestation/told-voters.ts';
 import { VotePermission } from './attestation/vote-permission.ts';
@@ -54,6 +55,8 @@ export interface MemberParts extends Omit<DriverParts, 'failure' | 'votes' | 'qu
   /** See `OpenReplicatedStoreOptions`. */
   readonly healsItself: boolean;
   readonly self: MemberInfo;
+  /** See `OpenReplicatedStoreOptions`. */
+  readonly fallback: MemberAddresses | null;
   /** What this member can apply; see src/domain/feature-level.ts. */
   readonly featureLevel: number;
   readonly beginning: Beginning;
@@ -93,7 +96,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     disk: disk.report,
   }));
   const adoption = new Adoption({ beginning, copy, driver, transport, clock, signal });
-  const snapshots = new IncomingSnapshots({ driver, state, disk, quarantine, observer, adoption });
+  const snapshots = new IncomingSnapshots({ driver, state, disk, quarantine, observer, logger, adoption });
   const leadership = new Leadership(driver, clock);
   const room = new AppendRoom(parts);
   const fastElection = new FastElection(driver, clock);
@@ -120,6 +123,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   };
   const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });
   const attester = new Attester({
+    contacts: parts.contacts,
     start,
     log,
     state,
@@ -157,7 +161,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const healing: Healing = new Healing({ driver, clock, observer, logger, admin, leadership, signal });
   const keyRotation = new KeyRotation({ driver, reports, clock, logger, admin, signal });
   const joins = new JoinRequests({ driver, transport, clock, discovery, admin, signal });
-  const selfDescription = new SelfDescription({ self, driver, clock, logger, joins, signal });
+  const selfDescription = new SelfDescription({ discovery, driver, clock, logger, joins, signal });
   return {
     ...parts,
     adoption,
@@ -220,7 +224,7 @@ function assembleDriver(memberParts: MemberParts) {
     forgetLog: (stop) => compactor.forget(stop),
     trimLog: () => compactor.trim(),
   });
-  return { ...parts, driver, compactor, reclaimer };
+  return { ...parts, driver, compactor, reclaimer, contacts: new MemberContacts(clock, driver.electionMillis) };
 }
 
 /**

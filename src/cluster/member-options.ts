@@ -3,6 +3,7 @@
  */
 import type { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
+import type { MemberInfo } from '../ports/cluster-admin.ts';
 import type { EngineLimits } from '../storage/rocks/rocks-key-value.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -35,6 +36,9 @@ export function addressesOf(beginning: Beginning): readonly string[] {
   return beginning.kind === 'join' ? beginning.addresses : [];
 }
 
+/** Where other members and clients reach a member. */
+export type MemberAddresses = Pick<MemberInfo, 'peerAddress' | 'clientAddress'>;
+
 export interface OpenReplicatedStoreOptions {
   /** Default: `{kind: 'alone'}`. */
   readonly beginning?: Beginning;
@@ -48,6 +52,8 @@ export interface OpenReplicatedStoreOptions {
    */
   readonly peerAddress?: string;
   readonly clientAddress?: string;
+  /** The member tries these addresses if no other member reaches it at `peerAddress`. */
+  readonly fallback?: MemberAddresses | undefined;
   /**
    * The member takes ownership of it. Default: null, for a cluster that never has a second member.
    */

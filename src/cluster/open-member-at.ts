@@ -90,6 +90,7 @@ export async function openMemberAt(
       nextTurn: options.nextTurn ?? yieldToEventLoop,
       observer: options.observer ?? SILENT_CLUSTER,
       self,
+      fallback: options.fallback ?? null,
       beginning: options.beginning ?? { kind: 'alone' },
       featureLevel: options.featureLevel ?? FEATURE_LEVEL,
       ownClusterId: born ? places.clusterId : null,

@@ -10,6 +10,8 @@ import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { DriverListener } from './driver/ports.ts';
 import { keepReclaiming } from './keep-reclaiming.ts';
 import { transferLeadershipAway } from './leadership/transfer.ts';
+import { whyNoLeader } from './leadership/why-no-leader.ts';
+import { useAddressFallback } from './membership/address-fallback.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { configurationFields } from './membership/configuration.ts';
 import { findCluster } from './membership/joining/find-cluster.ts';
@@ -28,6 +30,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   constructor(memberParts: MemberParts) {
     const parts = assembleMember(memberParts, this.#stopping.signal);
     this.#parts = parts;
+    if (parts.fallback !== null) useAddressFallback(parts.fallback, parts);
     parts.quarantine.onEntered(() => {
       parts.leadership.changed();
     });
@@ -81,6 +84,10 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   async start(): Promise<void> {
     // The driver of a failed member never changes again: waiting for a change would not end.
     await Promise.race([this.#begin(), this.store.failed]);
+  }
+
+  whyNoLeader(): string {
+    return whyNoLeader(this.#parts);
   }
 
   transferLeadership(millis: number): Promise<void> {

@@ -183,15 +183,21 @@ export function diskFull(details: ErrorDetails['DISK_FULL']): StoreError<'DISK_F
   );
 }
 
-/** This member is not the leader. The message names the leader, when one is known. */
-export function notLeader(leader: {
-  readonly leaderId: number | null;
-  readonly endpoint: string | null;
-}): StoreError<'NOT_LEADER'> {
+/** This member is not the leader. The message names the leader, if known, and any advice. */
+export function notLeader(
+  leader: {
+    readonly leaderId: number | null;
+    readonly endpoint: string | null;
+  },
+  advice?: string,
+): StoreError<'NOT_LEADER'> {
   const { leaderId, endpoint } = leader;
   const known = leaderId === null ? 'no leader is known' : `the leader is member ${leaderId}`;
   const message = `this member is not the leader, and did nothing: ${known}${endpoint === null ? '' : `, at ${endpoint}`}`;
-  return new StoreError('NOT_LEADER', message, { leaderId: leaderId === null ? null : String(leaderId), endpoint });
+  return new StoreError('NOT_LEADER', advice === undefined ? message : `${message}; ${advice}`, {
+    leaderId: leaderId === null ? null : String(leaderId),
+    endpoint,
+  });
 }
 
 /** A refused membership change, or a refused request of another member. */

@@ -229,9 +229,9 @@ function callContext(options: GrpcServerOptions, memory: ServerMemory, authentic
   });
 }
 
-function clusterOf({ cluster, clock, tlsOptional }: GrpcServerOptions): ServedCluster | null {
+function clusterOf({ cluster, clock, logger, tlsOptional }: GrpcServerOptions): ServedCluster | null {
   if (cluster === undefined) return null;
   const { admin, forwardTls, risks = [], backups } = cluster;
-  const connections = new LeaderConnections(forwardTls, clock, tlsOptional);
+  const connections = new LeaderConnections(forwardTls, clock, logger, tlsOptional);
   return { admin, risks, backups, forwarder: new Forwarder(admin, connections, clock) };
 }

@@ -28,6 +28,8 @@ export interface ReplicatedNode {
   readonly overrun?: Overrun | null;
   /** Resolves when this member was removed from its cluster. The process should then end. */
   readonly removed: Promise<void>;
+  /** Explains why no leader is known, and what to do. A member that always leads lacks it. */
+  whyNoLeader?(): string;
   /**
    * Transfers leadership to another member if this one leads. Takes at most `millis`, and never
    * rejects. Call it before `close`.

@@ -75,7 +75,7 @@ export async function startMonitoring(settings: Settings, parts: MonitoringParts
   const { metrics, page, stop } = await openPorts(settings, {
     metrics: { contentType: registry.contentType, print: () => registry.print() },
     notReady,
-    limitation: () => readiness.limitation,
+    limitation: () => readiness.limitation ?? tls.forwarding?.problem ?? null,
     ...(settings.web === 'off' ? {} : { others: web.answer, ...upgrade }),
     logger,
     connectionsMax: descriptors.metrics,

@@ -7,12 +7,11 @@ import type { Beginning } from '../cluster/member-options.ts';
 import { openReplicatedStore } from '../cluster/open-replicated-store.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import type { Transport } from '../cluster/transport.ts';
-import { clientAddressOf, hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../config/advertised.ts';
+import { hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
-import { parseHostPort } from '../net/host-port.ts';
-import type { TlsSource } from '../net/tls/tls-source.ts';
+import type { TlsFiles } from '../net/tls/tls-files.ts';
 import { PeerTransport } from '../cluster/peer/peer-transport.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -21,10 +20,14 @@ import { CommandFailure, listenFailure } from '../exit/failure.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { MemberAudit } from './access/member-audit.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
+import { memberAddresses } from './member-addresses.ts';
 import { archiveSettingsOf } from './open-backups.ts';
 import type { Readiness } from './readiness.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 import { readSecretFile } from './access/secret-file.ts';
+
+const NOT_COVERED =
+  'the certificate of this member does not cover its address in --initial-members, so it announces the address on which it listens; correct the list or the certificate';
 
 /** The process-wide parts that a member uses. */
 export interface MemberContext {
@@ -38,7 +41,7 @@ export interface MemberContext {
   readonly memory: MemoryPlan;
   readonly accounts: MemoryAccounts;
   /** For connections between members; null: they are not encrypted. */
-  readonly tls: TlsSource | null;
+  readonly tls: TlsFiles | null;
   /** See `OpenReplicatedStoreOptions`. */
   readonly fatalDamage?: StoreError | null;
   /** See `OpenReplicatedStoreOptions.interrupted`. */
@@ -58,7 +61,8 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
   }
   const { logger, clock, observer } = context;
   const { name, owner, heartbeatInterval, electionTimeout } = settings;
-  const transport = hasPeerPort(settings) ? await listenForPeers(settings, context) : null;
+  const [own, fallback] = memberAddresses(settings, context.tls?.shown?.chain[0]?.toLegacyObject() ?? null);
+  const transport = hasPeerPort(settings) ? await listenForPeers(settings, own.peerAddress, context) : null;
   try {
     return await openReplicatedStore(settings.dataDirectory, {
       clock,
@@ -70,8 +74,9 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       fatalDamage: context.fatalDamage ?? null,
       healsItself: settings.heal === 'rejoin',
       beginning: beginningOf(settings),
-      peerAddress: transport === null ? '' : peerAddressOf(settings),
-      clientAddress: clientAddressOf(settings),
+      peerAddress: transport === null ? '' : own.peerAddress,
+      clientAddress: own.clientAddress,
+      fallback,
       segmentBytes: settings.segmentSize,
       idFilterBytes: context.memory.idFilters,
       diskReserve: settings.diskReserve,
@@ -102,12 +107,13 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
   }
 }
 
-async function listenForPeers(settings: Settings, context: MemberContext): Promise<Transport> {
+async function listenForPeers(settings: Settings, advertised: string, context: MemberContext): Promise<Transport> {
   const { observer, descriptors } = context;
   const host = peerHostOf(settings);
   const port = peerPortOf(settings);
   const transport = new PeerTransport({
     ...context,
+    tls: context.tls?.forMembers ?? null,
     host,
     port,
     tlsOptional: settings.tlsOptional,
@@ -120,18 +126,14 @@ async function listenForPeers(settings: Settings, context: MemberContext): Promi
   context.audit.transport = transport;
   try {
     const bound = await transport.listen();
-    context.logger.info('listening for members', { ...bound, advertised: peerAddressOf(settings) });
+    context.logger.info('listening for members', { ...bound, advertised });
+    const listed = peerAddressOf(settings);
+    if (advertised !== listed) context.logger.warn(NOT_COVERED, { listed, advertised });
     return transport;
   } catch (error) {
     await transport.stop();
     throw listenFailure(error, 'members', host, port);
   }
-}
-
-/** The host at which other members reach this one; null when the server opens no port for them. */
-export function peerHostIn(settings: Settings): string | null {
-  if (!hasPeerPort(settings)) return null;
-  return parseHostPort(peerAddressOf(settings))?.host ?? peerHostOf(settings);
 }
 
 function beginningOf(settings: Settings): Beginning {

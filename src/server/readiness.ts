@@ -4,14 +4,22 @@
  * unready, because clients need not go elsewhere then. The callers report the result to gRPC health
  * checks and /readyz.
  */
+import { delay } from '../lib/clock.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import type { ClusterAdmin, ClusterStatus } from '../ports/cluster-admin.ts';
 import type { Store } from '../ports/store.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import { isBug } from '../telemetry/keep-trying.ts';
+import type { Logger } from '../telemetry/logger.ts';
 import type { LeaderContact } from './leader-contact.ts';
 
+const NO_LEADER = 'no leader is known';
+/** The log gets at most one new cause in this time. */
+const LOG_MILLIS = 2_000;
+
 /** The member whose readiness is tracked. */
-export interface FollowedMember {
+export interface FollowedMember extends Pick<ReplicatedNode, 'whyNoLeader'> {
   readonly admin: ClusterAdmin;
   readonly store: Pick<Store, 'awaitLinearizable' | 'caughtUp'>;
 }
@@ -30,7 +38,7 @@ export class Readiness {
   #role: ClusterStatus['role'] = 'waiting';
   #quarantine: string | null = null;
   #isDiskFull = false;
-  #isFollowing = false;
+  #member: FollowedMember | null = null;
   #catchingUp = false;
   #caughtUp = false;
   #reason: string | null = 'starting';
@@ -47,9 +55,16 @@ export class Readiness {
     });
   }
 
-  /** Null when the member is ready, otherwise the reason in a few words. */
+  /** Null when the member is ready, otherwise the reason. */
   get notReady(): string | null {
-    return this.#reason;
+    return this.#leaderless ?? this.#reason;
+  }
+
+  /** The reason with its cause, once the member has had no leader for longer than an election. */
+  get #leaderless(): string | null {
+    const isLost = this.#reason === NO_LEADER && this.#contact.state === 'lost';
+    const cause = isLost ? this.#member?.whyNoLeader?.() : undefined;
+    return cause === undefined ? null : `${NO_LEADER}: ${cause}`;
   }
 
   /** A limitation of a ready member, in a few words; null: none. */
@@ -63,9 +78,10 @@ export class Readiness {
   }
 
   /** Checks the member now, and after every status change until {@link stop}. Never rejects. */
-  async follow({ admin, store }: FollowedMember, rights?: FollowedRights): Promise<void> {
+  async follow(member: FollowedMember, rights?: FollowedRights): Promise<void> {
+    const { admin, store } = member;
     const { signal } = this.#stop;
-    this.#isFollowing = true;
+    this.#member = member;
     this.#rights = rights;
     rights?.onProblem(() => this.#judge());
     const look = (status: ClusterStatus): void => {
@@ -78,6 +94,17 @@ export class Readiness {
       for await (const status of admin.watch(signal)) look(status);
     } catch (error) {
       if (!signal.aborted) this.#set(`cannot watch the cluster status: ${String(error)}`);
+    }
+  }
+
+  /** Logs why no leader is known whenever the cause changes, until {@link stop}. Never rejects. */
+  async logCauses(logger: Logger, clock: Clock): Promise<void> {
+    let logged: string | null = null;
+    while (!this.stopped) {
+      const reason = this.#leaderless;
+      if (reason !== null && reason !== logged) logger.warn('this member cannot serve', { reason });
+      logged = reason;
+      await delay(clock, LOG_MILLIS, this.#stop.signal).catch(() => undefined);
     }
   }
 
@@ -123,11 +150,11 @@ export class Readiness {
   }
 
   #judge(): void {
-    if (this.#stop.signal.aborted || !this.#isFollowing) return;
+    if (this.#stop.signal.aborted || this.#member === null) return;
     if (this.#quarantine !== null) this.#set(`quarantined: ${this.#quarantine}`);
     else if (this.#role === 'waiting') this.#set('waiting to be a member of a cluster');
     else if (this.#role === 'removed') this.#set('removed from the cluster');
-    else if (this.#contact.state === 'lost' || !(this.#leaderKnown || this.#caughtUp)) this.#set('no leader is known');
+    else if (this.#contact.state === 'lost' || !(this.#leaderKnown || this.#caughtUp)) this.#set(NO_LEADER);
     else if (!this.#caughtUp) this.#set('catching up with the cluster');
     else this.#set(this.#rights?.problem ?? null);
   }

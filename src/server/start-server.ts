@@ -50,7 +50,7 @@ import { MemberAudit } from './access/member-audit.ts';
 import { openAccess } from './access/open-access.ts';
 import { openBackups } from './open-backups.ts';
 import type { ServedBackups } from './open-backups.ts';
-import { openMember, peerHostIn } from './open-member.ts';
+import { openMember } from './open-member.ts';
 import { openServerTls } from './access/open-tls.ts';
 import type { ServerTls } from './access/open-tls.ts';
 import { Readiness } from './readiness.ts';
@@ -99,14 +99,14 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const adminPassword = readAdminPassword(settings);
   const risks = reportRisks(settings, registry, logger);
   const operatorToken = openOperatorToken(settings, context);
-  const tls = openServerTls(settings, peerHostIn(settings), registry, context);
+  const tls = openServerTls(settings, registry, context);
   const started: StartedParts = { tls, stopCollecting: collectBuffers(memory.garbage, clock) };
   try {
     const http = await startMonitoring(settings, { logger, clock, registry, readiness, descriptors, tls });
     started.http = http;
 
     const audit = new MemberAudit();
-    const member = { audit, tls: tls.members?.forMembers ?? null, observer: createClusterMetrics(registry) };
+    const member = { audit, tls: tls.members, observer: createClusterMetrics(registry) };
     const node = await openMember(settings, { ...context, ...member, descriptors, memory, accounts, readiness });
     started.node = node;
     registry.addSource('store_', () => node.store.gauges());
@@ -136,6 +136,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.grpc = grpc;
     const web = http.serveApi({ bound, memory, handlers: grpc.handlers, admin: node.admin, access });
     void readiness.follow(node, access);
+    void readiness.logCauses(logger, clock);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     void reportInherited(node.store, logger);
@@ -264,7 +265,7 @@ function grpcServer(
     port: settings.port,
     observer: createCallMetrics(registry),
     onFatal,
-    cluster: { admin: node.admin, forwardTls: tls.clients?.forMembers ?? null, risks, backups },
+    cluster: { admin: node.admin, forwardTls: tls.forwarding, risks, backups },
     more: kurrentMethods,
     serving: false,
     workers: planWorkers(memory),

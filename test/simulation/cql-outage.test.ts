@@ -63,6 +63,7 @@ it('refuses appends while the database is away for an hour, and then goes on', a
     for (const millis of [12_000, HOUR_MILLIS]) {
       await delay(clock, millis);
       expect(ready()).toEqual([false, false]);
+      expect(follower.readiness.notReady).toContain('no leader is known: the database does not answer');
       await expect(leader.append(2)).rejects.toMatchObject({ code: 'NOT_SERVING' });
     }
     fates = FAIR;

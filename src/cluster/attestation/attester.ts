@@ -7,6 +7,7 @@
  */
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
@@ -18,17 +19,14 @@ import { decodeAttestation, encodeAttestation } from './attestation.ts';
 import { HistoryReview } from './history-review.ts';
 import type { HistoryReviewParts } from './history-review.ts';
 import { contradiction } from './judge-start.ts';
+import { ROUND_MILLIS } from './member-contacts.ts';
+import type { MemberContacts } from './member-contacts.ts';
 import type { MemberReports } from '../membership/member-report.ts';
 import type { PeerRecords } from './peer-records.ts';
 import type { SelfRepair } from '../self-repair.ts';
 import { StartReview } from './start-review.ts';
 import type { StartReviewParts } from './start-review.ts';
 
-/**
- * Time between two rounds in normal operation: long enough to cost little, short enough to limit
- * the harm that a faulty member can do.
- */
-const ROUND_MILLIS = 5_000;
 /**
  * How long a conflict must last before it ends this member. Other members need less time to notice
  * that a process has ended whose connections still look open.
@@ -45,6 +43,7 @@ export interface AttesterParts extends StartReviewParts, HistoryReviewParts {
   readonly start: MemberStart;
   readonly records: PeerRecords;
   readonly reports: MemberReports;
+  readonly contacts: MemberContacts;
   /** Null: there are no other members. */
   readonly transport: Transport | null;
   readonly failure: Failure;
@@ -89,6 +88,7 @@ export class Attester {
     records.forget([...this.#members].filter((id) => !ids.has(id)));
     this.#members = ids;
     reports.keepOnly(ids);
+    this.#parts.contacts.keepOnly(ids);
     this.#histories.keepOnly(ids);
     this.#decide();
     this.#askAll();
@@ -111,6 +111,7 @@ export class Attester {
   /** See `AttestationService`. A member that asks to rejoin gets its invitation from `inviter`. */
   async attest(from: number, request: Uint8Array, inviter: Inviter): Promise<Uint8Array> {
     const other = decodeAttestation(request);
+    this.#parts.contacts.asked(from);
     this.#take(from, other);
     if (other.recognised) await this.#parts.records.remember(from, other);
     return encodeAttestation({
@@ -193,15 +194,18 @@ export class Attester {
    * connected there.
    */
   async #exchange(id: number, own: Attestation, transport: Transport): Promise<Attestation | null> {
-    const { driver, clock, signal } = this.#parts;
-    const expired = (): Error => new Error('no answer in time');
+    const { driver, contacts, clock, signal } = this.#parts;
+    const expired = (): Error => new Error('no answer within --election-timeout');
     try {
       const bytes = await withDeadline(clock, driver.electionMillis, signal, expired, (either) =>
         transport.attest(id, encodeAttestation(own), either),
       );
       this.#conflictSince = null;
-      return decodeAttestation(bytes);
+      const answer = decodeAttestation(bytes);
+      contacts.answered(id, [...answer.voters, ...answer.votersOutgoing]);
+      return answer;
     } catch (error) {
+      contacts.failed(id, errorMessage(error));
       if (isStoreError(error) && error.is('IDENTITY_CONFLICT')) this.#takeConflict();
       return null;
     }

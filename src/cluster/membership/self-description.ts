@@ -5,19 +5,19 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import { confChange, ConfChangeTransition, ConfChangeType } from '../../raft/conf-change/conf-change.ts';
 import { keepTrying } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { encodeContext } from './configuration.ts';
+import type { Discovery } from './joining/discovery.ts';
 import type { JoinRequests } from './joining/join-requests.ts';
 import { isDescribedAs } from './member.ts';
 
 const RETRY_MILLIS = 2000;
 
 export interface SelfDescriptionParts {
-  readonly self: MemberInfo;
+  readonly discovery: Pick<Discovery, 'self'>;
   readonly driver: RaftDriver;
   readonly joins: Pick<JoinRequests, 'describeSelf'>;
   readonly clock: Clock;
@@ -48,13 +48,15 @@ export class SelfDescription {
   }
 
   get #isOutdated(): boolean {
-    const { self, driver } = this.#parts;
+    const { discovery, driver } = this.#parts;
+    const { self } = discovery;
     const known = driver.configuration.members.find(({ id }) => id === self.id);
     return known !== undefined && !isDescribedAs(known, self);
   }
 
   #propose(): void {
-    const { self, driver } = this.#parts;
+    const { discovery, driver } = this.#parts;
+    const { self } = discovery;
     if (!driver.deciding) return;
     // A change of an earlier term is applied by now, or lost: then its index may never be reached.
     if (driver.term === this.#proposed.term && driver.applier.appliedIndex < this.#proposed.index) return;

@@ -20,6 +20,7 @@ import { StoredRecord } from '../../record/record.ts';
 import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 import type { MemberDisk } from '../disk/member-disk.ts';
 import type { Adoption } from '../membership/joining/adoption.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
@@ -33,6 +34,7 @@ export interface IncomingSnapshotsParts {
   readonly disk: MemberDisk;
   readonly quarantine: Quarantine;
   readonly observer: ClusterObserver;
+  readonly logger: Logger;
 }
 
 export class IncomingSnapshots implements SnapshotTarget {
@@ -74,6 +76,7 @@ export class IncomingSnapshots implements SnapshotTarget {
     const { applier } = this.#driver;
     this.#current?.abort('another transfer begins');
     const begin = applier.appliedEnd;
+    this.#parts.logger.info('receiving a snapshot', { from: message.from, position: begin, endPosition: end });
     const finish = (outcome: 'completed' | 'failed'): void => {
       if (this.#current !== receiver) return;
       this.#current = null;

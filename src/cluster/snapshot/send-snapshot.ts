@@ -45,7 +45,11 @@ export async function sendSnapshot(
   }
   try {
     const source = snapshotSource(state, nextPosition, settings.snapshotChunkBytes, () => role.commitIndex);
+    const fields = { to: message.to, index: message.snapshot.index, endPosition: nextPosition };
+    const startedAt = clock.monotonicMillis();
+    logger.info('sending a snapshot', fields);
     await transport.sendSnapshot(message, withDamageFound(source, quarantine), signal);
+    logger.info('sent a snapshot', { ...fields, millis: Math.round(clock.monotonicMillis() - startedAt) });
     observer.snapshotTransferred('sent', 'completed', nextPosition);
     return 'finished';
   } catch (error) {

@@ -48,6 +48,11 @@ const SEARCH_MILLIS = 10_000;
 const CONNECT_MILLIS = 1_500;
 const BACKOFF = { first: 25, longest: 250 };
 
+const UNREACHABLE = 'this member cannot connect to the leader to forward the call: see its log';
+/** The leader authenticates each caller itself, and a certificate proves nothing beyond one hop. */
+const BY_CERTIFICATE =
+  'the call of a user who signs in by certificate cannot be forwarded: send it to that member (over HTTP, to its HTTP port), or sign in with a token';
+
 /** Shared by the calls of a server. */
 export class Forwarder {
   readonly #leaders: Leaders;
@@ -85,11 +90,11 @@ export class Forwarder {
           const deadline = deadlineForGrpc(this.#clock, facts.deadline);
           return await passUnary(client, { path, deadline, facts }, message, signal);
         }
+        if (this.#now() + pause >= until) throw notLeader(this.#leaders.leader(), UNREACHABLE);
       } catch (error) {
         signal.throwIfAborted();
         if (this.#now() + pause >= until || !mayTryAgain(error, call.repeatable)) throw asFailure(error);
       }
-      if (this.#now() + pause >= until) throw notLeader(this.#leaders.leader());
       await delay(this.#clock, pause, signal);
     }
   }
@@ -104,7 +109,7 @@ export class Forwarder {
     const until = Math.min(this.#now() + millis, facts.deadline);
     const leader = await this.#leader(until, signal);
     const client = passesOn ? await this.#reach(leader, until) : null;
-    if (client === null) throw notLeader(leader);
+    if (client === null) throw notLeader(leader, passesOn ? UNREACHABLE : adviceFor(facts));
     const deadline = deadlineForGrpc(this.#clock, facts.deadline);
     return passDuplex(client, { path, deadline, facts });
   }
@@ -125,7 +130,7 @@ export class Forwarder {
    */
   async #here<T>({ facts, local }: ForwardedCall<T>, signal: AbortSignal): Promise<T> {
     const leader = await this.#leader(Math.min(this.#now() + REFUSAL_MILLIS, facts.deadline), signal);
-    if (!leader.self) throw notLeader(leader);
+    if (!leader.self) throw notLeader(leader, adviceFor(facts));
     return local();
   }
 
@@ -144,6 +149,10 @@ export class Forwarder {
 
 function mayPassOn({ requiresLeader, forwarded, isBoundToConnection }: CallFacts): boolean {
   return !requiresLeader && !forwarded && !isBoundToConnection;
+}
+
+function adviceFor({ isBoundToConnection }: CallFacts): string | undefined {
+  return isBoundToConnection ? BY_CERTIFICATE : undefined;
 }
 
 /** Whether `error` comes from a client call of grpc-js. */

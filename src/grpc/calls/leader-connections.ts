@@ -6,11 +6,14 @@ import { Metadata } from '@grpc/grpc-js';
 import type { ChannelOptions, Client, ClientDuplexStream } from '@grpc/grpc-js';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { parseHostPort, printHostPort } from '../../net/host-port.ts';
 import type { HostPort } from '../../net/host-port.ts';
 import { podAddressIn } from '../../net/pod-host.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { AUTHORIZATION, CLIENT, FORWARDED } from '../../wire/headers.ts';
 import { Connection } from '../../wire/connection.ts';
@@ -42,6 +45,7 @@ export class LeaderConnections {
   readonly #ways: readonly (TlsSource | null)[];
   readonly #stopFollowing: (() => void) | null;
   readonly #clock: Clock;
+  readonly #warnings: RepeatedWarnings;
   /** By address and whether they use TLS, the most recently used last. */
   readonly #connections = new Map<string, Connection>();
 
@@ -49,9 +53,10 @@ export class LeaderConnections {
    * `tls`: the certificate of this member, and the authorities for the certificates of the others.
    * `tlsOptional`: also connects to members that do not use TLS yet.
    */
-  constructor(tls: TlsSource | null, clock: Clock, tlsOptional = false) {
+  constructor(tls: TlsSource | null, clock: Clock, logger: Logger, tlsOptional = false) {
     this.#ways = tls !== null && tlsOptional ? [tls, null] : [tls];
     this.#clock = clock;
+    this.#warnings = new RepeatedWarnings(logger, clock);
     this.#stopFollowing =
       tls?.onChange(() => {
         // Calls on the old connections finish.
@@ -60,21 +65,27 @@ export class LeaderConnections {
       }) ?? null;
   }
 
-  /** A client for the member at `address`; null when there is no connection within `millis`. */
+  /** A client for the member at `address`. If none connects in time, logs why and returns null. */
   async reach(address: string, millis: number): Promise<Client | null> {
     const place = parseHostPort(address);
     if (place === null) return null;
     const connections = this.#ways.map((tls) => this.#connection(place, tls));
     const until = this.#clock.monotonicMillis() + millis;
     const late = (): Error => new Error('no connection in time');
+    const reasons: string[] = [];
     for (const connection of connections) {
       const ready = connections.find((one) => one.ready !== null)?.ready ?? null;
       if (ready !== null) return ready;
       const left = Math.max(0, until - this.#clock.monotonicMillis());
       // The attempt continues for later calls. It has its own time limit.
-      await withDeadline(this.#clock, left, never, late, () => connection.open()).catch(() => null);
+      await withDeadline(this.#clock, left, never, late, (signal) => open(connection, signal)).catch((error: unknown) =>
+        reasons.push(errorMessage(error)),
+      );
     }
-    return connections.find((one) => one.ready !== null)?.ready ?? null;
+    const client = connections.find((one) => one.ready !== null)?.ready ?? null;
+    if (client === null)
+      this.#warnings.warn(address, 'cannot forward calls to the leader', { address, reason: reasons[0] });
+    return client;
   }
 
   /** Closes all connections. */
@@ -108,6 +119,13 @@ export class LeaderConnections {
     const place = { host: podAddressIn(host) ?? host, port };
     return new Connection(place, { tls, clock: this.#clock, channel: channelOptions, proxy: null });
   }
+}
+
+/** Rejects with the cause if it cannot connect. grpc-js tells only a call why TLS has failed. */
+async function open(connection: Connection, signal: AbortSignal): Promise<void> {
+  const client = await connection.open();
+  if (connection.ready !== null || signal.aborted) return;
+  await callOnce(client, '/grpc.health.v1.Health/Check', new Uint8Array(), new Metadata(), Infinity, signal);
 }
 
 /** A forwarded call. */

@@ -2,6 +2,7 @@
  * Which TLS versions and ciphers the ports accept. They are set here and not left to Node, whose
  * defaults include ciphers without authenticated encryption, and can be changed from outside.
  */
+import type { X509Certificate } from 'node:crypto';
 
 /** Authenticated encryption with forward secrecy only; the first three are those of TLS 1.3. */
 const CIPHERS = [
@@ -24,3 +25,8 @@ export const MEMBER_TLS_PARAMETERS = { ...CLIENT_TLS_PARAMETERS, minVersion: 'TL
 
 /** Object identifiers of the extended key usages of certificates (RFC 5280, section 4.2.1.12). */
 export const KEY_USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
+
+/** Whether a certificate may be used like this. Without extended key usages, it has no limit. */
+export function allowsUsage(certificate: X509Certificate, usage: keyof typeof KEY_USAGES): boolean {
+  return (certificate.keyUsage as readonly string[] | undefined)?.includes(KEY_USAGES[usage]) ?? true;
+}

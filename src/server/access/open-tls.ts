@@ -3,17 +3,20 @@
  * flag of the file.
  */
 import { X509Certificate } from 'node:crypto';
+import { hasPeerPort } from '../../config/advertised.ts';
 import type { Settings } from '../../config/settings.ts';
-import { KEY_USAGES } from '../../net/tls/tls-parameters.ts';
+import { allowsUsage } from '../../net/tls/tls-parameters.ts';
 import { TlsFileError, TlsFiles } from '../../net/tls/tls-files.ts';
 import type { TlsFilesOptions, TlsPaths } from '../../net/tls/tls-files.ts';
-import type { TlsPart } from '../../net/tls/tls-rotation.ts';
+import type { CertificateCheck, TlsPart } from '../../net/tls/tls-rotation.ts';
 import { certificateProblem } from '../../cluster/peer/handshake/member-certificate.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import { memberAddresses, peerHostIn } from '../member-addresses.ts';
+import { ForwardingTls } from './forwarding-tls.ts';
 
 /** The process-wide parts that TLS files use. */
 export interface TlsContext {
@@ -23,10 +26,12 @@ export interface TlsContext {
 
 /** The TLS files of a server. */
 export interface ServerTls {
-  /** For the client port, and for calls forwarded to another member. Null: TLS is off. */
+  /** The files of the port for clients, or null if TLS is off. */
   readonly clients: TlsFiles | null;
-  /** For the member port. Null: TLS is off, or there is no such port. */
+  /** The files of the member certificate, or null if the server uses none. */
   readonly members: TlsFiles | null;
+  /** The certificates of forwarded calls, or null if TLS is off or the server is alone. */
+  readonly forwarding: ForwardingTls | null;
   /** Reads all files now. */
   reload(): Promise<void>;
   /** Stops reading the files. */
@@ -34,22 +39,17 @@ export interface ServerTls {
 }
 
 /**
- * Opens all TLS files. `peerHost` is the host at which other members reach this one; null when
- * there are none. Throws a CommandFailure for an unusable file, and when other members would reject
- * the certificate.
+ * Opens all TLS files. Throws a CommandFailure for an unusable file, and when other members would
+ * reject the certificate.
  */
-export function openServerTls(
-  settings: Settings,
-  peerHost: string | null,
-  registry: MetricsRegistry,
-  context: TlsContext,
-): ServerTls {
+export function openServerTls(settings: Settings, registry: MetricsRegistry, context: TlsContext): ServerTls {
   const { clock, logger } = context;
   const contextOf = (port: string): TlsContext => ({ clock, logger: logger.child({ for: port }) });
   const clients = openClientTls(settings, contextOf('clients'));
   let members: TlsFiles | null = null;
   try {
-    if (peerHost !== null) members = openPeerTls(settings, peerHost, contextOf('members'));
+    if (hasPeerPort(settings)) members = openPeerTls(settings, memberCheck(settings), contextOf('members'));
+    else if (settings.storage === 'cql') members = openCqlPeerTls(settings, contextOf('members'));
   } catch (error) {
     clients?.close();
     throw error;
@@ -58,9 +58,11 @@ export function openServerTls(
   if (members !== null) report(registry, 'peer_tls_', members);
   const files = [clients, members].filter((one) => one !== null);
   for (const one of files) one.watch();
+  const forwards = clients !== null && (hasPeerPort(settings) || settings.storage === 'cql');
   return {
     clients,
     members,
+    forwarding: forwards ? new ForwardingTls(clients, members, logger) : null,
     reload: async () => {
       await Promise.all(files.map((one) => one.reload()));
     },
@@ -101,16 +103,46 @@ function openClientTls(
   return openFiles(paths, flags, { ...context, problemOf: serverProblem });
 }
 
-/** Why clients would reject a certificate. One without extended key usage is valid for any use. */
 function serverProblem(certificate: X509Certificate): string | null {
-  const { ext_key_usage: usages } = certificate.toLegacyObject();
-  const isForServers = usages === undefined || usages.includes(KEY_USAGES.serverAuth);
-  return isForServers ? null : 'clients would reject it: its extended key usage lacks serverAuth';
+  return allowsUsage(certificate, 'serverAuth')
+    ? null
+    : 'clients would reject it: its extended key usage lacks serverAuth';
+}
+
+function memberCheck(settings: Settings): CertificateCheck {
+  let host: string | null = null;
+  return (one) => {
+    const certificate = one.toLegacyObject();
+    // The first certificate decides which host the member announces. Later ones must cover it too.
+    host ??= peerHostIn(memberAddresses(settings, certificate)[0]);
+    const problem = certificateProblem(certificate, host);
+    if (problem === null) return null;
+    const advice =
+      certificateProblem(certificate, null) === null
+        ? 'if this member has moved, set --advertise-peer or correct --initial-members'
+        : 'give members their own certificates (graveyar certs create) with --peer-tls-certificate, --peer-tls-key and --peer-tls-authority';
+    return `other members would reject it: ${problem}; ${advice}`;
+  };
+}
+
+/**
+ * A server over a CQL database has no port for members, but may need a second certificate to
+ * forward calls. Unusable files do not stop the server, because earlier releases ignored them.
+ */
+function openCqlPeerTls(settings: Settings, context: TlsContext): TlsFiles | null {
+  if (settings.tlsClientAuthority === null || settings.peerTlsCertificate === settings.tlsCertificate) return null;
+  try {
+    return openPeerTls(settings, () => null, context);
+  } catch (error) {
+    if (!(error instanceof CommandFailure)) throw error;
+    context.logger.warn('the member certificate is not used', { reason: error.message });
+    return null;
+  }
 }
 
 function openPeerTls(
   { peerTlsCertificate, peerTlsKey, peerTlsAuthority }: Settings,
-  host: string,
+  problemOf: CertificateCheck,
   context: TlsContext,
 ): TlsFiles | null {
   if (peerTlsCertificate === null || peerTlsKey === null || peerTlsAuthority === null) return null;
@@ -125,10 +157,6 @@ function openPeerTls(
     key: peerTlsKey,
     authority: peerTlsAuthority,
     clientAuthority: null,
-  };
-  const problemOf = (one: X509Certificate): string | null => {
-    const found = certificateProblem(one.toLegacyObject(), host);
-    return found === null ? null : `other members would reject it: ${found}`;
   };
   return openFiles(paths, flags, { ...context, problemOf });
 }

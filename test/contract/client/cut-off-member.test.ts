@@ -116,7 +116,7 @@ describe('a partitioned member', () => {
     for (let id = 4; id <= 20; id++) await cluster.append(id, 's', [cutOff.name]);
     const expected = Array.from({ length: 20 - from }, (_, at) => at + from);
     await eventually('what came meanwhile', () => seen.length >= expected.length);
-    expect(cutOff.readiness.notReady).toBe('no leader is known');
+    expect(cutOff.readiness.notReady).toMatch(/^no leader is known: this member reaches no majority/);
     await cluster.append(21, 's', [cutOff.name]);
     await eventually('what comes live', () => seen.length > expected.length);
     expect(seen.map(({ revision }) => revision)).toEqual([...expected, 20]);

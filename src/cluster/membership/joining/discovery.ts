@@ -44,6 +44,8 @@ export interface DiscoveryParts {
 }
 
 export class Discovery implements DiscoveryService {
+  /** The name and the addresses that this member announces. `address-fallback.ts` may set them. */
+  self: MemberInfo;
   readonly #parts: DiscoveryParts;
   /**
    * Peer addresses that members announced themselves and that differ from the configuration, by id.
@@ -58,16 +60,17 @@ export class Discovery implements DiscoveryService {
 
   constructor(parts: DiscoveryParts) {
     this.#parts = parts;
+    this.self = parts.self;
   }
 
   /** This member's own introduction. */
   get own(): Introduction {
-    const { self, start, beginning, driver, featureLevel } = this.#parts;
+    const { start, beginning, driver, featureLevel } = this.#parts;
     const { clusterId, confState } = driver.configuration;
     const names = beginning.kind === 'initial-members' ? beginning.members.map(({ name }) => name).sort() : [];
     const { startId } = start;
     const knownIds = [...memberIds(confState)];
-    return { member: self, startId, clusterId, initialMembers: names, knownIds, featureLevel };
+    return { member: this.self, startId, clusterId, initialMembers: names, knownIds, featureLevel };
   }
 
   /** What this member's greetings contain and prove. */

@@ -38,6 +38,10 @@ export async function openCqlNode(tables: CqlTables, options: CqlNodeOptions): P
     removed: never,
     // Closing the store lets another node lead at once.
     transferLeadership: () => Promise.resolve(),
+    whyNoLeader: () =>
+      election.isInContact
+        ? 'the database answers, but no server has taken over yet; see the logs of all servers'
+        : 'the database does not answer; check that a quorum of its nodes is up, and that this server reaches them',
     close: () => store.close(),
   };
 }

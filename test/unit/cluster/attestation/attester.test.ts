@@ -5,6 +5,7 @@ import { encodeAttestation } from '../../../../src/cluster/attestation/attestati
 import { Attester } from '../../../../src/cluster/attestation/attester.ts';
 import type { AttesterParts } from '../../../../src/cluster/attestation/attester.ts';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
+import { MemberContacts } from '../../../../src/cluster/attestation/member-contacts.ts';
 import { PeerRecords } from '../../../../src/cluster/attestation/peer-records.ts';
 import { ToldVoters } from '../../../../src/cluster/attestation/told-voters.ts';
 import { VotePermission } from '../../../../src/cluster/attestation/vote-permission.ts';
@@ -42,6 +43,7 @@ it('judges no history before it has applied the configuration that its log has',
   const state = { appliedIndex: 4, appliedTerm: 2, history: { current: HISTORY, at: () => null } };
   const file = { read: () => Promise.resolve(null), write: () => Promise.resolve() };
   const attester = new Attester({
+    contacts: new MemberContacts(new ManualClock(), 1_000),
     ...{ driver, state, quarantine, log: { lastIndex: () => 10, term: () => 2 } },
     ...{ start: { generation: 2, startId: 'own' }, records: await PeerRecords.open(file, silentLogger) },
     ...{ reports: new MemberReports(1, () => SOUND_REPORT), told: new ToldVoters(), transport: null },

@@ -39,7 +39,7 @@ function subject(leaderId: number): {
   };
   const signal = new AbortController().signal;
   const description = new SelfDescription({
-    self: SELF,
+    discovery: { self: SELF },
     driver: stubDriver(driver),
     joins,
     clock,

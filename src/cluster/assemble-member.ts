@@ -47,10 +47,14 @@ export interface MemberParts extends Omit<DriverParts, 'failure' | 'votes' | 'qu
   readonly noteDamage: (finding: string) => Promise<void>;
   /**
    * Makes {@link MemberParts.release} discard the data. The next member then joins as `rejoining`
-   * says, or waits to be added. `mayKeep`: the data may stay until that member has caught up.
+   * says, or waits to be added. If `mayKeep` is true, the data may stay until that member has
+   * caught up.
    */
   readonly discard: (rejoining: Rejoining | null, mayKeep: boolean) => void;
-  /** Whether the data of the member before is still on the disk. No erasure reaches it. */
+  /**
+   * Whether the data of this member's predecessor is still on the disk. No erasure reaches that
+   * data.
+   */
   readonly hasOldData: () => boolean;
   /** See `OpenReplicatedStoreOptions`. */
   readonly healsItself: boolean;

@@ -1,7 +1,7 @@
 /**
  * Decides how long a member keeps the data that its predecessor has given up: until the new copy
- * has caught up, or the disk needs the space. It must go then, because it has events that are
- * erased later.
+ * has caught up, or the disk needs the space. The old data must then be deleted, because later
+ * erasures would not reach it.
  *
  * Invariants: no failure here keeps a member from being healed. No erasure counts as done while a
  * member of the cluster, or one that is about to take a member's place, has such data.
@@ -50,7 +50,7 @@ export class OldData {
     return old;
   }
 
-  /** Whether any of it may still be on the disk. */
+  /** Whether any old data may still be on the disk. */
   get exists(): boolean {
     return this.#exists;
   }

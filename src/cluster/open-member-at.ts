@@ -24,15 +24,17 @@ import type { Rejoining } from './self-repair.ts';
 export interface MemberPlaces extends Omit<DataPlaces, 'segmentBytes'> {
   readonly start: MemberStart;
   readonly noteDamage: (finding: string) => Promise<void>;
-  /** Default: a disk that never fills. */
+  /** By default, the member assumes that its disk never fills. */
   readonly disk?: MemberDisk;
   readonly release: () => Promise<void>;
   /**
    * Makes `release` discard all data; see DataDirectory.discard. The next member that is created
-   * there joins as `rejoining` says, or waits to be added. `mayKeep`: see `OldData`.
+   * there joins as `rejoining` says, or waits to be added. `OldData` explains `mayKeep`.
    */
   readonly discard: (rejoining: Rejoining | null, mayKeep: boolean) => void;
-  /** Whether the directory still has the data of the member before. Default: never. */
+  /**
+   * Whether the directory still has the data of this member's predecessor. The default is false.
+   */
   readonly hasOldData?: () => boolean;
   /** Returns a new, unique id. */
   readonly newClusterId: () => string;

@@ -150,7 +150,9 @@ export class Quarantine {
     return notServing(this.#reason);
   }
 
-  /** The data may be sound, and healing would give it up: this is no reason for quarantine. */
+  /**
+   * This is no reason for quarantine, because the data may be sound, and healing would discard it.
+   */
   #readFault(error: StoreError): StoreError {
     const { observer, hasOthers, logger } = this.#parts;
     observer.damageFound();

@@ -56,8 +56,8 @@ export class ConnectionSlots {
   }
 
   /**
-   * Gives a new connection a slot until it closes. It counts as idle until {@link busy}. False:
-   * there was no slot, and the connection has been closed.
+   * Gives a new connection a slot until it closes. It counts as idle until {@link busy}. Returns
+   * false if there was no slot, in which case the connection has been closed.
    */
   take(socket: Connection): boolean {
     const address = socket.remoteAddress ?? '';

@@ -59,7 +59,7 @@ export function isThisMachine(host: string): boolean {
   return /(^|\.)localhost$/i.test(host) || has(ownAddresses, host);
 }
 
-/** Whether `no_proxy` names the place. */
+/** Whether `no_proxy` excludes this host and port from the proxy. */
 export function isExcluded({ host, port }: HostPort, environment: Environment): boolean {
   const list = first(environment, ['no_grpc_proxy', 'no_proxy', 'NO_PROXY']) ?? '';
   return list.split(/[\s,]+/).some((entry) => entry !== '' && matches(entry.toLowerCase(), host.toLowerCase(), port));

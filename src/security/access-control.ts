@@ -59,7 +59,7 @@ export interface AccessControlOptions {
   readonly joins?: boolean;
   /**
    * Whether this member is still copying the history of its cluster. It then passes through every
-   * password and token that was ever valid. Default: never.
+   * password and token that was ever valid. By default, this is never the case.
    */
   readonly isCopying?: () => boolean;
   /** Null: there is none. */
@@ -72,7 +72,7 @@ export interface AccessControlOptions {
   readonly limits?: UserLimits;
   /** Which JWTs are accepted, and where their issuer's keys are. Null: none are. */
   readonly jwt?: { readonly rules: JwtRules; readonly keys: KeySource } | null;
-  /** Default: one of its own. */
+  /** By default, the access control creates its own. */
   readonly hasher?: PasswordHasher;
 }
 
@@ -165,7 +165,9 @@ export class AccessControl {
     this.#reading.catch(() => undefined);
   }
 
-  /** Why this member refuses its users, whose rights may be outdated. Null: it does not. */
+  /**
+   * Why this member refuses users because their rights may be outdated, or null if it accepts them.
+   */
   get problem(): string | null {
     return this.#problems.size === 0 ? null : (this.#problems.values().next().value ?? null);
   }

@@ -20,7 +20,10 @@ interface GroupGuardParts {
   readonly caughtUp: () => Promise<void> | null;
 }
 
-/** An action that a caller lacks. `why`: ends the refusal, if a grant would not help. */
+/**
+ * An action that a caller lacks. If a grant would not help, `why` has the reason for the error
+ * message.
+ */
 interface Missing {
   readonly action: GroupAction | 'read';
   readonly why: string;
@@ -78,7 +81,7 @@ export class ConsumerGroupGuard {
     throw this.#refusal({ action: 'read', why: ", but a stream's ACL hides one of them from this user" }, name);
   }
 
-  /** Null: the caller lacks nothing. */
+  /** Returns null if the caller has all necessary rights. */
   async #missing(action: GroupAction, source: GroupSource): Promise<Missing | null> {
     await this.#parts.caughtUp();
     const acl = source.kind === 'stream' ? await this.#parts.acls.of(source.streamId) : null;

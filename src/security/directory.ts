@@ -41,7 +41,7 @@ export class Directory {
     return this.#users.get(name) ?? null;
   }
 
-  /** When the user's password was set, in microseconds since the epoch; 0: never. */
+  /** When the user's password was set, in microseconds since the epoch, or 0 if it never was. */
   passwordSetAt(name: string): number {
     return this.#passwordTimes.get(name) ?? 0;
   }

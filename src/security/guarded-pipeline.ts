@@ -125,7 +125,8 @@ export class GuardedPipeline implements CallerPipeline {
     const loaded = await this.#parts.pipeline.loadAll({ ...read, visibility: this.visibility }, signal);
     this.#checkSome();
     if (loaded !== null || read.filter?.kind !== 'query' || isAdministrator(this.#caller.rights())) return loaded;
-    // Only visible events may decide whether it fits. Null would reveal that hidden ones match.
+    // Only visible events may decide whether the result fits. Returning null would reveal that
+    // hidden events match.
     let batch: EventBatch | null = null;
     for await (const next of this.readAll(read, signal)) {
       if (batch !== null || next.wire.length > LOAD_BYTES_MAX) return null;

@@ -1,8 +1,9 @@
 /**
  * Per-user concurrency and rate limits on this member, so that a runaway client cannot starve
  * others. Must not know why a user does something. The leader limits appends, because it decides
- * them all. A burst is one second's worth. A larger append is accepted, and later ones wait until
- * it is paid for: otherwise a large event could never be appended.
+ * them all. A user may take the allowance of one second at once. A larger append is accepted, and
+ * later appends wait until the average is within the limit again. Otherwise a large event could
+ * never be appended.
  */
 import type { Append } from '../domain/append.ts';
 import { appendMemory } from '../domain/append-size.ts';

@@ -33,7 +33,7 @@ interface MonitoringParts {
   readonly tls: ServerTls;
 }
 
-/** What exists only once the member is open. */
+/** The parts that exist only after the member has been opened. */
 interface OpenMember {
   readonly handlers: CallHandlers;
   readonly admin: ClusterAdmin;

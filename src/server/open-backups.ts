@@ -44,7 +44,10 @@ export interface BackupParts {
 
 /** The backups of a running server. */
 export interface ServedBackups extends Backups {
-  /** Archives what is left, for a moment at most. Call it before leadership is transferred. */
+  /**
+   * Archives the remaining events, within a short time limit. Call it before leadership is
+   * transferred.
+   */
   readonly stop: () => Promise<void>;
 }
 
@@ -85,7 +88,7 @@ export function openBackups(settings: Settings, parts: BackupParts): ServedBacku
   };
 }
 
-/** Null without a target. Throws a CommandFailure if `--archive-to` names none. */
+/** Returns null if `--archive-to` is not set. Throws a CommandFailure if it is no valid target. */
 export function archiveSettingsOf({ archiveTo, archiveKeep: keepMillis }: Settings): ArchiveSettings | null {
   if (archiveTo === null) return null;
   try {

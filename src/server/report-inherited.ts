@@ -7,7 +7,7 @@ import type { Logger } from '../telemetry/logger.ts';
 
 const PAGE_SIZE = 1000;
 const NAMES_MAX = 100;
-/** Precedes every id that begins with `$`. */
+/** This text sorts before every id that begins with `$`. */
 const BEFORE_SYSTEM_IDS = '#\u{10ffff}\u{10ffff}';
 const WARNING =
   'these streams of release 5c81a1b have names that the store now uses itself. Their events stay: they are read and ' +

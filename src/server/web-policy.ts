@@ -1,6 +1,6 @@
 /**
- * Who gets the page and the HTTP API with which settings: never more machines than gRPC serves.
- * Once gRPC listens, `host` is the address that its name has resolved to.
+ * Decides from the settings who gets the page and the HTTP API. They never serve more machines than
+ * gRPC does. Once gRPC listens, `host` is the address that its name has resolved to.
  */
 import { hostname } from 'node:os';
 import { clientAddressOf } from '../config/advertised.ts';
@@ -33,7 +33,7 @@ export function webHostOf(settings: Settings): string {
   return isLoopback(settings.host) || whyOnlyLoopback(settings) === null ? settings.host : '127.0.0.1';
 }
 
-/** The address of the page, for the log. Undefined: nobody gets the page. */
+/** The address of the page, for the log. It is undefined if nobody gets the page. */
 export function pageAddress(settings: Settings, bound: BoundAddress): string | undefined {
   const host = isEverywhere(bound.host) ? '127.0.0.1' : bound.host;
   if (settings.web === 'off' || !(isLoopback(host) || isOpenToOthers(settings, host))) return undefined;

@@ -18,7 +18,9 @@ export interface Machine {
   readonly canMoveSockets: () => boolean;
 }
 
-/** For the main thread, and for the disk, RocksDB and garbage collection. */
+/**
+ * These cores are reserved for the main thread, and for the disk, RocksDB and garbage collection.
+ */
 const CORES_KEPT = 2;
 /** The main thread cannot keep more workers busy. */
 const AUTO_WORKERS_MAX = 4;

@@ -3,7 +3,7 @@
  * this member until enough have answered, and then every few seconds. From the answers it judges
  * whether this member must be quarantined; `start-review.ts` decides when it may take part.
  *
- * Why this is right: README.md in this folder.
+ * The README.md in this folder explains why this is safe.
  */
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';

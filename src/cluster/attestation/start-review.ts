@@ -2,7 +2,7 @@
  * Decides when this member may take part in Raft after its start, from what the other members
  * answer. Must not know how they are asked.
  *
- * Why this is right: README.md in this folder.
+ * The README.md in this folder explains why this is safe.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';

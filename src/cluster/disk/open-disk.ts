@@ -29,8 +29,9 @@ export async function openDisk(path: string, options: OpenReplicatedStoreOptions
     measure: measureSpace,
     reserveFile: await ReserveFile.open(nodeFileSystem, path),
     reserveBytes: options.diskReserve ?? null,
-    // The next segment, two tables that are written while their write-ahead logs still exist, and
-    // the output of a compaction of the newest tables with the level below them.
+    // The space must hold the next segment, two tables that are written while their write-ahead
+    // logs still exist, and the output of a compaction of the newest tables with the level below
+    // them.
     upkeepBytes: segmentBytes + 6 * writeBufferSize + FIRST_LEVEL_BYTES,
     clock: options.clock ?? systemClock,
     observer: options.observer ?? SILENT_CLUSTER,

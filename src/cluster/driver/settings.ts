@@ -50,7 +50,7 @@ export interface DriverSettings {
    * removed.
    */
   readonly reclaimEverythingMillis: number;
-  /** The member's `--archive-to`, for which reclaiming waits. Null: it has none. */
+  /** The member's `--archive-to`, or null if it has none. Reclaiming waits for this archive. */
   readonly archiveTarget: string | null;
   /** How long an append waits for a leader before it is refused, in election timeouts. */
   readonly leaderWaitTimeouts: number;

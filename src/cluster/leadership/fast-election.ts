@@ -12,8 +12,8 @@
  * Invariant: it only asks for pre-votes, a bounded number of times, and never while this member is
  * a candidate.
  *
- * The cost: a healthy leader is replaced early if it loses all connections at once, as when a
- * firewall forgets them.
+ * The cost is that a healthy leader is replaced early if it loses all connections at once, as when
+ * a firewall forgets them.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { StateType } from '../../raft/ready.ts';

@@ -81,7 +81,10 @@ export function shownDisk({ level, freeBytes, reserveBytes }: DiskReport): Membe
   return { level, freeBytes: freeBytes - (freeBytes % MiB), reserveBytes };
 }
 
-/** Null: unknown. A new leader knows nothing of a member's log until that member answers. */
+/**
+ * Returns null if this is unknown. A new leader knows nothing of a member's log until that member
+ * answers.
+ */
 export function knownMatch(seen: ProgressStatus | undefined): number | null {
   return seen !== undefined && (seen.match > 0 || seen.state === ProgressState.Snapshot) ? seen.match : null;
 }

@@ -23,7 +23,10 @@ export const MEMBER_REPORT = {
     .string()
     .transform((kind) => (isKnownKind(kind) ? kind : 'damaged'))
     .nullable(),
-  /** The version and commit that it runs. For people: decisions follow the feature level. */
+  /**
+   * The version and commit that the member runs. They are only shown to people, because decisions
+   * follow the feature level.
+   */
   version: z.string().max(128).optional(),
   /** What the member can apply; see src/domain/feature-level.ts. */
   featureLevel: z.int().positive().default(FIRST_LEVEL),

@@ -114,7 +114,8 @@ export class LogCompactor {
   #keepFrom(): number {
     const { driver, settings, state } = this.#parts;
     const least = driver.appendedBytes - settings.keepBytes;
-    // Also without followers: otherwise the samples of a single node would grow with its store.
+    // This is needed without followers too. Otherwise the samples of a single node would grow with
+    // its store.
     while (this.#samples.length > 1 && (this.#samples[1]?.bytes ?? 0) <= least) this.#samples.shift();
     if (memberIds(driver.configuration.confState).size <= 1) return Infinity;
     const [oldest] = this.#samples;

@@ -24,7 +24,7 @@ export function serverContext({ current: { cert, key, ca } }: TlsSource): Secure
 export function optionalTls(tls: TlsSource, clock: Clock, refused: (address: string, reason: string) => void): Upgrade {
   const asksClients = tls.current.ca !== null;
   const server = createServer({ ...serverContext(tls), requestCert: asksClients, rejectUnauthorized: asksClients });
-  // Nothing public leads from a TLS socket to the one below it, but they have the same ends.
+  // Node has no public way from a TLS socket to its TCP socket, but both have the same addresses.
   const keyOf = (socket: Socket): string => [socket.remoteAddress, socket.remotePort, socket.localAddress].join();
   const waiting = new Map<string, (socket: Socket) => void>();
   tls.onChange(() => {

@@ -16,10 +16,13 @@ const PKCS7 = 'it is a PKCS #7 (P7B) file; convert it with "openssl pkcs7 -print
 /** The object identifier of signed data, with which PKCS #7 begins. */
 const SIGNED_DATA = '06092a864886f70d010702';
 
-/** The file as OpenSSL reads it: in UTF-8, without a mark. What is not text stays as it is. */
+/**
+ * Converts a file to UTF-8 without a byte order mark, as OpenSSL needs it. A binary file stays as
+ * it is.
+ */
 export function pemOf(bytes: Uint8Array): Buffer {
   try {
-    // Files that were concatenated have marks in the middle, or lack a line break there.
+    // Files that were concatenated have byte order marks in the middle, or lack a line break there.
     const text = secretText(bytes).replaceAll('\ufeff', '').replaceAll('----------BEGIN', '-----\n-----BEGIN');
     return Buffer.from(text === '' ? '' : `${text}\n`);
   } catch {
@@ -39,7 +42,7 @@ export function certificatesOf(bytes: Uint8Array): X509Certificate[] {
   throw notPem(content, 'openssl x509 -inform DER -in FILE -out NEW.crt');
 }
 
-/** Like {@link certificatesOf}, for a certificate that its issuers follow. Throws if they lead. */
+/** Like {@link certificatesOf}, but throws if an issuer comes before the certificate of the key. */
 export function chainOf(bytes: Uint8Array, key: KeyObject): X509Certificate[] {
   const chain = certificatesOf(bytes);
   const at = chain.findIndex((one) => one.checkPrivateKey(key));
@@ -68,7 +71,9 @@ export function privateKeyOf(bytes: Uint8Array): KeyObject {
   throw notPem(content, 'openssl pkey -inform DER -in FILE -out NEW.key');
 }
 
-/** How the content of the outer SEQUENCE begins, in hexadecimal. Null: the file is not binary. */
+/**
+ * Returns the first bytes within the outer SEQUENCE in hexadecimal, or null if the file is not DER.
+ */
 function derContent(bytes: Uint8Array): string | null {
   const [tag, length = 0] = bytes;
   if (tag !== 0x30 || !bytes.includes(0x06)) return null;

@@ -161,7 +161,7 @@ function endOf({ validTo }: X509Certificate): number {
  * {@link TlsContentError}.
  */
 export function keyPairOf(certificate: Uint8Array, key: Uint8Array): KeyPair {
-  // First, because a PFX file is given as both.
+  // The certificate is checked first, because users pass a PFX file as both certificate and key.
   use('certificate', () => certificatesOf(certificate));
   const own = use('key', () => privateKeyOf(key));
   const chain = use('certificate', () => chainOf(certificate, own));
@@ -169,7 +169,10 @@ export function keyPairOf(certificate: Uint8Array, key: Uint8Array): KeyPair {
   return { cert: pemOf(certificate), key: pemOf(key), chain };
 }
 
-/** Null: there is no certificate. Throws {@link TlsContentError} if it cannot be presented. */
+/**
+ * Returns null if there is no certificate. Throws {@link TlsContentError} if it cannot be
+ * presented.
+ */
 export function pairOf({ certificate, key }: TlsContents): KeyPair | null {
   if (certificate === null || key === null) return null;
   const pair = keyPairOf(certificate, key);

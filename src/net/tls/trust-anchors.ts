@@ -31,7 +31,7 @@ export function trustAnchors(bundle: Uint8Array): Buffer {
   return Buffer.from(anchored, 'latin1');
 }
 
-/** Null: it may issue nothing for TLS. */
+/** Returns null if the authority may issue no certificates for TLS. */
 function withTrust(certificate: X509Certificate): string | null {
   // These are the extended key usages. A certificate without the extension has no limit.
   const usages = certificate.keyUsage as readonly string[] | undefined;

@@ -25,7 +25,7 @@ import type { User } from '../access-events.ts';
  * `requestedAt` in microseconds since the epoch.
  */
 export const RESET_FILE = 'reset-admin.json';
-/** How often a server looks for it. */
+/** How often a server looks for a request. */
 export const LOOK_MILLIS = 1_000;
 const APPEND_MILLIS = 10_000;
 /** Up to this age, a request counts as newer than a password whose time is in the future. */
@@ -34,7 +34,7 @@ const RECENT_MICROS = 60_000_000;
 /** What the reset needs. */
 export interface ResetParts {
   readonly access: Pick<AccessControl, 'accounts' | 'audit' | 'stopped'>;
-  /** Who leads. `none`: no leader is known at the moment. */
+  /** Tells who leads. The result is `none` if no leader is known at the moment. */
   readonly leader: () => 'self' | 'other' | 'none';
   readonly clock: Clock;
   readonly logger: Logger;
@@ -71,7 +71,8 @@ async function take(file: string, { access, leader, clock, logger }: ResetParts)
     return;
   }
   const { user, requestedAt } = requestIn(await readOwn(file));
-  // First, so that a file that cannot be removed does not set the password again and again.
+  // The file is removed first. Otherwise a file that cannot be removed would set the password again
+  // and again.
   await rm(file);
   const late = (): Error => new Error(`no result within ${describeDuration(APPEND_MILLIS)}; run the command again`);
   const call = { caller: null, address: '', forwarded: false, client: null };
@@ -102,8 +103,8 @@ function refuseOutdated(requestedAt: number, passwordSetAt: number, now: number)
 }
 
 /**
- * Others may be able to write to the directory: a server over a CQL database does not create it.
- * So the owner is that of the bytes that are read, and not of what a link names at some moment.
+ * Others may be able to write to the directory: a server over a CQL database does not create it. So
+ * this checks the owner of the opened file, because the target of a link can change.
  */
 async function readOwn(file: string): Promise<Uint8Array> {
   const handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);

@@ -1,5 +1,5 @@
 /**
- * Lets users change their own password. Knowing the current one is the right to do so: a token
+ * Lets users change their own password. The user must know the current password, because a token
  * alone must not be enough to take over its user.
  */
 import { permissionDenied, unauthenticated } from '../../domain/errors.ts';
@@ -10,13 +10,13 @@ import type { Caller } from '../caller.ts';
 
 /** A request to change a password. */
 export interface PasswordChange {
-  /** Empty: the caller. Another user's password needs the action `users`. */
+  /** An empty name means the caller. Changing another user's password needs the action `users`. */
   readonly name: string;
   readonly current: string;
   readonly next: string;
 }
 
-/** `caller` null: callers need not authenticate. A wrong password rejects with UNAUTHENTICATED. */
+/** `caller` is null if authentication is off. A wrong password rejects with UNAUTHENTICATED. */
 export async function changePassword(
   access: AccessControl,
   change: PasswordChange,
@@ -33,7 +33,8 @@ export async function changePassword(
   if (name === by && (directory.user(name)?.password ?? null) === null) {
     throw invalidArgument('name', `user "${name}" has no password in this store`);
   }
-  // As a login, so that guessing is slowed down. Counted by caller: the address may be a member's.
+  // The password is checked like a login, which slows down guessing. Failures are counted for each
+  // caller, because a forwarded call has the address of a member.
   const authorization = `Basic ${Buffer.from(`${name}:${change.current}`).toString('base64')}`;
   const login = { authorization, address: `caller ${by ?? ''}`, certificateNames: () => [] };
   const { proof } = await access.authenticate(login);

@@ -52,7 +52,7 @@ export class FirstAdministrator {
     const { signal } = this.#stopped;
     try {
       await users.settled();
-      // A function, because the answer changes while this waits.
+      // This is a function, because the answer can change during the wait.
       const hadUsers = (): boolean => !users.isEmpty;
       if (hadUsers()) {
         const hasAdministrator = directory.users.some(({ roles }) => roles.includes(ADMINISTRATOR));

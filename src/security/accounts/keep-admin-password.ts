@@ -51,7 +51,7 @@ export function keepAdminPassword(parts: KeeperParts): Promise<void> {
   });
 }
 
-/** Null: the user has changed, and is verified the next time. */
+/** Resolves with null if the user has changed. The next check then verifies the password. */
 async function restore(parts: KeeperParts, known: Verified | null, signal: AbortSignal): Promise<Verified | null> {
   const { access, hasher, logger } = parts;
   const password = await parts.read();

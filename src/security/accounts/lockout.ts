@@ -1,6 +1,7 @@
 /**
  * Refuses changes after which nobody could manage the users. Pure. The last administrator's tokens
- * can still be revoked, because a leaked one must not stay valid. `admin-reset.ts` is the way back.
+ * can still be revoked, because a leaked one must not stay valid. `admin-reset.ts` restores access
+ * after that.
  */
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { AccessChange, User } from '../access-events.ts';

@@ -11,9 +11,10 @@ type PodSettings = Pick<Settings, 'adminPasswordFile' | 'operatorTokenFile' | 'k
 type PasswordSettings = PodSettings & Pick<Settings, 'adminPassword' | 'dataDirectory'>;
 
 /**
- * The file whose password must always work: in a pod of the operator, that of the Secret. Null: the
- * password only creates the user. No flag asks for this, because the operator also runs earlier
- * images, which refuse flags and variables that they do not know.
+ * Returns the file whose password must always work. In a pod of the operator, this is the file of
+ * the Secret. The result is null if the password only creates the user. No flag asks for this,
+ * because the operator also runs earlier images, which refuse flags and variables that they do not
+ * know.
  */
 export function keptPasswordFile(settings: PodSettings): string | null {
   const { adminPasswordFile, operatorTokenFile, kubernetesPod, kubernetesPodIp } = settings;
@@ -21,9 +22,9 @@ export function keptPasswordFile(settings: PodSettings): string | null {
 }
 
 /**
- * The password of the first administrator; null: none is set. Throws a CommandFailure if it is too
- * short or cannot be read. To be called before the member is opened: a server that has data no
- * longer needs the file.
+ * Returns the password of the first administrator, or null if none is set. Throws a CommandFailure
+ * if it is too short or cannot be read. To be called before the member is opened: a server that has
+ * data no longer needs the file.
  */
 export function readAdminPassword(settings: PasswordSettings): string | null {
   try {

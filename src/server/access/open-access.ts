@@ -36,7 +36,7 @@ export interface AccessParts {
   readonly registry: MetricsRegistry;
 }
 
-/** The caller stops it before the pipeline. */
+/** Opens the access control. The caller must stop it before it stops the pipeline. */
 export function openAccess(settings: Settings, parts: AccessParts): AccessControl {
   const { node, registry, audit, pipeline, clock, logger, auditLogger = logger, adminPassword, operatorToken } = parts;
   const { authentication: required, audit: auditScope, auditRetention: retentionMillis } = settings;

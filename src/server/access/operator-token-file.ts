@@ -15,8 +15,9 @@ const FLAG = '--operator-token-file';
 const CHARACTERS_MIN = 32;
 
 /**
- * Null: there is no such file in the settings. Throws a CommandFailure if it has no token, except
- * in a pod: members serve without the operator, so a mistake in its Secret must not stop them.
+ * Returns null if the settings name no token file. Throws a CommandFailure if the file has no
+ * token, except in a pod: members serve without the operator, so a mistake in its Secret must not
+ * stop them.
  */
 export function openOperatorToken(
   settings: Pick<Settings, 'operatorTokenFile' | 'kubernetesPod' | 'kubernetesPodIp'>,

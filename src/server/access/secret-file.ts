@@ -8,8 +8,8 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { secretText } from '../../lib/text/secret-text.ts';
 
 /**
- * Reads the file that `flag` names. Null: the flag is not set, or the file is missing and no longer
- * needed. Throws a CommandFailure when the file cannot be read, or is not text.
+ * Reads the file that `flag` names. Returns null if the flag is not set, or if the file is missing
+ * and no longer needed. Throws a CommandFailure when the file cannot be read, or is not text.
  */
 export function readSecretFile(flag: string, path: string | null, dataDirectory: string): string | null {
   if (path === null || (!existsSync(path) && hasMember(dataDirectory))) return null;

@@ -19,10 +19,14 @@ export const WORKER_YOUNG_BYTES = 48 * MiB;
 export const WRITE_BUFFERS = 3;
 
 /**
- * Four tables for each of the 64 shards of RocksDB's cache, and the 10 files that it sets aside.
+ * This allows four tables for each of the 64 shards of RocksDB's cache, and the 10 files that
+ * RocksDB reserves for other uses.
  */
 export const TABLES_MIN = 266;
-/** What RocksDB pins of an open table of 64 MiB, on average. Most have an index and no filter. */
+/**
+ * The average memory that RocksDB keeps for an open table of 64 MiB. Most tables have an index and
+ * no filter.
+ */
 export const TABLE_INDEX_BYTES = MiB / 4;
 
 /** The share of each part, in bytes. */
@@ -66,7 +70,10 @@ export interface MemoryPlan {
   readonly erasures: number;
   /** Events that wait for the consumers of groups. */
   readonly consumerGroups: number;
-  /** Files of the archive that are being written, merged or pruned. 0 without `--archive-to`. */
+  /**
+   * Files of the archive that are being written, merged or pruned. The size is 0 without
+   * `--archive-to`.
+   */
   readonly archive: number;
   /** Unused buffers that have not been collected yet, in each thread. */
   readonly garbage: number;
@@ -82,7 +89,10 @@ export interface MemoryPlan {
 const AT_REST = 160 * MiB;
 /** Beyond this much, parts with a quarter of the shares have reached their maximum. */
 const SPARE_FROM = 1_600 * MiB;
-/** What an archiver needs for its target: the AWS SDK, or a child process with its garbage. */
+/**
+ * The memory that an archiver needs for its target. It holds the AWS SDK, or a child process with
+ * its garbage.
+ */
 const TARGET_BYTES = { s3: 32 * MiB, directory: 96 * MiB };
 const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */

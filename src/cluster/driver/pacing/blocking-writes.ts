@@ -5,8 +5,8 @@
  * Invariant: a member with peers never blocks. A disk gives no warning before it stalls, and a
  * blocked member would neither send nor answer heartbeats.
  *
- * The cost: if the disk stalls during such a write, the server answers no reads or probes until the
- * write returns.
+ * This has a cost. If the disk stalls during such a write, the server answers no reads or probes
+ * until the write returns.
  */
 import type { Clock } from '../../../lib/clock.ts';
 

@@ -88,7 +88,7 @@ export class Bootstrap {
       // A leader has contacted this member, and is about to send its configuration.
       const isBeingAdded = driver.leaderId !== 0 || driver.term > FIRST_TERM;
       if (isBeingAdded) throw membershipRefused('a cluster is about to add this member');
-      // People use a name again, so only the lineage tells this store from its namesakes.
+      // People reuse names, so only the lineage distinguishes this store from others with its name.
       this.#demanded = { clusterId, done: this.create(clusterId, [self], newClusterId()) };
     }
     await this.#demanded?.done;

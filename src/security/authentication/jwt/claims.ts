@@ -3,8 +3,9 @@
  */
 
 /**
- * The claim with this name, or at this path; undefined: there is none. Each name of a path may
- * contain dots, like `kubernetes.io` in `kubernetes.io.namespace`. Longer names come first.
+ * Returns the claim with this name or at this path, or undefined if there is none. Each name of a
+ * path may contain dots, like `kubernetes.io` in `kubernetes.io.namespace`. Longer names come
+ * first.
  */
 export function claimAt(claims: unknown, path: string): unknown {
   if (typeof claims !== 'object' || claims === null) return undefined;

@@ -34,7 +34,7 @@ export interface JwtRules {
 export interface JwtIdentity {
   readonly name: string;
   readonly roles: readonly string[];
-  /** Why there are no roles; null: there are some. */
+  /** Why the user has no roles, or null if the user has some. */
   readonly whyNoRole: string | null;
   /** Microseconds since the epoch. */
   readonly expiresAt: number;

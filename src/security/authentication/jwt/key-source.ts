@@ -19,9 +19,9 @@ export type KeySource = (signal: AbortSignal) => Promise<string>;
 
 /** Files for an issuer that is not public, like Kubernetes. They are read for each request. */
 export interface IssuerFiles {
-  /** A bearer token. Null: requests have none. */
+  /** The file with a bearer token, or null if requests need none. */
   readonly token: string | null;
-  /** The authorities of its certificate. Null: those of the system. */
+  /** The file with the authorities of the issuer's certificate, or null to trust the system's. */
   readonly authority: string | null;
 }
 
@@ -33,7 +33,10 @@ const PUBLIC: IssuerFiles = { token: null, authority: null };
 const NEEDS_TOKEN =
   '; if it needs a token, set --jwt-keys-token-file, which is sent only to the host of --jwt-keys, or else of --jwt-issuer';
 
-/** `place`: a URL or the path of a file. Null: the issuer's discovery document names a URL. */
+/**
+ * `place` is a URL or the path of a file. If it is null, the issuer's discovery document names a
+ * URL.
+ */
 export function keySource(issuer: string, place: string | null, files = PUBLIC): KeySource {
   if (place !== null && !isWebUrl(place)) return (signal) => readFile(place, { signal }).then(secretText);
   const get: Get = async (url, signal) => {
@@ -85,7 +88,7 @@ async function optionsOf(files: IssuerFiles): Promise<https.RequestOptions> {
   });
   const headers = {
     accept: 'application/json, application/jwk-set+json',
-    // Some firewalls refuse requests without one.
+    // Some firewalls refuse requests without a user agent.
     'user-agent': 'graveyar',
     ...(token === null ? {} : { authorization: `Bearer ${token.trim()}` }),
   };

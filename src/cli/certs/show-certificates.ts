@@ -53,7 +53,7 @@ function certificateFiles(path: string, isTop = true): string[] {
     .map((name) => join(path, name));
   const [files, directories] = [false, true].map((is) => entries.filter((one) => statOf(one).isDirectory() === is));
   return [
-    ...(files ?? []).filter((name) => /\.(crt|pem|cer)$/.test(name)),
+    ...(files ?? []).filter((name) => /\.(crt|pem|cer)$/.test(name) && !isOnlyKey(name)),
     ...(isTop ? (directories ?? []) : []).flatMap((name) => certificateFiles(name, false)),
   ];
 }
@@ -61,6 +61,16 @@ function certificateFiles(path: string, isTop = true): string[] {
 /** Every member and client has a copy of the authority: it is shown once. */
 function isFirst({ certificate }: Found, at: number, all: readonly Found[]): boolean {
   return all.findIndex((other) => other.certificate.fingerprint256 === certificate.fingerprint256) === at;
+}
+
+/** Keys often lie beside their certificates, with the same extension. */
+function isOnlyKey(path: string): boolean {
+  try {
+    const text = readFileSync(path, 'latin1');
+    return text.includes('PRIVATE KEY-----') && !text.includes('CERTIFICATE-----');
+  } catch (error) {
+    throw new CommandFailure(`${path}: ${(error as Error).message}`, EXIT.usage);
+  }
 }
 
 function statOf(path: string): Stats {

@@ -120,6 +120,8 @@ describe('certs create', () => {
 describe('certs show', () => {
   it('says what each certificate is for', async () => {
     await certs('create', '--member', 'a=10.0.0.1');
+    // Many tools give a key the same extension as its certificate.
+    writeFileSync(at('a/privkey.pem'), readFileSync(at('a/tls.key')));
     const shown = await certs('show');
     expect([shown.code, shown.stderr]).toEqual([0, '']);
     const cells = shown.stdout

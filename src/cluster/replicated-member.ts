@@ -121,6 +121,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     this.#parts.keyRotation.check();
     // A member without a leader keeps changing its role and term. That is logged only once.
     if (leaderId === this.#loggedLeader && (term === this.#loggedTerm || leaderId === 0)) return;
+    if (leaderId === 0) this.#parts.contacts.leaderLost();
     this.#loggedLeader = leaderId;
     this.#loggedTerm = term;
     logger.info(leading ? 'this member leads' : 'leadership changed', { term, leaderId });

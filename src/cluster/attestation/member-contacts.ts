@@ -53,7 +53,8 @@ export class MemberContacts {
     const now = this.#clock.monotonicMillis();
     const due = this.#due.get(id) ?? now + this.#lateMillis;
     this.#due.set(id, due);
-    this.#contacts.set(id, { kind: now > due ? 'one-way' : 'two-way', voters });
+    // A member that has no configuration yet asks nobody.
+    this.#contacts.set(id, { kind: now > due && voters.length > 0 ? 'one-way' : 'two-way', voters });
     this.#listener();
   }
 
@@ -62,6 +63,11 @@ export class MemberContacts {
     if (this.#clock.monotonicMillis() > (this.#due.get(id) ?? 0)) this.#due.delete(id);
     this.#contacts.set(id, { kind: 'failed', reason });
     this.#listener();
+  }
+
+  /** Forgets the outcomes, because those from before the loss of a leader cannot explain it. */
+  leaderLost(): void {
+    this.#contacts.clear();
   }
 
   /** Gives all members time to connect, because this member has announced another address. */

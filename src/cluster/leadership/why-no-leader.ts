@@ -56,8 +56,8 @@ function problemOfVoters({ driver, discovery, contacts, reports }: ObservedParts
     return `this member reaches no majority of the voters; start or repair ${failures}`;
   }
   // This comes before the next cause, because members do not connect to a member that was removed.
-  const unaware = answering.filter((voter) => voterIds.includes(driver.id) && !voter.voters.includes(driver.id));
-  if (unaware.length > 0) {
+  const unaware = answering.filter((voter) => voter.voters.length > 0 && !voter.voters.includes(driver.id));
+  if (unaware.length > 0 && voterIds.includes(driver.id)) {
     return `this member is no voter in the configuration of ${namesOf(unaware)}; it was removed, or that configuration is outdated: run "graveyar cluster members" there`;
   }
   const oneWay = answering.filter(({ kind }) => kind === 'one-way');

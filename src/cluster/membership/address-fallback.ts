@@ -30,6 +30,7 @@ export function useAddressFallback(fallback: MemberAddresses, parts: AddressFall
     if (driver.leaderId !== 0) return;
     const others = driver.configuration.members.filter(({ id }) => id !== driver.id);
     const kinds = others.map(({ id }) => contacts.of(id)?.kind);
+    if (kinds.includes(undefined)) return;
     if (discovery.self === listed) {
       if (!kinds.includes('one-way') || kinds.includes('two-way')) return;
       discovery.self = { ...listed, ...fallback };

@@ -50,7 +50,7 @@ export class ForwardingTls implements TlsSource {
   }
 }
 
-/** Whether a port that trusts these authorities for clients accepts the certificate in the files. */
+/** Whether a port that trusts these authorities for clients accepts the certificate. */
 function isAccepted({ shown }: TlsFiles, authorities: Buffer | null): boolean {
   if (authorities === null) return true;
   const chain = shown?.chain ?? [];

@@ -87,7 +87,7 @@ describe('an intermediate authority without its root', () => {
       return b.received.length > 0;
     });
     await eventually('the refusal', () => b.warnings.some((warning) => warning.includes('SELF_SIGNED')));
-    expect(b.connected).not.toContain(3);
+    expect(b.connected).not.toContainEqual(stranger.peer);
   });
 });
 
@@ -171,6 +171,6 @@ describe('unusual subjects and names', () => {
     const a = await startMember({ id: 1, tls });
     const b = await startMember({ id: 2, tls });
     a.transport.setPeers([b.peer]);
-    await expect.poll(() => b.connected).toContain(1);
+    await expect.poll(() => b.connected).toContainEqual(a.peer);
   });
 });

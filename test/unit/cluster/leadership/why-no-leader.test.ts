@@ -31,6 +31,9 @@ it('names the gravest cause, as one fault after another is added', () => {
   parts.reports.take(2, { quarantine: 'set-back' });
   expect(whyNoLeader(parts)).toMatch(/^quarantined.*the log of b, and start or repair c /);
   clock.jump(3_001);
+  // A member without a configuration neither asks nor knows voters, which is no fault.
+  contacts.answered(2, []);
+  expect(whyNoLeader(parts)).toMatch(/^quarantined/);
   contacts.answered(2, voters);
   expect(whyNoLeader(parts)).toContain('reaches b, but gets no connection back at host:1');
   contacts.answered(2, [2, 3]);

@@ -133,6 +133,9 @@ export const settings = {
     { min: SECOND, max: 366 * 24 * 3600 * SECOND },
     '720h',
   ),
+  awaitImport: switchSetting(
+    "let a new store import events with their original times although it has users or backups: the store's own events get the time of the event before them, until an application first writes; set it on all members from their first start",
+  ),
   metricsHost: textSetting('address to listen on for --metrics-port', '<address>', '127.0.0.1'),
   metricsPort: integerSetting(
     'port to listen on for /metrics, /livez and /readyz; without --web-port, it also serves the web page and the HTTP API; 0 picks a free port',

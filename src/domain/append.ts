@@ -81,6 +81,11 @@ export interface Append {
   /** Default: none. */
   readonly checks?: readonly StreamCheck[];
   /**
+   * For imports: each part is an append of its own. The parts are decided in order until one is
+   * refused, and only the parts before it have a result.
+   */
+  readonly isSequence?: boolean;
+  /**
    * The store that all expected versions and the condition were read from. By default, any store is
    * accepted.
    */

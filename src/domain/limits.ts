@@ -26,6 +26,8 @@ export const limits = {
   appendBytes: 64 * MiB,
   /** The streams of one transaction. */
   streamsPerTransaction: 100,
+  /** Parts of a transaction with the option `sequence`, which imports use. */
+  appendsPerSequence: 1000,
   /** A stream's metadata, encoded as JSON. */
   streamMetadataBytes: 64 * KiB,
   /** Users and roles in one access control list of a stream. */

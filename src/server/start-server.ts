@@ -206,6 +206,7 @@ function openPipeline(
       observer: createPipelineMetrics(registry),
       logger,
       clockStepMillisMax: settings.maxClockStep,
+      awaitsImport: settings.awaitImport,
       admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends },
       group: { ...group, bytesMax: node.groupBytesMax ?? group.bytesMax },
       unappliedBytesMax: memory.replication,

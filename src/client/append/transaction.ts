@@ -17,6 +17,8 @@ export interface TransactionPart {
   readonly streamId: string;
   readonly events: readonly NewEvent[];
   readonly expectedVersion?: Expected;
+  /** Only with `sequence`: when the events were created, in microseconds since the epoch. */
+  readonly createdAt?: number | undefined;
 }
 
 /** Options of `GraveyarClient.transaction`. */
@@ -28,6 +30,12 @@ export interface TransactionOptions extends CallOptions {
   readonly condition?: { readonly query: Query; readonly afterPosition?: number | null | undefined };
   /** Streams to delete in the same transaction, other than those of the parts. */
   readonly deletions?: readonly StreamDeletion[];
+  /**
+   * For imports: the parts take effect one after the other, and not atomically. A stream may have
+   * several parts. If a part is refused, no later one is appended: the result is then shorter than
+   * the parts, and the call rejects if it would be empty. Servers before 0.3.0 ignore this option.
+   */
+  readonly sequence?: boolean;
   /**
    * Like the `deletionId` of `deleteStream`, for all deletions. A transaction with parts does not
    * need it, because the store recognizes a repetition by the ids of the events.
@@ -43,19 +51,22 @@ export interface TransactionOptions extends CallOptions {
 /** Throws {@link InvalidArgumentError}. */
 export function transactionMessage(
   parts: readonly TransactionPart[],
-  { condition, deletions = [], deletionId, store }: TransactionOptions,
+  { condition, deletions = [], deletionId, store, sequence }: TransactionOptions,
 ): AppendTransactionRequest {
   return {
     appends: checkList(parts, 'parts', (part, field) => {
       checkOptions(part, field);
-      const { streamId, events, expectedVersion } = part as TransactionPart;
-      return appendMessage(streamId, events, expectedVersion, `${field}.`);
+      const { streamId, events, expectedVersion, createdAt } = part as TransactionPart;
+      const message = appendMessage(streamId, events, expectedVersion, `${field}.`);
+      if (sequence !== true || createdAt === undefined) return message;
+      return { ...message, createdAt: checkOptionalWhole(createdAt, `${field}.createdAt`) };
     }),
     condition: condition && {
       query: queryMessage(condition.query, 'condition.query'),
       afterPosition: checkOptionalWhole(asNumber(condition.afterPosition ?? undefined), 'condition.afterPosition'),
     },
     store: checkStore(store),
+    sequence: sequence === true ? true : undefined,
     deletions: checkList(deletions, 'deletions', (deletion, field) => {
       checkOptions(deletion, field);
       return deletionMessage(deletion as StreamDeletion, deletionId, `${field}.`);

@@ -70,20 +70,22 @@ export function validateMetadataAppend(part: StreamAppend): StreamAppend {
  * `condition.query.items[0].types[2]`.
  */
 export function validateTransaction(append: Append, checked = NONE_CHECKED): Append {
-  validateCount(append.streams.length, 1, limits.streamsPerTransaction, 'streams', () => 'appends');
+  const { isSequence = false } = append;
+  if (isSequence) validateSequence(append);
+  else validateCount(append.streams.length, 1, limits.streamsPerTransaction, 'streams', () => 'appends');
   const streamIds = new Set<string>();
   let events = 0;
   let bytes = 0;
   const streams = append.streams.map((part, index) => {
     const subject = subjectOfPart(part);
-    if (streamIds.has(subject)) {
+    if (!isSequence && streamIds.has(subject)) {
       const place = part.change === undefined ? `appends[${index}]` : `deletions[${index - appendCount(append)}]`;
       throw invalidArgument(`${place}.stream_id`, 'is already in the transaction', 'each stream at most once');
     }
     streamIds.add(subject);
     if (part.change !== undefined) return part;
-    if (part.createdAt !== undefined || part.missedEvents === true) {
-      const field = part.createdAt === undefined ? 'missed_events' : 'created_at';
+    if ((part.createdAt !== undefined && !isSequence) || part.missedEvents === true) {
+      const field = part.missedEvents === true ? 'missed_events' : 'created_at';
       throw invalidArgument(`appends[${index}].${field}`, 'is set', 'only outside of a transaction');
     }
     const place: Place = { prefix: `appends[${index}].`, events, bytes };
@@ -93,6 +95,13 @@ export function validateTransaction(append: Append, checked = NONE_CHECKED): App
   });
   if (append.condition !== null) validateCondition(append.condition);
   return { ...append, streams };
+}
+
+function validateSequence(append: Append): void {
+  validateCount(append.streams.length, 1, limits.appendsPerSequence, 'appends', () => 'appends');
+  if (append.condition !== null || appendCount(append) < append.streams.length) {
+    throw invalidArgument('sequence', 'is set together with a condition or deletions', 'only appends');
+  }
 }
 
 /** The appends of a transaction come before its deletions. */

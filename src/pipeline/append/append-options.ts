@@ -44,6 +44,8 @@ export interface AppendOptions {
    * milliseconds.
    */
   readonly clockStepMillisMax: number;
+  /** Whether the rules of `system/await-import.ts` apply. */
+  readonly awaitsImport: boolean;
   /**
    * Resolves one turn of the event loop later. After idle time, this lets requests that arrive
    * together join the first group.
@@ -65,6 +67,7 @@ export const DEFAULT_APPEND_OPTIONS: AppendOptions = {
   observer: SILENT_PIPELINE,
   logger: silentLogger,
   clockStepMillisMax: 30 * 24 * 60 * 60 * 1000,
+  awaitsImport: false,
   nextTurn: yieldToEventLoop,
   slices: new WorkSlices(systemClock),
 };

@@ -17,6 +17,7 @@ import { Admission } from './admission.ts';
 import { DEFAULT_APPEND_OPTIONS } from './append-options.ts';
 import type { Wanted } from './append-lanes.ts';
 import type { AppendOptions } from './append-options.ts';
+import { IMPORT_STREAM } from '../system/await-import.ts';
 import { ConditionChecks } from './conditions/condition-checks.ts';
 import { decideGroup } from './decide-group.ts';
 import type { GroupTime } from './decide-group.ts';
@@ -114,6 +115,10 @@ export class AppendPipeline {
    * the time of the newest applied event.
    */
   async settle(last: number): Promise<number> {
+    if (this.#options.awaitsImport) {
+      const { heads } = await this.#store.loadForDecision(needOf([], true));
+      if (!heads.has(IMPORT_STREAM)) return last;
+    }
     const now = this.#eventClock.next(last);
     await this.#groups.settled;
     return now;
@@ -173,7 +178,7 @@ export class AppendPipeline {
   }
 
   async #process(group: readonly PendingAppend[]): Promise<void> {
-    const need = needOf(group);
+    const need = needOf(group, this.#options.awaitsImport);
     try {
       const inFlight = await this.#makeRoom();
       const refusing = refuseLostRevisions(group, this.#store);
@@ -186,12 +191,15 @@ export class AppendPipeline {
         return;
       }
       const { observer } = this.#options;
-      const now = this.#eventClock.next(inFlight.lastCreatedAt);
-      const of: GroupTime['of'] = ({ streams }, last) => {
-        const created = streams[0]?.createdAt;
-        return created === undefined ? Math.max(now, last) : this.#eventClock.kept(created, last);
+      const awaitsImport =
+        this.#options.awaitsImport && !facts.heads.has(IMPORT_STREAM) && inFlight.stream(IMPORT_STREAM) === undefined;
+      const time: GroupTime = {
+        // Imported events may be years old, which is no sign that the clock has jumped.
+        now: this.#eventClock.next(awaitsImport ? 0 : inFlight.lastCreatedAt),
+        clock: this.#eventClock,
+        awaitsImport,
       };
-      const decided = decideGroup(group, inFlight, facts, { of, isHeld: this.#eventClock.isHeld }, this.#store);
+      const decided = decideGroup(group, inFlight, facts, time, this.#store);
       this.#postpone(decided.postponed);
       if (decided.decisions.length === 0) return;
       const bytes = this.#groups.launch(decided, this.#epoch);

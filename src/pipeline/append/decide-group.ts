@@ -10,8 +10,14 @@ import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
 import { isStoreError, notServing, StoreError } from '../../domain/errors.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
+import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Store } from '../../ports/store.ts';
+import { END_OF_IMPORT, isOwnAppend } from '../system/await-import.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
+import { AHEAD_MICROS } from './event-clock.ts';
+import type { EventClock } from './event-clock.ts';
 import type { InFlightState } from './in-flight-state.ts';
 import type { PendingAppend } from './pending-append.ts';
 
@@ -25,6 +31,11 @@ export interface AppendDecision {
   readonly answer: readonly AppendResult[] | StoreError | Promise<readonly AppendResult[] | StoreError>;
 }
 
+type Answer = AppendDecision['answer'];
+
+/** The time 0 stands for a store without events. */
+const EARLIEST_MICROS = 1;
+
 export interface DecidedGroup {
   /** In the order of the group, without appends that were answered before. */
   readonly decisions: readonly AppendDecision[];
@@ -36,12 +47,11 @@ export interface DecidedGroup {
 
 /** The time that the events of a group get. */
 export interface GroupTime {
-  /** Returns the time for an append. `last` is the time of the newest event. */
-  readonly of: (append: Append, last: number) => number;
-  /**
-   * Whether event time is far behind the system clock, by which readers judge the age of events.
-   */
-  readonly isHeld: boolean;
+  /** The time of events that bring none. */
+  readonly now: number;
+  readonly clock: Pick<EventClock, 'kept' | 'isHeld'>;
+  /** Whether the store awaits an import when the group begins. */
+  readonly awaitsImport: boolean;
 }
 
 /**
@@ -59,38 +69,74 @@ export function decideGroup(
   const decisions: AppendDecision[] = [];
   const accepted: DecidedAppend[] = [];
   const postponed: PendingAppend[] = [];
+  let { awaitsImport } = time;
+
+  /** Returns null if the condition of the append needs a search. */
+  const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
+    const asked = append.streams[0]?.createdAt;
+    const isBackdated = awaitsImport && isOwnAppend(append);
+    const last = inFlight.lastCreatedAt;
+    const createdAt =
+      asked === undefined ? Math.max(isBackdated ? EARLIEST_MICROS : time.now, last) : time.clock.kept(asked, last);
+    const decision = decide(append, view, { nextPosition: inFlight.nextPosition, createdAt });
+    if (decision.kind === 'condition-unknown') return null;
+    if (decision.kind === 'rejected') return decision.error;
+    if (decision.kind === 'duplicate') return locateDuplicate(decision, { view, inFlight, store });
+    const refusal =
+      (time.clock.isHeld ? refusalOfOldTime(append, view) : null) ??
+      (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
+      (pending === null ? null : refusalOf(append, pending.bytes, store));
+    if (refusal !== null) return refusal;
+    for (const part of decision.parts) {
+      inFlight.add(part);
+      accepted.push(part);
+    }
+    if (asked === undefined && !isBackdated) awaitsImport = false;
+    return decision.parts.map(acceptedResult);
+  };
+
   for (const pending of group) {
     if (pending.answered) continue;
     view.condition = pending.condition;
-    const createdAt = time.of(pending.append, inFlight.lastCreatedAt);
-    const decision = decide(pending.append, view, { nextPosition: inFlight.nextPosition, createdAt });
-    pending.decided = decision.kind !== 'condition-unknown';
-    switch (decision.kind) {
-      case 'accepted': {
-        const refusal = (time.isHeld ? refusalOfOldTime(pending.append, view) : null) ?? refusalOf(pending, store);
-        if (refusal !== null) {
-          decisions.push({ pending, answer: refusal });
-          break;
-        }
-        for (const part of decision.parts) {
-          inFlight.add(part);
-          accepted.push(part);
-        }
-        decisions.push({ pending, answer: decision.parts.map(acceptedResult) });
-        break;
-      }
-      case 'duplicate':
-        decisions.push({ pending, answer: locateDuplicate(decision, { view, inFlight, store }) });
-        break;
-      case 'rejected':
-        decisions.push({ pending, answer: decision.error });
-        break;
-      case 'condition-unknown':
-        postponed.push(pending);
-        break;
-    }
+    const { append } = pending;
+    const answer =
+      append.isSequence === true
+        ? decideSequence(append, (one) => decideOne(one, pending))
+        : decideOne(append, pending);
+    pending.decided = answer !== null;
+    if (answer === null) postponed.push(pending);
+    else decisions.push({ pending, answer });
   }
+  if (time.awaitsImport && !awaitsImport) void decideOne(END_OF_IMPORT, null);
   return { decisions, accepted, postponed };
+}
+
+/** Decides the parts as single appends until one is refused. Fails only if the first one is. */
+function decideSequence({ streams }: Append, decideOne: (append: Append) => Answer | null): Answer {
+  const answers: Answer[] = [];
+  for (const part of streams) {
+    const answer = defined(decideOne({ streams: [part], condition: null }), 'an answer without a condition');
+    if (!(answer instanceof StoreError)) answers.push(answer);
+    else if (answers.length === 0) return answer;
+    else break;
+  }
+  return joinAnswers(answers);
+}
+
+async function joinAnswers(answers: readonly Answer[]): Promise<Awaited<Answer>> {
+  const results: AppendResult[] = [];
+  for (const answer of await Promise.all(answers.map((one) => Promise.resolve(one)))) {
+    if (answer instanceof StoreError) return answer;
+    results.push(...answer);
+  }
+  return results;
+}
+
+/** An import must learn that an event cannot have its time before the event is stored. */
+function refusalOfOtherTime(asked: number, possible: number): StoreError | null {
+  if (possible <= asked && asked <= possible + AHEAD_MICROS) return null;
+  const problem = asked < possible ? 'is before the time of the newest event' : "is ahead of the server's clock";
+  return invalidArgument('created_at', `${problem}, ${formatEventTime(possible)}`);
 }
 
 /** Events with an old time would expire early, or at once, in a stream with a maximum age. */
@@ -107,7 +153,7 @@ function refusalOfOldTime({ streams }: Append, view: DecisionOverlay): StoreErro
 }
 
 /** Why an append that is otherwise accepted must wait; null: it need not. */
-function refusalOf({ append, bytes }: PendingAppend, store: Store): StoreError | null {
+function refusalOf(append: Append, bytes: number, store: Store): StoreError | null {
   const level = levelOf(append);
   const outdated = level === FIRST_LEVEL ? null : store.refusalAtLevel(level);
   const isErasure = append.streams.some(({ erasure }) => erasure !== undefined);

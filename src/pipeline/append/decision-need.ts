@@ -5,11 +5,13 @@
 import type { DecisionNeed } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
+import { IMPORT_STREAM } from '../system/await-import.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /** The combined need of all appends. */
-export function needOf(group: readonly PendingAppend[]): DecisionNeed {
+export function needOf(group: readonly PendingAppend[], awaitsImport = false): DecisionNeed {
   const streams = new Map<string, ProposedEvent[]>();
+  if (awaitsImport) streams.set(IMPORT_STREAM, []);
   const documents: string[] = [];
   for (const { append } of group) {
     for (const part of append.streams) {

@@ -20,7 +20,7 @@ const STEADY_MILLIS = 15 * 60 * 1000;
  */
 const LATEST_MICROS = 7_258_118_400_000_000;
 /** Differences between the clocks of two members are normal up to this. */
-const AHEAD_MICROS = 60_000_000;
+export const AHEAD_MICROS = 60_000_000;
 
 export interface EventClockOptions {
   /**

@@ -62,6 +62,16 @@ describe('limits over the wire', () => {
       (n) => client.transaction(times(n, () => ({ streamId: stream(), events: [{ type: 't' }] }))),
     ],
     [
+      'appendsPerSequence',
+      limits.appendsPerSequence,
+      'appends',
+      (n) =>
+        client.transaction(
+          times(n, () => ({ streamId: stream(), events: [{ type: 't' }] })),
+          { sequence: true },
+        ),
+    ],
+    [
       'queryItems',
       limits.queryItems,
       'filter.query.items',

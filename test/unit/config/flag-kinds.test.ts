@@ -11,25 +11,27 @@ const names = (text: string): string[] => text.trim().split(/\s+/);
 
 /** `command:flag` classes the flag of one command, where its name alone is in the other class. */
 const LISTS = names(`
-  acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client cql-contact-points exclude grant id
+  acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client column cql-contact-points exclude grant id
   initial-members join jwt-roles lineage member namespaces prefix revisions roles stream-prefix stream-regex tag trust
   type type-prefix type-regex web-hosts workload
 `);
 const ONE_VALUE = names(`
-  append:id append:type drill:lineage extract:lineage restore:lineage retire:lineage
+  append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
-  archive-to as at at-least at-position audit audit-retention authentication before buffer call-timeout change-timeout
+  archive-to as at at-least at-position audit audit-retention authentication await-import
+  before buffer call-timeout change-timeout
   checkpoint-events checkpoint-interval cluster-id concurrency config connection-directory consumers content-type
   cql-accept-unsynced cql-consistency cql-datacenter cql-keyspace cql-password-file cql-timeout cql-tls-authority
   cql-username create-keyspace custom data data-directory days description directory disk-reserve duration
-  election-timeout event-bytes events exec exec-timeout expect first-retry from from-time grace-period heal
+  election-timeout event-bytes events exec exec-timeout expect first-retry format from from-time grace-period heal
   heartbeat-interval host identity in-flight insecure into join-token-file jwt-audience jwt-issuer jwt-keys
   jwt-keys-authority jwt-keys-token-file jwt-roles-claim jwt-user-claim keep key-file kubeconfig
   kubernetes-credentials kubernetes-pod kubernetes-pod-ip kurrent-port lease-duration lease-name lease-namespace limit
   log-format log-level log-size longest-retry max-age max-clock-step max-count member-timeout members memory-limit
   metadata metrics-host metrics-port name operator-token-file owner password-file peer-host peer-port
   peer-tls-authority peer-tls-certificate peer-tls-key port rate reason reclaim-rate relist report resync retries
-  scratch segment-size storage strategy stream successor tag-prefix time-limit timeout tls-authority tls-ca tls-cert
+  scratch segment-size storage strategy stream successor tag-prefix time-limit time-zone
+  timeout tls-authority tls-ca tls-cert
   tls-certificate tls-client-authority tls-directory tls-key tls-optional to to-position to-time user
   user-append-bytes user-append-rate user-calls user-connections username valid wait wait-for-cluster web web-port
   workers

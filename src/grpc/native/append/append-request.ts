@@ -121,6 +121,7 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
   const streams: StreamAppend[] = [];
   const deletions: StreamAppend[] = [];
   let condition: AppendCondition | null = null;
+  let isSequence = false;
   let store: StoreIdentity | undefined;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
@@ -128,12 +129,14 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
       streams.push(readStreamAppend(reader, reader.nestedEnd(reader.len), `appends[${streams.length}].`, prepared));
     } else if (tag === 18) condition = toCondition(ConditionMessage.decode(reader, reader.uint32()));
     else if (tag === 26) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), 'store');
+    else if (tag === 32) isSequence = reader.bool();
     else if (tag === 162) {
       const message = DeleteStreamRequest.decode(reader, reader.uint32());
       deletions.push(deletionPart(message, `deletions[${deletions.length}].`));
     } else skip(reader, tag);
   }
-  return { streams: [...streams, ...deletions], condition, ...(store === undefined ? {} : { store }) };
+  const append = { streams: [...streams, ...deletions], condition, ...(store === undefined ? {} : { store }) };
+  return isSequence ? { ...append, isSequence } : append;
 }
 
 function toCondition(message: ConditionMessage): AppendCondition {

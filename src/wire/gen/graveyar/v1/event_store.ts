@@ -148,7 +148,7 @@ export interface AppendEventRequest {
   /**
    * For imports: when the events were created, in microseconds since the epoch. The store takes this
    * time unless it is before that of the newest event, or in the future: then it takes the nearest
-   * possible one. Not set: now. Not possible in a transaction.
+   * possible one. Not set: now. In a transaction, it needs `sequence`.
    */
   createdAt?:
     | number
@@ -283,6 +283,16 @@ export interface AppendTransactionRequest {
    */
   store?:
     | StoreIdentity
+    | undefined;
+  /**
+   * For imports: the appends take effect one after the other, until one is refused. They are not
+   * atomic. The response has a result for each append before the refused one, and the call fails if
+   * there is none. Up to 1,000 appends may name any stream, repeat earlier appends, and set
+   * created_at. A time before that of the newest event, or more than a minute in the future, is
+   * refused. Not possible with a condition or deletions. Servers before 0.3.0 ignore this field.
+   */
+  sequence?:
+    | boolean
     | undefined;
   /**
    * Streams to delete in the same transaction, different from those of the appends. With deletions,
@@ -1951,7 +1961,7 @@ export const AppendFailure: MessageFns<AppendFailure> = {
 };
 
 function createBaseAppendTransactionRequest(): AppendTransactionRequest {
-  return { appends: [], condition: undefined, store: undefined, deletions: [] };
+  return { appends: [], condition: undefined, store: undefined, sequence: undefined, deletions: [] };
 }
 
 export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
@@ -1964,6 +1974,9 @@ export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
     }
     if (message.store !== undefined) {
       StoreIdentity.encode(message.store, writer.uint32(26).fork()).join();
+    }
+    if (message.sequence !== undefined) {
+      writer.uint32(32).bool(message.sequence);
     }
     for (const v of message.deletions) {
       DeleteStreamRequest.encode(v!, writer.uint32(162).fork()).join();
@@ -2006,6 +2019,14 @@ export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
             }
 
             message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.sequence = reader.bool();
             continue;
           }
           case 20: {

@@ -1,0 +1,35 @@
+/**
+ * The rules of `--await-import`. Event times never go back, so a user or a backup checkpoint with
+ * the current time would make it impossible to import older events. While a store awaits an import,
+ * its own events therefore get the time of the event before them.
+ *
+ * The wait ends for good with the first write of an application that brings no time. The leader
+ * records the end in a system stream, so it holds after a restart, a failover and a restore.
+ */
+import type { Append } from '../../domain/append.ts';
+import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
+import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+
+/** This stream exists once the wait has ended. */
+export const IMPORT_STREAM = '$graveyar-import';
+
+const NO_BYTES = new Uint8Array(0);
+const ENDED = {
+  id: '00000000-0000-8000-8000-000000000000',
+  type: '$import-ended',
+  data: NO_BYTES,
+  contentType: '',
+  metadata: NO_BYTES,
+  tags: [],
+};
+
+/** The append that ends the wait. */
+export const END_OF_IMPORT: Append = {
+  streams: [{ streamId: IMPORT_STREAM, events: [ENDED], expectedVersion: { kind: 'any' } }],
+  condition: null,
+};
+
+/** Whether the append concerns only the store itself, and no stream of an application. */
+export function isOwnAppend({ streams }: Append): boolean {
+  return streams.every((part) => isSystemStream(subjectOfPart(part)));
+}

@@ -3,21 +3,26 @@
  * one JSON line: seconds, bytes on disk, peak memory of the server, and the time until the
  * restarted server serves.
  *
- * Usage: `node test/bench/import.ts [events] [streams]`
+ * Usage: `node test/bench/import.ts [events] [streams] [checkout]`
+ *
+ * With the checkout of another version, both versions take turns. Then this one imports ten times
+ * the events, and a last line compares the rates and the memory of the command.
  */
 import { createWriteStream, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SeededRandom } from '../support/seeded-random.ts';
-import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
+import { MAIN, runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
 
 const EVENT_BYTES = 256;
 const LINES_AT_ONCE = 10_000;
-const events = Number(process.argv[2] ?? 1_000_000);
+const count = Number(process.argv[2] ?? 1_000_000);
 const streams = Number(process.argv[3] ?? 10_000);
+const checkout = process.argv[4];
+const REPORT_USAGE = "process.on('exit',()=>console.error(JSON.stringify(process.resourceUsage())))";
 
-async function writeEvents(path: string): Promise<void> {
+async function writeEvents(path: string, events: number): Promise<void> {
   const random = new SeededRandom(1);
   const file = createWriteStream(path);
   for (let n = 0; n < events; n += LINES_AT_ONCE) {
@@ -48,38 +53,55 @@ function peakMemory(pid: number): number | null {
   }
 }
 
-const scratch = mkdtempSync(join(tmpdir(), 'graveyar-import-'));
-try {
-  const file = join(scratch, 'events.ndjson');
-  const dataDirectory = join(scratch, 'data');
-  await writeEvents(file);
-  const server = await startServerProcess({ dataDirectory });
-  const imported = await runGraveyar(['import', file, '--json', '--address', server.address], {
-    timeoutMillis: 1_800_000,
-  });
-  if (imported.code !== 0) throw new Error(imported.stderr);
-  const { seconds } = JSON.parse(imported.stdout) as { seconds: number };
-  const peakBytes = peakMemory(server.pid);
-  await server.stop();
-  const startedAt = performance.now();
-  const again = await startServerProcess({ dataDirectory });
-  const restartSeconds = (performance.now() - startedAt) / 1000;
-  const found = again.log.find(({ message }) => message === 'serving')?.['events'];
-  if (found !== events) throw new Error(`the store has ${String(found)} events instead of ${events}`);
-  await again.stop();
-  console.log(
-    JSON.stringify({
-      bench: 'import',
-      events,
-      streams,
-      eventBytes: EVENT_BYTES,
-      seconds,
-      eventsPerSecond: Math.round(events / seconds),
-      diskBytes: bytesIn(dataDirectory),
-      serverPeakBytes: peakBytes,
-      restartSeconds,
-    }),
-  );
-} finally {
-  rmSync(scratch, { recursive: true, force: true });
+async function measure(main: string, events: number): Promise<{ seconds: number; maxRSS: number }> {
+  const scratch = mkdtempSync(join(tmpdir(), 'graveyar-import-'));
+  try {
+    const file = join(scratch, 'events.ndjson');
+    const dataDirectory = join(scratch, 'data');
+    await writeEvents(file, events);
+    const server = await startServerProcess({ dataDirectory, main });
+    const imported = await runGraveyar(['import', file, '--json', '--address', server.address], {
+      main,
+      env: { NODE_OPTIONS: `--import=data:text/javascript,${REPORT_USAGE}` },
+      timeoutMillis: 1_800_000,
+    });
+    if (imported.code !== 0) throw new Error(imported.stderr);
+    const { seconds } = JSON.parse(imported.stdout) as { seconds: number };
+    const { maxRSS } = JSON.parse(imported.stderr.slice(imported.stderr.lastIndexOf('{'))) as NodeJS.ResourceUsage;
+    const peakBytes = peakMemory(server.pid);
+    await server.stop();
+    const startedAt = performance.now();
+    const again = await startServerProcess({ dataDirectory, main });
+    const restartSeconds = (performance.now() - startedAt) / 1000;
+    const found = again.log.find(({ message }) => message === 'serving')?.['events'];
+    if (found !== events) throw new Error(`the store has ${String(found)} events instead of ${events}`);
+    await again.stop();
+    console.log(
+      JSON.stringify({
+        bench: 'import',
+        version: main === MAIN ? 'this' : 'other',
+        events,
+        streams,
+        eventBytes: EVENT_BYTES,
+        seconds,
+        eventsPerSecond: Math.round(events / seconds),
+        diskBytes: bytesIn(dataDirectory),
+        commandPeakBytes: maxRSS * 1024,
+        serverPeakBytes: peakBytes,
+        restartSeconds,
+      }),
+    );
+    return { seconds, maxRSS };
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+const first = await measure(MAIN, count);
+if (checkout !== undefined) {
+  const main = join(checkout, 'src/main.ts');
+  const otherSeconds = (await measure(main, count)).seconds + (await measure(main, count)).seconds;
+  const rateRatio = otherSeconds / (first.seconds + (await measure(MAIN, count)).seconds);
+  const memoryRatio = (await measure(MAIN, 10 * count)).maxRSS / first.maxRSS;
+  console.log(JSON.stringify({ bench: 'import', rateRatio, memoryRatio }));
 }

@@ -10,7 +10,7 @@ import { runProgram } from '../../src/cli/program.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import type { ReadConsistency } from '../../src/pipeline/event-pipeline.ts';
 import { startService } from '../support/grpc/grpc-service.ts';
-import { batchAt, resultAt, scriptedPipeline } from '../support/pipeline/scripted-pipeline.ts';
+import { scriptedPipeline } from '../support/pipeline/scripted-pipeline.ts';
 import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
 import type { CommandResult, ServerProcess } from '../support/processes/server-process.ts';
 
@@ -249,18 +249,4 @@ describe('export --resume', () => {
       expect(readFileSync(file, 'utf8')).toBe(exported);
     }
   });
-});
-
-it('import --keep-times fails if the server ignores the times, as older versions do', async () => {
-  const service = await startService({
-    pipeline: scriptedPipeline({
-      append: () => Promise.resolve([resultAt(0)]),
-      readAll: () => Readable.from([batchAt(0, 1)]),
-    }),
-  });
-  onTestFinished(() => service.stop());
-  const line = { stream: 's', type: 't', createdAt: '1970-01-01T00:00:00.000Z' };
-  const command = ['import', '-', '--keep-times', '--address', service.address];
-  const failed = await graveyar(command, `${JSON.stringify(line)}\n`);
-  expect([failed.code, failed.stderr]).toEqual([1, expect.stringContaining('does not support --keep-times')]);
 });

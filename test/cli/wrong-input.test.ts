@@ -172,15 +172,6 @@ describe('a file with a byte order mark', () => {
   });
 });
 
-describe('a line that the server refuses', () => {
-  it('is reported with the repair that would append events twice', async () => {
-    await service.client().deleteStream('gone', { tombstone: true });
-    const events = file('refused.ndjson', '{"stream":"gone","type":"t"}');
-    const { err } = await graveyar('import', events, '--address', service.address);
-    expect(err).toMatch(/line 1: .*to another stream of the file, give it an "id"/s);
-  });
-});
-
 describe('a data directory that this user may not read', () => {
   it('is reported as unreadable, not as missing', () => {
     chmodSync(file('identity.json', '{}'), 0);

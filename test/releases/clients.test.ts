@@ -4,6 +4,7 @@ import * as today from '../../src/client/index.ts';
 import type { GraveyarClient, RecordedEvent } from '../../src/client/index.ts';
 import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
+import { importInto } from '../support/client/import-into.ts';
 import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
 import { sdkOf, take } from '../support/releases/run-release.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -177,13 +178,21 @@ it.each(RELEASES)('the CLI of %s works', async (release) => {
   expect(await run(['cluster', 'status'])).toContain('leader');
 });
 
-it.each(RELEASES)('concurrent transactions and reads of this SDK work with a server of %s', async (release) => {
+it.each(RELEASES)('imports, transactions and reads of this version work with a server of %s', async (release) => {
   const { main } = checkOutRelease(release);
   const older = await startServerProcess({ dataDirectory: `${directory.path}/${release}`, main });
   onTestFinished(async () => {
     await older.stop();
   });
   using client = new today.GraveyarClient(older.address);
+  const rows = ['a,1', 'b,2', 'a,3', 'a,4'].map((row, at) => `${row},2020-01-0${at + 1} 00:00Z`);
+  const table = ['stream,type,createdAt', ...rows].join('\n');
+  // The first release ignores times.
+  const keepsTimes = release !== RELEASES[0];
+  expect((await importInto(older, table, '--keep-times')).code).toBe(keepsTimes ? 0 : 1);
+  for (const name of ['-', 'second']) await importInto(older, table, '--name', name);
+  const imported = await client.readAll().toArray();
+  expect([types(imported), imported[3]?.createdAt === Date.UTC(2020, 0, 4) * 1000]).toEqual(['12341234', keepsTimes]);
   const streams = Array.from({ length: 10 }, (_, at) => `s-${at}`);
   await Promise.all(streams.map((streamId) => client.transaction([{ streamId, events: ABC }])));
   const read = await Promise.all(streams.map(async (stream) => types(await client.readStream(stream).toArray())));

@@ -12,6 +12,8 @@ const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts', 'src/web/page/ti
  * the monotonic clock, which cannot be set.
  */
 const WALL_CLOCK_READERS = new Set([
+  // An import reports the times that are in the future.
+  'src/cli/transfer/event-times.ts',
   // The lag of a read model is the age of an event.
   'src/client/projections/projection.ts',
   // A cached state also ages while the machine is suspended.

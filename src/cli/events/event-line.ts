@@ -21,7 +21,7 @@ export interface EventLine {
   readonly stream: string;
   readonly event: ProposedEvent & { readonly erased?: true };
   /** The text as written in the line; not checked. */
-  readonly createdAt?: string;
+  readonly createdAt?: string | undefined;
 }
 
 /**
@@ -48,7 +48,7 @@ export type IdOfLine = (stream: string, line: string) => string;
  * one. Throws {@link EventLineError}.
  */
 export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string): EventLine {
-  const members = parseObject(line);
+  const members = parseLineObject(line);
   for (const key of Object.keys(members)) {
     if (!KEYS.has(key)) throw new EventLineError(`unknown field "${key}"; allowed: ${[...KEYS].join(', ')}`);
   }
@@ -110,7 +110,8 @@ export function formatEventLine(event: RecordedEvent): string {
   return `${head}${payloadMember('data', event.data)}${payloadMember('metadata', event.metadata)}}`;
 }
 
-function parseObject(line: string): Record<string, unknown> {
+/** Parses a line that must be a JSON object. Throws {@link EventLineError}. */
+export function parseLineObject(line: string): Record<string, unknown> {
   let value: unknown;
   try {
     value = JSON.parse(line);

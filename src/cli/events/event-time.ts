@@ -37,6 +37,35 @@ export function parseEventTime(text: string): number | null {
   return parts?.['zone'] === undefined ? null : microsOf(parts);
 }
 
+/** Returns the offset from UTC at a time. Both are in microseconds. */
+export type TimeZone = (micros: number) => number;
+
+/** The zone with this name or offset. Throws a usage error that names the flag. */
+export function timeZoneOf(flag: string, name: string): TimeZone {
+  let format: Intl.DateTimeFormat;
+  try {
+    // `Intl` takes BST for Bangladesh, and guesses other abbreviations likewise.
+    if (/^(?!UTC|GMT)[a-z]{3}$/i.test(name)) throw new RangeError('the abbreviation is ambiguous');
+    format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
+  } catch (cause) {
+    throw new CommandFailure(`${flag}: "${name}" is not a zone like UTC, Europe/Berlin or +05:30`, EXIT.usage, {
+      cause,
+    });
+  }
+  return (micros) => {
+    const [, sign, hours = 0, minutes = 0, seconds = 0] =
+      /([+-])(\d+):(\d+)(?::(\d+))?$/.exec(format.format(micros / 1000)) ?? [];
+    return (sign === '-' ? -1e6 : 1e6) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
+  };
+}
+
+/** What a time without a zone may mean in this zone, ascending. Empty if the time is invalid. */
+export function readingsIn(text: string, zone: TimeZone): readonly number[] {
+  const parts = TIME.exec(text.trim())?.groups;
+  const wall = parts?.['day'] === undefined ? null : microsOf(parts);
+  return (wall === null ? [] : localReadings(wall, zone)).filter((time) => time >= 0).sort((a, b) => a - b);
+}
+
 /**
  * Parses the time in a flag to microseconds since the epoch. As in JavaScript, a day alone begins
  * at midnight UTC, and a time without a zone is local. Throws a usage error that names the flag,
@@ -76,9 +105,9 @@ function readingsOf(text: string): readonly number[] {
 }
 
 /** `wall` is a local time, read as UTC. It has two readings if clocks repeat or skip it. */
-function localReadings(wall: number): readonly number[] {
-  const around = new Set([-24, 24].map((hours) => wall - localOffset(wall + hours * HOUR_MICROS)));
-  const real = [...around].filter((time) => time + localOffset(time) === wall);
+function localReadings(wall: number, offsetAt: TimeZone = localOffset): readonly number[] {
+  const around = new Set([-24, 24].map((hours) => wall - offsetAt(wall + hours * HOUR_MICROS)));
+  const real = [...around].filter((time) => time + offsetAt(time) === wall);
   return real.length === 1 ? real : [...around];
 }
 

@@ -1,249 +1,340 @@
 /**
- * Imports events from lines. It works in windows of lines: it sends one window while it reads the
- * next. Events of a stream keep the order of their lines.
+ * Imports the lines of a file in their order, or reports in a dry run what that would do.
  *
  * Invariants:
- * - A line is sent only after it and all lines before it have been validated.
- * - An invalid line stops the import: all lines before it are in the store, none after it.
- * - If the server rejects an event, no later line of its stream is sent.
- *
- * An import that stopped can be repeated: the lines alone determine how they are grouped into
- * appends, and event ids make appends idempotent. If some events were appended before in other
- * groups, the append conflicts; it is then split in halves until every part either exists or does
- * not.
+ * - A line that is invalid or refused stops the import. No event of a later line is in the store.
+ * - An import can be repeated, because the store skips the events whose ids it has.
+ * - Memory does not grow with the number of events.
  */
-import type { ProposedEvent } from '../../domain/event.ts';
+import { crc32 } from 'node:zlib';
+import { StreamNotFoundError, StreamTombstonedError } from '../../client/index.ts';
+import type { GraveyarClient } from '../../client/index.ts';
+import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../../exit/failure.ts';
+import type { Clock } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { formerId, FormerIds } from './former-ids.ts';
-import type { HasIds } from './former-ids.ts';
-import { ImportWindow } from './import-window.ts';
-import type { ImportedLine } from './import-window.ts';
-import { LineParser } from './input/line-parser.ts';
-import type { MetadataLine } from './metadata-line.ts';
+import { EventLineError } from '../events/event-line.ts';
+import { ErasedFlags } from './erased-flags.ts';
+import { describeChanges, EventTimes, NEEDS_NEW_STORE, tooOld, withOriginalTime } from './event-times.ts';
+import type { TimeChanges } from './event-times.ts';
+import { DOUBLED_BACKSLASHES } from './input/copy-text.ts';
+import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
-import { OrderedWriter } from './ordered-writer.ts';
+import { formerId } from './line-ids.ts';
+import type { MetadataLine } from './metadata-line.ts';
+import { isTemporary, OrderedWriter } from './ordered-writer.ts';
+import type { ImportedEvent } from './ordered-writer.ts';
+import { newestTime, probe, probeEach } from './probes.ts';
 
-/**
- * Appends events to one stream atomically. Resolves when they are durable. Rejects with an error
- * that has a `code`.
- */
-export type AppendBatch = (
-  stream: string,
-  events: readonly ProposedEvent[],
-) => Promise<{ readonly duplicate: boolean }>;
+export interface ImportOptions {
+  readonly parser: LineParser;
+  readonly keepTimes: boolean;
+  readonly originalTimes: boolean;
+  readonly dryRun: boolean;
+  readonly clock: Clock;
+  /** Gets the number of imported events, and the bytes of the source that have been read. */
+  readonly onProgress: (events: number, bytes: number) => void;
+  readonly interrupted: AbortSignal;
+}
 
-/** The progress of an import. */
-export interface ImportProgress {
-  /** Events that are in the store now. */
+/** What an import has done, or would do. */
+export interface ImportResult extends TimeChanges {
   readonly events: number;
   /** Events that already existed. */
   readonly duplicates: number;
-  /** Approximate number of source bytes that have been imported. */
-  readonly bytes: number;
+  /** The number of refusals in a dry run. */
+  readonly refused: number;
+  /** The messages of the first refusals. */
+  readonly refusals: readonly string[];
+  readonly notes: readonly string[];
 }
 
-export interface ImportOptions {
-  /** The name of the source, from which ids are derived for lines without one. */
-  readonly name: string;
-  readonly append: AppendBatch;
-  readonly hasIds: HasIds;
-  /**
-   * Sets the metadata of a stream, once for each id. Resolves and rejects as {@link AppendBatch}.
-   */
-  readonly setMetadata: (line: MetadataLine) => Promise<void>;
-  readonly onProgress: (progress: ImportProgress) => void;
-  /** Stops the import between two windows. */
-  readonly interrupted: AbortSignal;
-  readonly windowEvents?: number;
+interface Line extends ImportedEvent {
+  readonly number: number;
+  /** The text of a line without an id, while the import looks for ids of the first release. */
+  readonly text: string | null;
 }
 
+/** Within a window, ids are compared, and only the last metadata of a stream counts. */
 const WINDOW_EVENTS = 200_000;
 const WINDOW_CHARACTERS = 64 * 1024 * 1024;
+/** A dry run lists this many refusals, and counts the others. */
+export const REFUSALS_MAX = 100;
+/** The first release sent the first streams first, so these show whether it has begun. */
+const FORMER_STREAMS = 20;
 const AGAIN = 'import the file again to continue: no event is appended twice';
-/** Derived ids count the lines of a stream that have no id. One more would change the later ids. */
-const MOVING =
-  'if you move a line to another stream of the file, give it an "id": otherwise later lines of that stream may be appended twice';
+const UNCHANGED = ", if the file's name and the imported lines stay exactly as they are";
+const TIMES_IGNORED =
+  'the times in the file are ignored, and the events get the time of the import; see --keep-times and --original-times';
+const UNFLAGGED =
+  'erased events have no content here, but lack the flag "erased": this user may not read or erase them';
 
 /**
  * Imports all lines. Rejects when a line or an append fails. The message names the line and says
  * how many events are in the store.
  */
-export async function importEvents(source: AsyncIterable<LineBatch>, options: ImportOptions): Promise<ImportProgress> {
-  return new Import(options).run(source);
-}
-
-/** The server rejected the event of a line. */
-class LineRefused extends Error {
-  override readonly name = 'LineRefused';
-  readonly number: number;
-
-  constructor(number: number, cause: unknown) {
-    super(`line ${number}`, { cause });
-    this.number = number;
-  }
+export function importEvents(
+  source: AsyncIterable<LineBatch>,
+  client: GraveyarClient,
+  options: ImportOptions,
+): Promise<ImportResult> {
+  return new Import(client, options).run(source);
 }
 
 class Import {
+  readonly #client: GraveyarClient;
   readonly #options: ImportOptions;
-  readonly #windowEvents: number;
-  readonly #parser: LineParser;
-  readonly #formerIds: FormerIds;
-  #window = new ImportWindow();
-  #bytesRead = 0;
-  /** For the window that is being sent. */
-  #bytesPerEvent = 0;
-  #sending: Promise<void> = Promise.resolve();
-  #done = { events: 0, duplicates: 0, bytes: 0 };
+  readonly #writer: OrderedWriter<Line>;
+  readonly #times: EventTimes;
+  readonly #erased = new ErasedFlags();
+  readonly #notes = new Set<string>();
+  readonly #done = { events: 0, duplicates: 0, refused: 0, refusals: [] as string[] };
+  /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
+  readonly #metadata = new Map<string, { readonly number: number; readonly line: MetadataLine }>();
+  /** By id and stream: the lines of the window that bring their own id. */
+  readonly #ids = new Map<string, { readonly number: number; readonly checksum: number }>();
+  #window = { events: 0, characters: 0 };
+  #hasDerivedIds = false;
+  /** Whether the first release has imported lines of the file. Null until that is known. */
+  #hasFormerIds: boolean | null = null;
+  /** The time of the store's newest event before the import, if the times are kept. */
+  #newest = 0;
 
-  constructor(options: ImportOptions) {
+  constructor(client: GraveyarClient, options: ImportOptions) {
+    this.#client = client;
     this.#options = options;
-    this.#formerIds = new FormerIds(options.hasIds);
-    this.#parser = new LineParser(options.name, {
-      event: ({ stream, event }, text, isDerived) => {
-        const { number } = this.#parser;
-        const former = isDerived && this.#formerIds.isSearching ? formerId(number, text) : null;
-        this.#window.add(stream, { number, event, formerId: former }, text.length);
+    this.#times = new EventTimes(options.clock);
+    this.#writer = new OrderedWriter<Line>(client, {
+      select: (lines) => this.#select(lines),
+      stored: ({ stream, event }, { revision, duplicate }) => {
+        if ('erased' in event) this.#erased.note(stream, revision);
+        this.#count(duplicate);
       },
-      metadata: (line, text) => this.#window.setMetadata(line, this.#parser.number, text.length),
+      refused: ({ number }, cause) => this.#failureAt(number, cause),
     });
-    this.#windowEvents = options.windowEvents ?? WINDOW_EVENTS;
   }
 
-  async run(source: AsyncIterable<LineBatch>): Promise<ImportProgress> {
+  async run(source: AsyncIterable<LineBatch>): Promise<ImportResult> {
+    const { keepTimes, dryRun, parser, interrupted } = this.#options;
     try {
-      await this.#read(source).catch(async (error: unknown) => {
-        // The lines before an invalid one are valid and must be imported. If that fails, the error
-        // about them comes first.
-        if (error instanceof CommandFailure) await this.#flush(this.#bytesRead);
-        await this.#sending;
-        throw error;
-      });
-      await this.#flush(this.#bytesRead);
-      await this.#sending;
-      this.#done.bytes = this.#bytesRead;
+      if (keepTimes) this.#newest = await newestTime(this.#client);
+      await this.#read(source).catch((error: unknown) => this.#stopAt(error));
+      await this.#setMetadata();
+      const denied = await this.#erased.apply(this.#client, interrupted);
+      if (denied > 0) this.#notes.add(`${UNFLAGGED}; streams concerned: ${denied}`);
     } catch (error) {
-      // Wait for the appends in flight, so that the message reports the correct number of events.
-      await this.#sending.catch(() => undefined);
-      throw this.#explained(error);
+      throw dryRun ? error : this.#explained(error);
     }
-    return this.#done;
+    return { ...this.#done, ...this.#times.changes, notes: [...this.#notes, ...parser.notes] };
   }
 
   async #read(source: AsyncIterable<LineBatch>): Promise<void> {
+    const { parser, keepTimes, onProgress, interrupted } = this.#options;
     for await (const batch of source) {
-      const { lines, bytesRead } = batch;
-      for (const line of lines) {
-        this.#parser.take(line, batch);
-        const { events, characters } = this.#window;
-        if (events >= this.#windowEvents || characters >= WINDOW_CHARACTERS) await this.#flush(bytesRead);
+      for (const at of batch.lines.keys()) {
+        let line: Line | null = null;
+        try {
+          const parsed = parser.take(batch, at);
+          if (parsed !== null) line = this.#take(parsed, batch.lines[at] ?? '');
+        } catch (error) {
+          if (!(error instanceof EventLineError)) throw error;
+          this.#refuse(parser.number, error);
+        }
+        if (line !== null) await this.#writer.write(line);
+        if (this.#window.events < WINDOW_EVENTS && this.#window.characters < WINDOW_CHARACTERS) continue;
+        this.#window = { events: 0, characters: 0 };
+        this.#ids.clear();
+        // Metadata gets the current time, so with kept times it must wait for the last event.
+        if (!keepTimes) await this.#setMetadata();
       }
-      this.#bytesRead = bytesRead;
+      onProgress(this.#done.events, batch.bytesRead);
+      stopIfInterrupted(interrupted);
     }
   }
 
-  /** Waits until the previous window is sent, then starts to send the current one. */
-  async #flush(bytesRead: number): Promise<void> {
-    await this.#sending;
-    stopIfInterrupted(this.#options.interrupted);
-    const window = this.#window;
-    this.#bytesPerEvent = (bytesRead - this.#done.bytes) / Math.max(1, window.events);
-    this.#window = new ImportWindow();
-    this.#count(window.repeated, true);
-    this.#sending = this.#send(window);
-    this.#sending.catch(() => undefined);
+  /** Imports the lines before a failure. If that fails too, the error about them comes first. */
+  async #stopAt(error: unknown): Promise<void> {
+    const { keepTimes, dryRun, interrupted } = this.#options;
+    if (isGarbled(error) && !dryRun) this.#writer.discard();
+    await this.#writer.drain();
+    if (!(error instanceof CommandFailure) || interrupted.aborted) throw error;
+    if (dryRun) {
+      this.#report(`${error.message}\nthe rest of the input cannot be checked`);
+      return;
+    }
+    if (!keepTimes && !isGarbled(error)) await this.#setMetadata();
+    throw error;
   }
 
-  /**
-   * Appends to several streams concurrently, with one append in flight per stream, so that the
-   * order within a stream holds even after a failure. Resolves when all appends have finished.
-   */
-  async #send(window: ImportWindow): Promise<void> {
-    const writer = new OrderedWriter();
-    const failures: unknown[] = [];
-    const hasFailed = (): boolean => failures.length > 0;
-    while (window.hasEvents && !hasFailed()) {
-      for (const [stream, lines] of window.takeRound()) {
-        const events = lines.map(({ event }) => event);
-        await writer.write(events, () =>
-          this.#append(stream, lines).catch((error: unknown) => void failures.push(error)),
-        );
-        if (hasFailed()) break;
-      }
-      await writer.drain();
+  /** Returns the event to append, if the line has one. Throws EventLineError. */
+  #take(parsed: ParsedEvent | MetadataLine, text: string): Line | null {
+    const { parser, keepTimes, originalTimes } = this.#options;
+    const { number } = parser;
+    const { stream } = parsed;
+    if ('metadata' in parsed) {
+      this.#metadata.set(stream, { number, line: parsed });
+      this.#window.characters += text.length;
+      return null;
     }
-    const refused = failures.filter((error) => error instanceof LineRefused).sort((a, b) => a.number - b.number);
-    const [first = refused[0]] = failures.filter((error) => !(error instanceof LineRefused));
-    if (first !== undefined) throw first as Error;
-    // After the events, so that a retention applies to all of them.
-    for (const { number, line } of window.metadata.values()) {
+    if (parsed.isDerived) this.#hasDerivedIds = true;
+    else if (this.#isRepeated(parsed, number)) return null;
+    this.#window.events += 1;
+    this.#window.characters += text.length;
+    let { event } = parsed;
+    let createdAt: number | undefined;
+    if (keepTimes || originalTimes) {
+      const time = parser.timeOf(parsed);
+      if (originalTimes) event = withOriginalTime(event, time);
+      if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
+    } else if (parsed.createdAt !== undefined) this.#notes.add(TIMES_IGNORED);
+    return { stream, event, createdAt, number, text: parsed.isDerived && this.#hasFormerIds !== false ? text : null };
+  }
+
+  /** Throws if an earlier line has the id for another event, which the store would skip. */
+  #isRepeated({ stream, event }: ParsedEvent, number: number): boolean {
+    const { id, type, contentType, tags, data, metadata } = event;
+    const checksum = crc32([type, contentType, crc32(data), crc32(metadata), ...tags].join('\0'));
+    const earlier = this.#ids.get(id + stream);
+    if (earlier === undefined) this.#ids.set(id + stream, { number, checksum });
+    else if (earlier.checksum === checksum) this.#count(true);
+    else {
+      const place = this.#options.parser.place(earlier.number);
+      throw new EventLineError(`${place} has a different event with the same "id" in the same stream`);
+    }
+    return earlier !== undefined;
+  }
+
+  async #select(batch: readonly Line[]): Promise<readonly Line[]> {
+    const { keepTimes, dryRun, interrupted } = this.#options;
+    stopIfInterrupted(interrupted);
+    const lines = keepTimes ? batch : await this.#withoutFormer(batch);
+    if (keepTimes) await this.#checkTimes(lines);
+    if (!dryRun) return lines;
+    for (const [at, { exists, refusal }] of (await probeEach(this.#client, lines)).entries()) {
+      if (refusal === undefined) this.#count(exists);
+      else this.#refuse(lines[at]?.number ?? 0, refusal);
+    }
+    return [];
+  }
+
+  /** The events that are older than the newest one of the store must be there already. */
+  async #checkTimes(lines: readonly Line[]): Promise<void> {
+    const older = lines.filter(({ createdAt = 0 }) => createdAt < this.#newest);
+    // The server refuses a missing event among existing ones, so only a dry run must ask for all.
+    if (!this.#options.dryRun && (await probeEach(this.#client, older.slice(-1))).every(({ exists }) => exists)) return;
+    const answers = await probeEach(this.#client, older);
+    const missing = older[answers.findIndex(({ exists, refusal }) => !exists && refusal === undefined)];
+    if (missing === undefined) return;
+    this.#refuse(missing.number, new CommandFailure(tooOld(missing.createdAt ?? 0, this.#newest)));
+    // A dry run says this only once.
+    this.#newest = 0;
+  }
+
+  /** Leaves out the lines that the first release has imported, under other ids. */
+  async #withoutFormer(lines: readonly Line[]): Promise<readonly Line[]> {
+    if (this.#hasFormerIds === false) return lines;
+    const former = lines.flatMap(({ stream, number, text }) =>
+      text === null ? [] : [{ stream, number, event: { id: formerId(number, text) } }],
+    );
+    if (this.#hasFormerIds === null && former.length > 0) {
+      const streams = [...Map.groupBy(former, ({ stream }) => stream)].slice(0, FORMER_STREAMS);
+      const probes = streams.map(([stream, own]) =>
+        probe(
+          this.#client,
+          stream,
+          own.map(({ event }) => event.id),
+        ),
+      );
+      this.#hasFormerIds = (await Promise.all(probes)).some(({ exists }) => exists);
+    }
+    const found = new Set<number | undefined>();
+    for (const [at, { exists }] of (
+      await probeEach(this.#client, this.#hasFormerIds === true ? former : [])
+    ).entries()) {
+      if (!exists) continue;
+      found.add(former[at]?.number);
+      this.#count(true);
+    }
+    return lines.filter(({ number }) => !found.has(number));
+  }
+
+  /** Sets the metadata after the events, so that a retention applies to all of them. */
+  async #setMetadata(): Promise<void> {
+    await this.#writer.drain();
+    for (const { number, line } of this.#metadata.values()) {
       stopIfInterrupted(this.#options.interrupted);
-      try {
-        await this.#options.setMetadata(line);
-      } catch (error) {
-        throw isTemporary(error) ? error : new LineRefused(number, error);
-      }
+      await applyMetadata(this.#client, line, this.#options.dryRun).catch((error: unknown) => {
+        if (isTemporary(error)) throw error;
+        this.#refuse(number, error);
+      });
     }
+    this.#metadata.clear();
   }
 
-  async #append(stream: string, lines: readonly ImportedLine[]): Promise<void> {
-    const events = lines.map(({ event }) => event);
-    try {
-      const duplicate =
-        (await this.#existedBefore(stream, lines)) || (await this.#options.append(stream, events)).duplicate;
-      this.#count(events.length, duplicate);
-    } catch (error) {
-      const { code } = error as { code?: unknown };
-      if (code === 'EVENT_ID_CONFLICT' && lines.length > 1) {
-        const half = lines.length >> 1;
-        await this.#append(stream, lines.slice(0, half));
-        await this.#append(stream, lines.slice(half));
-        return;
-      }
-      if (isTemporary(error)) throw error;
-      throw new LineRefused(lines[indexOf(error)]?.number ?? lines[0]?.number ?? 0, error);
-    }
+  #count(duplicate: boolean): void {
+    this.#done.events += 1;
+    if (duplicate) this.#done.duplicates += 1;
   }
 
-  /** Whether the first release has imported the lines. Rejects like an append. */
-  async #existedBefore(stream: string, lines: readonly ImportedLine[]): Promise<boolean> {
-    if (!this.#formerIds.isSearching || lines.every((line) => line.formerId === null)) return false;
-    const ids = lines.map((line) => line.formerId ?? line.event.id);
-    return this.#formerIds.exist(stream, ids);
+  /** Throws, except in a dry run. */
+  #refuse(number: number, cause: unknown): void {
+    const failure = this.#failureAt(number, cause);
+    if (!this.#options.dryRun) throw failure;
+    this.#report(failure.message);
   }
 
-  #count(events: number, duplicate: boolean): void {
-    this.#done.events += events;
-    this.#done.bytes += events * this.#bytesPerEvent;
-    if (duplicate) this.#done.duplicates += events;
-    this.#options.onProgress(this.#done);
+  #report(refusal: string): void {
+    if (++this.#done.refused <= REFUSALS_MAX) this.#done.refusals.push(refusal);
+  }
+
+  #failureAt(number: number, cause: unknown): CommandFailure {
+    const { lines, exitCode } = describeFailure(
+      cause instanceof EventLineError ? new CommandFailure(cause.message) : cause,
+    );
+    return new CommandFailure(`${this.#options.parser.place(number)}: ${lines.join('\n')}`, exitCode, { cause });
   }
 
   #explained(error: unknown): CommandFailure {
-    const refused = error instanceof LineRefused ? error : null;
-    const { lines, exitCode } = describeFailure(refused?.cause ?? error);
+    const { lines, exitCode } = describeFailure(error);
     const { events } = this.#done;
-    const message = `${refused === null ? '' : `${this.#parser.place(refused.number)}: `}${lines.join('\n')}`;
-    const advice = refused === null ? AGAIN : `${AGAIN}\n${MOVING}`;
-    return new CommandFailure(
-      `${message}\n${counted(events, 'event is', 'events are')} in the store; ${advice}`,
-      exitCode,
-      { cause: error },
-    );
+    const message = lines.join('\n');
+    let advice = `; ${AGAIN}${this.#hasDerivedIds ? UNCHANGED : ''}`;
+    if (isGarbled(error)) advice = '; their text may be garbled, so delete their streams or start with a new store';
+    if (events === 0 || message.includes(NEEDS_NEW_STORE)) advice = '';
+    const stored = `${counted(events, 'event is', 'events are')} in the store${advice}`;
+    const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
+    return new CommandFailure([message, stored, ...changes].join('\n'), exitCode, { cause: error });
   }
 }
 
-/** Whether the error does not concern the line: the server is unreachable or overloaded. */
-function isTemporary(error: unknown): boolean {
-  const { code, retryable } = error as { code?: unknown; retryable?: unknown };
-  return retryable === true || code === 'DEADLINE_EXCEEDED' || code === 'CLOSED';
+/** Whether the lines before the error may be valid JSON with the wrong text. */
+function isGarbled(error: unknown): boolean {
+  return error instanceof Error && error.message.includes(DOUBLED_BACKSLASHES);
 }
 
-/**
- * Returns the index of the event that caused the error, from its field (`events[3].id`); 0 if it
- * names none.
- */
-function indexOf(error: unknown): number {
-  const { field } = error as { field?: unknown };
-  return Number(typeof field === 'string' ? /events\[(\d+)\]/.exec(field)?.[1] : 0) || 0;
+/** Sets the metadata of a line. Idempotent. A tombstone never destroys events of this store. */
+async function applyMetadata(client: GraveyarClient, line: MetadataLine, isDryRun: boolean): Promise<void> {
+  const { stream, id, metadata, tombstone } = line;
+  if (tombstone) {
+    const found = await client
+      .readStream(stream, { limit: 1 })
+      .toArray()
+      .catch((error: unknown) => error);
+    if (found instanceof StreamTombstonedError) return;
+    if (Array.isArray(found)) {
+      const advice = 'to close it, use `graveyar stream delete --tombstone`; to keep it, delete the line';
+      throw new CommandFailure(
+        `stream "${stream}" is tombstoned in the file, but exists here; ${advice}`,
+        EXIT.conflict,
+      );
+    }
+    if (!(found instanceof StreamNotFoundError)) throw found;
+  }
+  if (isDryRun) {
+    const { refusal } = await probe(client, stream, [id]);
+    if (refusal instanceof StreamTombstonedError) throw refusal;
+    return;
+  }
+  if (!tombstone || metadata.acl !== undefined) await client.setStreamMetadata(stream, metadata, { id });
+  if (tombstone) await client.deleteStream(stream, { tombstone, expectedVersion: 'no-stream' });
 }

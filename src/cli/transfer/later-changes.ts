@@ -12,6 +12,7 @@ import { decodeRetention } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { isSystemStream, subjectOf, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
+import { CommandFailure } from '../../exit/failure.ts';
 import { parseEventTime } from '../events/event-time.ts';
 import { readLines } from './input/line-source.ts';
 
@@ -56,7 +57,8 @@ export async function correctFile(file: string, changes: Changes, interrupted: A
   const copy = `${path}.resuming`;
   const output = await open(copy, 'w', (await stat(path)).mode);
   try {
-    for await (const { lines } of batches()) {
+    for await (const { lines, problems } of batches()) {
+      if (problems !== undefined) throw new CommandFailure(`${file} is not valid UTF-8, so it cannot be resumed`);
       const kept = lines.map((line) => corrected(line, changes)).filter((line) => line !== null);
       await output.appendFile(kept.map((line) => `${line}\n`).join(''));
     }

@@ -4,8 +4,7 @@
  *
  * An id is derived from the name of the source, the line's place among the lines of its stream, and
  * its text. Inserting or deleting a line therefore changes only the ids of later lines of its
- * stream, and an import that stopped at that line has sent none of them. If the server refused the
- * line, later lines of other streams may have been sent.
+ * stream, and an import that stopped at that line has sent none of them.
  */
 import { hash } from 'node:crypto';
 
@@ -35,6 +34,11 @@ export class LineIds {
 /** The id of the text at this place of a source. */
 export function lineId(source: string, place: number, line: string): string {
   return derivedId(`${source}\n${place}\n${line}`);
+}
+
+/** The id that the first release gave to the line with this number, from 1. */
+export function formerId(number: number, line: string): string {
+  return derivedId(`${number}\n${line}`);
 }
 
 /** Returns a UUID (version 8) from the first 16 bytes of the SHA-256 hash of the text. */

@@ -1,68 +1,177 @@
 /**
- * Keeps the appends of an import in flight, limited in number and in bytes. The deadline of an
- * append begins when it is sent, so over a slow link the end of a longer queue would expire.
+ * Appends the events of an import in their order, in batches. The caller fills the next batch while
+ * the server stores the previous one.
  *
- * Invariants:
- * - Appends are sent and awaited in order, so the failure that is reported is the first one.
- * - A failure is reported after all answers, so that the caller can say what is in the store.
+ * Invariant: one call is in flight, and the server ends it at the first refused event. So after any
+ * failure, the store has all events up to some point, and no later one.
  */
-import type { AppendSession } from '../../client/index.ts';
-import type { AppendResult } from '../../domain/append.ts';
+import { InvalidArgumentError, PermissionDeniedError, StreamNotFoundError } from '../../client/index.ts';
+import type { AppendResult, AppendSession, GraveyarClient } from '../../client/index.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { defined } from '../../lib/assert.ts';
+import { yieldToEventLoop } from '../../lib/clock.ts';
+import { NEEDS_NEW_STORE } from './event-times.ts';
 
-/** Events of one stream and time, which become one append. */
-export interface TimedAppend {
+/** An event on its way into the store. */
+export interface ImportedEvent {
   readonly stream: string;
-  readonly events: ProposedEvent[];
-  /** Microseconds since the epoch. */
-  readonly createdAt: number;
-  /** Revision of the last event that the stream must have; null: it must not exist. */
-  readonly after: number | null;
+  readonly event: ProposedEvent;
+  /** Microseconds since the epoch. Undefined: the event gets the current time. */
+  readonly createdAt: number | undefined;
 }
 
-/** The default window of a session. */
-const IN_FLIGHT_MAX = 256;
-/** With the default deadline of 30 s, this needs a link of about 2 Mbit/s. */
-const IN_FLIGHT_BYTES = 8 * 1024 * 1024;
+/** The place of an event in the store. */
+export interface Stored {
+  readonly revision: number;
+  readonly position: number;
+  readonly duplicate: boolean;
+}
 
-export class OrderedWriter {
-  readonly #inFlight: { readonly answered: Promise<void>; readonly bytes: number }[] = [];
+/** What a writer asks and tells its owner. If a method throws, the writer fails. */
+export interface WriterHooks<T> {
+  /** Returns those events of a batch that must be appended. */
+  select(batch: readonly T[]): Promise<readonly T[]>;
+  stored(item: T, place: Stored): void;
+  /** Returns the error for an event that the server has refused. */
+  refused(item: T, cause: unknown): Error;
+}
+
+/** Consecutive events of one stream and time. */
+interface Part {
+  readonly streamId: string;
+  readonly events: ProposedEvent[];
+  readonly createdAt: number | undefined;
+}
+
+/** A batch of this size meets its deadline over a slow link too. A larger event goes alone. */
+const BATCH_BYTES = 1024 * 1024;
+/** The call in flight advances only when the event loop turns, which parsing alone prevents. */
+const EVENTS_PER_TURN = 100;
+
+export class OrderedWriter<T extends ImportedEvent> {
+  readonly #client: GraveyarClient;
+  readonly #hooks: WriterHooks<T>;
+  #batch: T[] = [];
   #bytes = 0;
+  #sending: Promise<void> = Promise.resolve();
+  /** Only for servers before 0.3.0, which take times in no transaction. */
+  #session: AppendSession | null = null;
+  #nextPosition: number | null = null;
+
+  constructor(client: GraveyarClient, hooks: WriterHooks<T>) {
+    this.#client = client;
+    this.#hooks = hooks;
+  }
+
+  /** Takes the next event. Rejects if an earlier one has failed. */
+  async write(item: T): Promise<void> {
+    const bytes = item.event.data.length + item.event.metadata.length;
+    if (this.#batch.length === limits.appendsPerSequence || this.#bytes + bytes > BATCH_BYTES) await this.#flush();
+    this.#bytes += bytes;
+    if (this.#batch.push(item) % EVENTS_PER_TURN === 1) await yieldToEventLoop();
+  }
+
+  /** Forgets the events that are not sent yet. */
+  discard(): void {
+    this.#batch = [];
+    this.#bytes = 0;
+  }
+
+  /** Resolves when all events are stored. Rejects with the first failure, at every call. */
+  async drain(): Promise<void> {
+    await this.#flush();
+    await this.#sending;
+  }
+
+  async #flush(): Promise<void> {
+    await this.#sending;
+    this.#sending = this.#send(this.#batch).finally(async () => {
+      await this.#session?.close();
+      this.#session = null;
+    });
+    // The next flush reports the failure.
+    this.#sending.catch(() => undefined);
+    this.discard();
+  }
 
   /**
-   * Calls `send` once the events fit the limit; larger ones go alone. Resolves when the next call
-   * may follow. If `send` rejects, so does this or a later call.
+   * After a refusal, it tries half as many events. That finds the refused event, separates existing
+   * events from new ones, and arrives at the smaller transactions of servers before 0.3.0.
    */
-  async write(events: readonly ProposedEvent[], send: () => Promise<void>): Promise<void> {
-    const bytes = events.reduce((sum, { data, metadata }) => sum + data.length + metadata.length, 0);
-    while (this.#inFlight.length > 0 && this.#bytes + bytes > IN_FLIGHT_BYTES) await this.#oldest();
-    const answered = send();
-    answered.catch(() => undefined);
-    this.#inFlight.push({ answered, bytes });
-    this.#bytes += bytes;
-    if (this.#inFlight.length >= IN_FLIGHT_MAX) await this.#oldest();
+  async #send(batch: readonly T[]): Promise<void> {
+    const items = await this.#hooks.select(batch);
+    let size = items.length;
+    for (let at = 0; at < items.length;) {
+      const sent = items.slice(at, at + size);
+      const results = await this.#append(partsOf(sent)).catch((error: unknown) => {
+        if (isTemporary(error)) throw error;
+        if (sent.length > 1 && !(error instanceof CommandFailure)) return [];
+        throw this.#hooks.refused(defined(sent[0], 'an event'), error);
+      });
+      size = results.length === 0 ? Math.ceil(sent.length / 2) : sent.length * 2;
+      for (const { firstRevision, lastRevision, firstPosition, duplicate } of results) {
+        for (let revision = firstRevision; revision <= lastRevision; revision++) {
+          const position = firstPosition + revision - firstRevision;
+          this.#hooks.stored(defined(items[at++], 'an event for each revision'), { revision, position, duplicate });
+        }
+      }
+    }
   }
 
-  /** Waits for all answers. Rejects with the first failure. */
-  async drain(): Promise<void> {
-    while (this.#inFlight.length > 0) await this.#oldest();
+  /** Appends some of the first parts, and resolves with their results. */
+  async #append(parts: readonly Part[]): Promise<readonly AppendResult[]> {
+    const first = defined(parts[0], 'a part');
+    const results = await this.#call(first, parts);
+    const { duplicate, firstPosition, firstRevision } = defined(results[0], 'a result');
+    if (!duplicate && firstPosition !== this.#nextPosition) await this.#assertTimeKept(first, firstRevision);
+    this.#nextPosition = (results.at(-1)?.lastPosition ?? 0) + 1;
+    return results;
   }
 
-  async #oldest(): Promise<void> {
-    const oldest = this.#inFlight.shift();
-    this.#bytes -= oldest?.bytes ?? 0;
-    await oldest?.answered.catch(async (error: unknown) => {
-      await this.drain().catch(() => undefined);
+  async #call({ streamId, events, createdAt = 0 }: Part, parts: readonly Part[]): Promise<readonly AppendResult[]> {
+    try {
+      if (this.#session === null) return await this.#client.transaction(parts, { sequence: true });
+    } catch (error) {
+      if (!(error instanceof InvalidArgumentError)) throw error;
+      if (error.field === 'created_at') {
+        throw new CommandFailure(
+          error.message.includes('newest') ? `${error.message}\n${NEEDS_NEW_STORE}` : error.message,
+        );
+      }
+      if (error.field !== 'appends[0].created_at') throw error;
+    }
+    this.#session ??= this.#client.session();
+    return [await this.#session.append(streamId, events, { createdAt })];
+  }
+
+  /** Servers before 0.3.0 change a time silently after a newer event, and the first one always. */
+  async #assertTimeKept({ streamId, createdAt }: Part, from: number): Promise<void> {
+    if (createdAt === undefined) return;
+    try {
+      const [event] = await this.#client.readStream(streamId, { from, limit: 1 }).toArray();
+      if (event?.revision !== from || event.createdAt <= createdAt) return;
+    } catch (error) {
+      if (error instanceof PermissionDeniedError || error instanceof StreamNotFoundError) return;
       throw error;
-    });
+    }
+    throw new CommandFailure(`the server did not keep the time; update the server\n${NEEDS_NEW_STORE}`);
   }
 }
 
-/**
- * Appends after all earlier appends of the session. It expects the revision that those lead to, so
- * if one is rejected, no later event of its stream is appended.
- */
-export function appendTimed(session: AppendSession, append: TimedAppend): Promise<AppendResult> {
-  const { stream, events, createdAt, after } = append;
-  return session.append(stream, events, { createdAt, expectedVersion: after ?? 'no-stream' });
+function partsOf(items: readonly ImportedEvent[]): Part[] {
+  const parts: Part[] = [];
+  for (const { stream, event, createdAt } of items) {
+    const last = parts.at(-1);
+    if (last?.streamId === stream && last.createdAt === createdAt) last.events.push(event);
+    else parts.push({ streamId: stream, events: [event], createdAt });
+  }
+  return parts;
+}
+
+/** Whether the error concerns no event, but the server or the connection. */
+export function isTemporary(error: unknown): boolean {
+  const { code, retryable } = error as { code?: unknown; retryable?: unknown };
+  return retryable === true || code === 'DEADLINE_EXCEEDED' || code === 'CLOSED' || code === 'UNAUTHENTICATED';
 }

@@ -43,8 +43,6 @@ describe('the input of an import', () => {
   });
 
   it.each([
-    ['looks like CSV', 'stream,type\ns,t\n', 0],
-    ['looks like CSV', gzipSync('"stream";"type"\r\n'), 0],
     ['line 1: not valid JSON', `// orders, payments\n${LINE}`, 0],
     ['a ZIP archive', 'PK\x03\x04', 0],
     ['gzip data is incomplete', gzipSync(LINE).subarray(0, 30), 0],

@@ -105,7 +105,7 @@ describe('an import from a store', () => {
     ];
     await importStore(listed(...events.slice(0, 5)), client, { ...OPTIONS, eventsOnly: true });
     for (const duplicates of [3, 5]) {
-      expect(await importStore(listed(...events), client, OPTIONS)).toEqual({
+      expect(await importStore(listed(...events), client, OPTIONS)).toMatchObject({
         events: 5,
         duplicates,
         retimed: 1,
@@ -130,11 +130,32 @@ describe('an import from a store', () => {
     for (const stream of ['a', '$prices', '$prices', '$unwanted']) await source.as().append(stream, [{ type: 't' }]);
     await source.as().setStreamMetadata('a', { maxCount: 5 });
     const from = `kurrentdb://admin@${source.address}?tls=false`;
-    const args = ['import', '--from', from, '--address', target.address, '--exclude', '$unwanted'];
+    const args = ['import', '--from', from, '--address', target.address, '--exclude', '$unwanted', '--exclude', 'b'];
     const run = (...flags: string[]) =>
       runInProcess([...args, ...flags], [], { GRAVEYAR_SOURCE_PASSWORD: ADMIN.password });
     expect((await run()).stdout).toContain('left out 1 stream with a name that begins with $');
     expect(JSON.parse((await run('--json')).stdout)).toMatchObject({ events: 1, leftOut: ['$prices'] });
+  });
+
+  it('keeps the times among the users of a store that awaits it, after a dry run that writes nothing', async () => {
+    const client = (await startSecured({}, {}, { awaitsImport: true })).as();
+    const events = [{}, { revision: 1, createdAt: 7 }, { streamId: '$$s', data: Buffer.from('{"$tb":1}') }];
+    const options = { ...OPTIONS, originalTimes: true };
+    const tried = await importStore(listed(...events, { type: '' }), client, { ...options, dryRun: true });
+    expect([tried.retimed, tried.refused, await contentOf(client)]).toEqual([1, 1, []]);
+    await importStore(listed({}), client, options);
+    await client.access.setUser('ann', { password: 'password1', roles: ['reader'] });
+    for (const duplicates of [1, 2]) {
+      expect(await importStore(listed(...events), client, options)).toMatchObject({ duplicates });
+    }
+    const metadata = '{"originalCreatedAt":"1970-01-01T00:00:00.000007Z"}';
+    expect(await contentOf(client)).toEqual([['s', eventId(1), 't', '', 1000, '', metadata]]);
+  });
+
+  it('writes nothing to a store whose users are newer than the events', async () => {
+    const client = (await startSecured()).as();
+    await expect(importStore(listed({}), client, OPTIONS)).rejects.toThrow('--await-import');
+    expect(await contentOf(client)).toEqual([]);
   });
 
   it('refuses a user from whom the source hides streams', async () => {
@@ -181,7 +202,7 @@ describe('an import from a store', () => {
     ['differs from the source', []],
     ['this id twice', [{}, { id: eventId(0) }]],
     ['--exclude', [{}, { type: 'x'.repeat(257) }]],
-    ['verification failed', [{}, { createdAt: 2 ** 52 }]],
+    ["ahead of the server's clock", [{}, { createdAt: 2 ** 52 }]],
   ])('fails with "%s"', async (message, events) => {
     const client = (await serviceOfTest()).client();
     await importStore(listed({}, { streamId: 'left-out' }), client, { ...OPTIONS, exclude: ['left-out'] });

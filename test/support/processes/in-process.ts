@@ -12,10 +12,10 @@ export async function runInProcess(
   input: Iterable<Uint8Array> = [],
   environment: Readonly<Record<string, string>> = {},
   clock = systemClock,
+  interrupted = new AbortController().signal,
 ): Promise<{ code: number; stdout: string; stderr: string }> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const output = Promise.all([text(stdout), text(stderr)]);
-  const interrupted = new AbortController().signal;
   const terminal = { stdin: Readable.from(input), stdout, stderr, environment, clock, interrupted };
   const code = await runProgram(args, terminal);
   stdout.end();

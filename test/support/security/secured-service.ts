@@ -7,6 +7,7 @@ import type { Credentials } from '../../../src/client/index.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
+import type { AppendOptions } from '../../../src/pipeline/append/append-options.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
@@ -39,9 +40,10 @@ export function fastHasher(): PasswordHasher {
 export async function startSecured(
   options: Partial<GrpcServerOptions> = {},
   own: Partial<AccessControlOptions> = {},
+  append: Partial<AppendOptions> = {},
 ): Promise<SecuredService> {
   const store = await MemoryStore.open();
-  const pipeline = createPipeline(store);
+  const pipeline = createPipeline(store, { append });
   const audit: LogFields[] = [];
   const logger: Logger = {
     ...silentLogger,

@@ -1,69 +1,95 @@
 /**
- * Makes this store hold a sequence of events, from position 0 on: compares those that it has
- * already, appends the others, and reads them back. So the store itself is the checkpoint.
+ * Makes this store hold a sequence of events: compares those that it has already, appends the
+ * others, and reads them back. So the store itself is the checkpoint. The store's own events, such
+ * as users, may lie in between.
  */
 import { createHash } from 'node:crypto';
 import { StreamTombstonedError } from '../../../client/index.ts';
-import type { AppendSession, GraveyarClient } from '../../../client/index.ts';
+import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
-import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
-import { validateStreamAppend } from '../../../domain/validate/validate-append.ts';
-import { CommandFailure } from '../../../exit/failure.ts';
-import { appendTimed, OrderedWriter } from '../ordered-writer.ts';
+import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
+import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
+import { tooOld } from '../event-times.ts';
+import { derivedId } from '../line-ids.ts';
+import { OrderedWriter } from '../ordered-writer.ts';
+import type { ImportedEvent } from '../ordered-writer.ts';
+import { newestTime, probe } from '../probes.ts';
 
-const ANEW = 'import into a new, empty store, and turn on --authentication only afterwards';
+const ANEW = 'import into a new store, started with --await-import if it has authentication or an archive';
+/** The advice for an event that this store cannot take. */
+export const EXCLUDE = 'to go on without the stream, import into a new store with --exclude';
+
+/** Names an event of the source in a message. */
+export function placeOf({ id, streamId }: RecordedEvent): string {
+  return `event ${id} of stream "${streamId}"`;
+}
 
 export class EventCopy {
   readonly #client: GraveyarClient;
-  readonly #session: AppendSession;
   readonly #stored: AsyncIterator<RecordedEvent, unknown>;
   readonly #sent = createHash('sha256');
-  readonly #writer = new OrderedWriter();
+  readonly #writer: OrderedWriter<ImportedEvent & { readonly event: RecordedEvent }>;
   /** The next event of this store to compare. Null: there is none; undefined: it was not read. */
   #next: RecordedEvent | null | undefined;
-  /** Whether this store has metadata, which may have removed events. */
-  #hasMetadata: boolean | undefined;
-  /** Streams that are known to have metadata here. */
-  readonly #withMetadata = new Set<string>();
+  /** The number of the store's own events before that one. */
+  #own = 0;
+  /** By stream: the revision below which metadata may have removed events here. */
+  readonly #removedBelow = new Map<string, number>();
+  #newest: number | undefined;
+  /** The position of the first event that this import has appended. */
+  #firstPosition: number | undefined;
   /** Events that were in the store already. */
   existing = 0;
 
-  constructor(client: GraveyarClient) {
+  constructor(client: GraveyarClient, isDryRun: boolean) {
     this.#client = client;
-    this.#session = client.session();
     this.#stored = client.readAll({ includeSystem: true })[Symbol.asyncIterator]();
+    this.#writer = new OrderedWriter(client, {
+      select: (batch) => Promise.resolve(isDryRun ? [] : batch),
+      stored: ({ event }, { revision, position, duplicate }) => {
+        this.#firstPosition ??= position;
+        if (revision === event.revision) return;
+        if (!duplicate) throw new CommandFailure(`another client is writing to this store; ${ANEW}`);
+        throw new CommandFailure(
+          `${placeOf(event)}: the stream has this id twice, and ids are unique here; ${EXCLUDE}`,
+        );
+      },
+      refused: ({ event }, cause) => {
+        const { lines, exitCode } = describeFailure(cause);
+        return new CommandFailure(`${placeOf(event)}: ${lines.join('\n')}`, exitCode, { cause });
+      },
+    });
   }
 
-  /** Takes the next event, with the revision, position and time that it must have here. */
+  /** Takes the next event, with the revision and time that it must have here. */
   async add(event: RecordedEvent): Promise<void> {
     const stored = await this.#peek();
     if (stored === null) return this.#append(event);
     // The import writes the metadata events of one stream right after all other events.
     const isMetadata = subjectOf(stored.streamId) !== null;
-    if (isMetadata && event.position >= stored.position - stored.revision) {
+    const hasGap = this.existing + this.#own < stored.position - (isMetadata ? stored.revision : 0);
+    if (isMetadata && (!hasGap || event.createdAt > stored.createdAt)) {
       throw new CommandFailure(
         `the source has new events, but an earlier import was completed with its metadata; ${ANEW}`,
       );
     }
-    if (stored.position === event.position) this.#next = undefined;
-    const matches =
-      stored.position === event.position ? fingerprint(stored).equals(fingerprint(event)) : await this.#mayLack(event);
-    if (!matches) throw foreign(stored);
+    if (fingerprint(stored).equals(fingerprint(event))) this.#next = undefined;
+    else if (!hasGap || !(await this.#mayLack(event))) throw foreign(stored);
     this.existing += 1;
   }
 
   /** Waits for all appends, and rejects unless the store has exactly the events that were added. */
-  async verify(onProgress: (position: number) => void): Promise<void> {
+  async verify(onProgress: (events: number) => void): Promise<void> {
     const stored = await this.#peek();
     await this.#stored.return?.();
     await this.#writer.drain();
-    await this.#session.close();
     if (stored !== null && subjectOf(stored.streamId) === null) throw foreign(stored);
-    if (stored !== null) return;
+    if (this.#firstPosition === undefined) return;
     const found = createHash('sha256');
-    for await (const event of this.#client.readAll({ from: this.existing, includeSystem: true })) {
+    let events = this.existing;
+    for await (const event of this.#client.readAll({ from: this.#firstPosition })) {
       found.update(fingerprint(event));
-      onProgress(event.position);
+      onProgress(events++);
     }
     if (found.digest().equals(this.#sent.digest())) return;
     throw new CommandFailure(
@@ -72,66 +98,40 @@ export class EventCopy {
   }
 
   async #peek(): Promise<RecordedEvent | null> {
-    if (this.#next !== undefined) return this.#next;
-    const next = await this.#stored.next();
-    return (this.#next = next.done === true ? null : next.value);
+    while (this.#next === undefined) {
+      const next = await this.#stored.next();
+      if (next.done === true) this.#next = null;
+      else if (isSystemStream(subjectOf(next.value.streamId) ?? next.value.streamId)) this.#own += 1;
+      else this.#next = next.value;
+    }
+    return this.#next;
   }
 
   /** Whether metadata may have removed the event here. Otherwise the gap is of another stream. */
-  async #mayLack({ streamId }: RecordedEvent): Promise<boolean> {
-    if (this.#withMetadata.has(streamId)) return true;
-    if (!(await this.#mayHaveGaps())) return false;
-    try {
-      if ((await this.#client.streamMetadata(streamId)).revision === null) return false;
-    } catch (error) {
-      if (!(error instanceof StreamTombstonedError)) throw error;
+  async #mayLack({ streamId, revision }: RecordedEvent): Promise<boolean> {
+    let end = this.#removedBelow.get(streamId);
+    if (end === undefined) {
+      const { refusal, lastRevision } = await probe(this.#client, streamId, [derivedId('')]);
+      const isTombstoned = refusal instanceof StreamTombstonedError;
+      if (!isTombstoned && (await this.#client.streamMetadata(streamId)).revision === null) return false;
+      end = (lastRevision ?? Infinity) + 1;
+      this.#removedBelow.set(streamId, end);
     }
-    this.#withMetadata.add(streamId);
-    return true;
-  }
-
-  async #mayHaveGaps(): Promise<boolean> {
-    if (this.#hasMetadata !== undefined) return this.#hasMetadata;
-    const [last] = await this.#client.readAll({ direction: 'backwards', limit: 1, includeSystem: true }).toArray();
-    return (this.#hasMetadata = subjectOf(last?.streamId ?? '') !== null);
+    return revision < end;
   }
 
   async #append(event: RecordedEvent): Promise<void> {
-    const { streamId, revision, createdAt, position } = event;
-    const refuse = (reason: string): never => {
-      throw new CommandFailure(
-        `event ${event.id} of stream "${streamId}": ${reason}; to go on without the stream, import into a new store with --exclude`,
-      );
-    };
-    try {
-      validateStreamAppend({ streamId, events: [event], expectedVersion: { kind: 'any' } });
-    } catch (error) {
-      refuse((error as Error).message);
-    }
+    const { streamId, createdAt } = event;
+    this.#newest ??= await newestTime(this.#client);
+    if (createdAt < this.#newest) throw new CommandFailure(`${placeOf(event)}: ${tooOld(createdAt, this.#newest)}`);
     this.#sent.update(fingerprint(event));
-    const append = { stream: streamId, events: [event], createdAt, after: revision === 0 ? null : revision - 1 };
-    await this.#writer.write(append.events, async () => {
-      const result = await appendTimed(this.#session, append);
-      if (result.firstRevision !== revision) refuse('the stream has this id twice, and ids are unique here');
-      if (result.firstPosition !== position)
-        throw new CommandFailure(`another client is writing to this store; ${ANEW}`);
-    });
+    await this.#writer.write({ stream: streamId, event, createdAt });
   }
 }
 
 /** Everything that an import keeps of an event. */
-function fingerprint({
-  streamId,
-  revision,
-  position,
-  createdAt,
-  id,
-  type,
-  contentType,
-  data,
-  metadata,
-}: RecordedEvent): Buffer {
-  const head = [streamId, revision, position, createdAt, id, type, contentType, data.length, metadata.length];
+function fingerprint({ streamId, revision, createdAt, id, type, contentType, data, metadata }: RecordedEvent): Buffer {
+  const head = [streamId, revision, createdAt, id, type, contentType, data.length, metadata.length];
   return Buffer.concat([Buffer.from(JSON.stringify(head)), data, metadata]);
 }
 

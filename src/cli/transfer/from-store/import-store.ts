@@ -3,9 +3,15 @@
  * The metadata comes last because it gets the current time, and event times never go back.
  */
 import type { GraveyarClient } from '../../../client/index.ts';
+import { isStoreError } from '../../../domain/errors.ts';
+import { validateStreamAppend } from '../../../domain/validate/validate-append.ts';
 import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
 import type { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
-import { EventCopy } from './event-copy.ts';
+import { EventLineError } from '../../events/event-line.ts';
+import { EventTimes, withOriginalTime } from '../event-times.ts';
+import { REFUSALS_MAX } from '../import-events.ts';
+import type { ImportResult } from '../import-events.ts';
+import { EventCopy, EXCLUDE, placeOf } from './event-copy.ts';
 import { applyEntry, isRenumbered, StreamLedger } from './stream-ledger.ts';
 
 export interface StoreImportOptions {
@@ -13,16 +19,13 @@ export interface StoreImportOptions {
   readonly exclude: readonly string[];
   /** Leaves the metadata to a later import, which can then add more events. */
   readonly eventsOnly: boolean;
+  readonly originalTimes?: boolean;
+  readonly dryRun?: boolean;
   readonly onProgress: (events: number, fraction: number) => void;
   readonly interrupted: AbortSignal;
 }
 
-export interface StoreImportResult {
-  readonly events: number;
-  /** Events that an earlier import had copied. */
-  readonly duplicates: number;
-  /** Events that were older than the one before them, and got its time. */
-  readonly retimed: number;
+export interface StoreImportResult extends Omit<ImportResult, 'notes'> {
   /** Streams whose revisions are lower here, because the source has dropped their first events. */
   readonly renumbered: readonly string[];
   /** Streams that were not copied, because their names begin with `$`. */
@@ -37,14 +40,15 @@ const CHANGES_IN_FLIGHT = 64;
 export async function importStore(
   source: Pick<SourceStore, 'end' | 'events' | 'firstRevision'>,
   client: GraveyarClient,
-  { exclude, eventsOnly, onProgress, interrupted }: StoreImportOptions,
+  { exclude, eventsOnly, originalTimes = false, dryRun = false, onProgress, interrupted }: StoreImportOptions,
 ): Promise<StoreImportResult> {
   const end = await source.end();
   const ledger = new StreamLedger(exclude);
-  const copy = new EventCopy(client);
+  const copy = new EventCopy(client, dryRun);
+  const times = new EventTimes(null);
+  const refusals: string[] = [];
   let events = 0;
-  let retimed = 0;
-  let createdAt = 1;
+  let refused = 0;
   let reached = 0;
   for await (const event of source.events()) {
     reached = event.position;
@@ -53,25 +57,43 @@ export async function importStore(
     onProgress(events, (COPYING * event.position) / Math.max(1, end));
     const revision = ledger.add(event);
     if (revision === null) continue;
-    if (event.createdAt < createdAt) retimed += 1;
-    else ({ createdAt } = event);
-    await copy.add({ ...event, revision, position: events, createdAt });
+    let copied = { ...event, revision, createdAt: times.next(event.createdAt, placeOf(event)) };
+    try {
+      if (originalTimes) copied = withOriginalTime(copied, event.createdAt);
+      validateStreamAppend({ streamId: event.streamId, events: [copied], expectedVersion: { kind: 'any' } });
+    } catch (error) {
+      if (!isStoreError(error) && !(error instanceof EventLineError)) throw error;
+      const refusal = `${placeOf(event)}: ${error.message}; ${EXCLUDE}`;
+      if (!dryRun) throw new CommandFailure(refusal);
+      if (++refused <= REFUSALS_MAX) refusals.push(refusal);
+      continue;
+    }
+    await copy.add(copied);
     events += 1;
   }
   if (reached < end) {
     throw new CommandFailure(`the source stopped at position ${reached} of ${end}; import again to continue`);
   }
-  await copy.verify((position) => {
+  await copy.verify((verified) => {
     stopIfInterrupted(interrupted);
-    onProgress(events, COPYING + ((1 - COPYING) * position) / events);
+    onProgress(events, COPYING + ((1 - COPYING) * verified) / events);
   });
   const { entries } = ledger;
-  const changed = eventsOnly ? [] : entries.filter(({ document, tombstoned }) => document !== null || tombstoned);
+  const changed =
+    eventsOnly || dryRun ? [] : entries.filter(({ document, tombstoned }) => document !== null || tombstoned);
   // The first one goes alone: its position tells a later import where the events end.
   for (let size = 1; changed.length > 0; size = CHANGES_IN_FLIGHT) {
     stopIfInterrupted(interrupted);
     await Promise.all(changed.splice(-size).map((entry) => applyEntry(client, source, entry)));
   }
   const renumbered = entries.filter(isRenumbered).map(({ streamId }) => streamId);
-  return { events, duplicates: copy.existing, retimed, renumbered, leftOut: [...ledger.leftOut] };
+  return {
+    events,
+    duplicates: copy.existing,
+    ...times.changes,
+    refused,
+    refusals,
+    renumbered,
+    leftOut: [...ledger.leftOut],
+  };
 }

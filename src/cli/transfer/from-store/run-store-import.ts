@@ -18,6 +18,8 @@ import type { StoreImportResult } from './import-store.ts';
 export interface StoreImportFlags extends ServerFlags {
   readonly exclude?: readonly string[];
   readonly eventsOnly?: boolean;
+  readonly originalTimes?: boolean;
+  readonly dryRun?: boolean;
 }
 
 /** Imports the store with the connection string `from`. */
@@ -27,10 +29,17 @@ export async function runStoreImport(
   terminal: Terminal,
 ): Promise<StoreImportResult & { readonly seconds: number }> {
   const { clock, interrupted } = terminal;
-  const { exclude = [], eventsOnly = false } = flags;
+  const { exclude = [], eventsOnly = false, originalTimes = false, dryRun = false } = flags;
   const source = openSource(from, terminal);
   const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
-  const options = { exclude, eventsOnly, interrupted, onProgress: progress.update.bind(progress) };
+  const options = {
+    exclude,
+    eventsOnly,
+    originalTimes,
+    dryRun,
+    interrupted,
+    onProgress: progress.update.bind(progress),
+  };
   try {
     await source.checkAdministrator();
     const result = await withClient(flags, terminal, (client) => importStore(source, client, options));

@@ -5,12 +5,14 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { CommandFailure } from '../../../exit/failure.ts';
+import { DOUBLED_BACKSLASHES } from './copy-text.ts';
 import { LINE_BYTES_MAX } from './line-source.ts';
 import type { LineBatch } from './line-source.ts';
 
-const [QUOTE, BACKSLASH, OPEN, CLOSE, OPEN_ARRAY, CLOSE_ARRAY] = Buffer.from('"\\{}[]');
+const [QUOTE, BACKSLASH, OPEN, CLOSE, OPEN_ARRAY, CLOSE_ARRAY, NEWLINE] = Buffer.from('"\\{}[]\n');
 /** Includes the bytes of a byte order mark. */
 const BETWEEN = new Set(Buffer.from(' \t\r\n,\ufeff'));
+const ENDS_EARLY = 'the input ends early: a closing bracket is missing';
 
 /** Throws when the input has anything else or ends early, after the objects before that place. */
 export async function* readElements(source: AsyncIterable<Uint8Array>): AsyncGenerator<LineBatch, void, undefined> {
@@ -23,7 +25,44 @@ export async function* readElements(source: AsyncIterable<Uint8Array>): AsyncGen
     yield { lines, bytesRead, unit: 'element' };
     if (problem !== null) throw splitter.mistake(problem);
   }
-  if (!splitter.isComplete) throw splitter.mistake('the input ends early: a closing bracket is missing');
+  if (!splitter.isComplete) throw splitter.mistake(ENDS_EARLY);
+}
+
+/**
+ * Reads objects that each begin on a new line, and may span several: `row_to_json` keeps the line
+ * breaks in a column of the type json. After a problem, it goes on with the next line.
+ */
+export async function* readRows(source: AsyncIterable<Uint8Array>): AsyncGenerator<LineBatch, void, undefined> {
+  /** Null for the rest of a line with a problem. */
+  let splitter: ElementSplitter | null = new ElementSplitter();
+  let line = 1;
+  let firstLine = 1;
+  let bytesRead = 0;
+  for await (const chunk of source) {
+    const lines: string[] = [];
+    const numbers: number[] = [];
+    const problems = new Map<number, string>();
+    for (let start = 0, end = 0; start < chunk.length; start = end) {
+      end = chunk.indexOf(NEWLINE ?? 0, start) + 1 || chunk.length;
+      if (splitter?.isComplete === true) firstLine = line;
+      const problem = splitter?.split(chunk.subarray(start, end), lines) ?? null;
+      if (problem !== null) {
+        problems.set(lines.push('') - 1, problem);
+        splitter = null;
+      }
+      while (numbers.length < lines.length) numbers.push(firstLine);
+      if (chunk[end - 1] !== NEWLINE) continue;
+      line += 1;
+      splitter ??= new ElementSplitter();
+    }
+    bytesRead += chunk.length;
+    yield { lines, numbers, problems, bytesRead };
+  }
+  if (splitter?.isComplete === false) throw new CommandFailure(`line ${firstLine}: ${ENDS_EARLY}`);
+}
+
+function unclosed(object: Buffer): string {
+  return `not valid JSON: ${object.includes('\\\\"') ? DOUBLED_BACKSLASHES : 'a closing quote is missing'}`;
 }
 
 class ElementSplitter {
@@ -52,9 +91,11 @@ class ElementSplitter {
       const byte = chunk[at] ?? 0;
       if (this.#isEscaped) this.#isEscaped = false;
       else if (this.#inString) {
+        if (byte === NEWLINE) return unclosed(Buffer.concat([...this.#pieces, chunk.subarray(start, at)]));
         this.#isEscaped = byte === BACKSLASH;
         this.#inString = byte !== QUOTE;
-      } else if (byte === OPEN) {
+      } else if (byte === BACKSLASH) return `not valid JSON: ${DOUBLED_BACKSLASHES}`;
+      else if (byte === OPEN) {
         if (this.#depth++ === 0) start = at;
       } else if (this.#depth === 0) {
         if (byte === (this.#inArray ? CLOSE_ARRAY : OPEN_ARRAY)) this.#inArray = !this.#inArray;

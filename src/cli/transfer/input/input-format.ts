@@ -6,7 +6,9 @@ import { pipeline, Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import { createGunzip } from 'node:zlib';
 import { CommandFailure } from '../../../exit/failure.ts';
-import { readElements } from './element-source.ts';
+import type { InputOptions } from './columns.ts';
+import { unescapeChunks } from './copy-text.ts';
+import { readElements, readRows } from './element-source.ts';
 import { readLines } from './line-source.ts';
 import type { LineBatch } from './line-source.ts';
 
@@ -22,12 +24,11 @@ export interface Input {
 
 const HEAD_BYTES = 1024;
 const CHUNK_BYTES = 1024 * 1024;
-const FORMS = 'import reads one JSON object per line, or a JSON array of objects';
 /** Other compressed formats, by their first bytes. */
 const PACKED = { '504b0304': 'a ZIP archive', '28b52ffd': 'zstd', '425a68': 'bzip2', fd377a585a: 'xz' };
 
 /** Waits for the first bytes. Rejects with a CommandFailure that names a form that is not read. */
-export async function openInput(source: Bytes): Promise<Input> {
+export async function openInput(source: Bytes, options: InputOptions): Promise<Input> {
   let { head, bytes } = await peek(source);
   const begins = (hex: string): boolean => head.toString('hex', 0, 8).startsWith(hex);
   const isGzip = begins('1f8b');
@@ -37,10 +38,25 @@ export async function openInput(source: Bytes): Promise<Input> {
   const isUtf16 = begins('fffe') || begins('feff');
   if (isUtf16) ({ head, bytes } = await peek(fromUtf16(bytes, begins('fffe') ? 'utf-16le' : 'utf-16be')));
   const text = head.toString('utf8', 0, HEAD_BYTES).trimStart();
-  if (/^(?![[{/])[^\n{]*[,;\t]/.test(text)) throw new CommandFailure(`the input looks like CSV; ${FORMS}`);
+  const isPlain = !isGzip && !isUtf16;
+  const isCopy = options.format === 'copy-text';
+  // A delimiter before any JSON belongs to a header, which may have a title above it.
+  if (options.format === 'csv' || /^(?!\/)[^[{]*[,;\t|]/.test(text)) {
+    const { readTable } = await import('./csv-source.ts');
+    return { batches: readTable(bytes, text, options), isGzip, isPlain };
+  }
+  if (isCopy || options.columns.isGiven) {
+    const read = isCopy || text.startsWith('[') ? readElements : readRows;
+    const rows = read(isCopy ? unescapeChunks(bytes) : bytes);
+    return { batches: asRows(rows), isGzip, isPlain };
+  }
   // An array, objects that are indented over several lines, or lines that end with a bare CR.
   const hasElements = /^(\[|\{\s*\n|[^\n]*\}\r+\{)/.test(text);
-  return { batches: hasElements ? readElements(bytes) : readLines(bytes), isGzip, isPlain: !isGzip && !isUtf16 };
+  return { batches: hasElements ? readElements(bytes) : readLines(bytes), isGzip, isPlain };
+}
+
+async function* asRows(batches: AsyncIterable<LineBatch>): AsyncIterable<LineBatch> {
+  for await (const batch of batches) yield { ...batch, cells: 'json' };
 }
 
 /** The first bytes of the source, and all its bytes, including those. */

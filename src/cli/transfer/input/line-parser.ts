@@ -1,33 +1,64 @@
 /**
- * Parses the lines of one import, in order: counts them, and derives the ids that they lack.
+ * Parses the lines of one import, in order: counts them, reads their times, and derives the ids
+ * that they lack.
  */
-import { CommandFailure } from '../../../exit/failure.ts';
+import { counted } from '../../../lib/text/quantities.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
 import { EventLineError, parseEventLine } from '../../events/event-line.ts';
 import type { EventLine } from '../../events/event-line.ts';
+import { parseEventTime, readingsIn } from '../../events/event-time.ts';
+import type { TimeZone } from '../../events/event-time.ts';
 import { LineIds } from '../line-ids.ts';
-import type { LineBatch } from './line-source.ts';
 import { parseMetadataLine } from '../metadata-line.ts';
 import type { MetadataLine } from '../metadata-line.ts';
+import type { Columns, InputOptions } from './columns.ts';
+import { DOUBLED_BACKSLASHES, unescapeCopy } from './copy-text.ts';
+import type { LineBatch } from './line-source.ts';
 
-/** Takes the lines. A method throws EventLineError to refuse one. */
-export interface LineHandler {
-  /** `isDerived`: the line has no id. */
-  event(line: EventLine, text: string, isDerived: boolean): void;
-  metadata(line: MetadataLine, text: string): void;
+/** A line with an event. */
+export interface ParsedEvent extends EventLine {
+  /** Whether the line has no id of its own. */
+  readonly isDerived: boolean;
 }
+
+/** Concurrent writers leave times that go back by this much without a change of the clocks. */
+const JITTER_MICROS = 60_000_000;
+const FOR_TABLES = 'for the rows of a table, use --column or --ignore-other-columns';
 
 export class LineParser {
   readonly #ids: LineIds;
-  readonly #handler: LineHandler;
+  readonly #columns: Columns;
+  readonly #zone: TimeZone | null;
   #unit = 'line';
   #isDerived = false;
+  #lastTime = 0;
+  #ambiguous: { readonly first: number; count: number } | null = null;
+  /** The first line whose escapes look doubled. False once the input is known not to be such. */
+  #doubledAt: number | null | false = null;
   /** The number of the last line, from 1. */
   number = 0;
 
   /** `name`: the name of the source, from which ids are derived. */
-  constructor(name: string, handler: LineHandler) {
+  constructor(name: string, { columns, format }: InputOptions, zone: TimeZone | null) {
     this.#ids = new LineIds(name);
-    this.#handler = handler;
+    this.#columns = columns;
+    this.#zone = zone;
+    if (format !== undefined) this.#doubledAt = false;
+  }
+
+  /** What may have been read in another way than the user means. */
+  get notes(): readonly string[] {
+    const { ignored } = this.#columns;
+    const notes = ignored === '' ? [] : [`these columns are ignored: ${ignored}`];
+    if (typeof this.#doubledAt === 'number') {
+      notes.push(`all backslashes come in pairs, as in ${this.place(this.#doubledAt)}: ${DOUBLED_BACKSLASHES}`);
+    }
+    if (this.#ambiguous !== null) {
+      const { first, count } = this.#ambiguous;
+      const which = `${counted(count, 'time is', 'times are')} in an hour that the zone repeats or skips`;
+      notes.push(`${which}, first in ${this.place(first)}; each is read so that it follows the line before it`);
+    }
+    return notes;
   }
 
   /** Names a line in a message. */
@@ -35,24 +66,63 @@ export class LineParser {
     return `${this.#unit} ${number}`;
   }
 
-  /** Passes the next line of the batch to the handler. Throws CommandFailure when it is invalid. */
-  take(text: string, { unit }: LineBatch): void {
+  /** Parses the next line, which is at this index. Null: it is empty. Throws EventLineError. */
+  take({ lines, unit, numbers, problems, cells }: LineBatch, at: number): ParsedEvent | MetadataLine | null {
+    const text = lines[at] ?? '';
     this.#unit = unit ?? 'line';
     this.#isDerived = false;
-    this.number += 1;
-    if (text.trim() === '') return;
+    this.number = numbers?.[at] ?? this.number + 1;
+    if (problems?.has(at) === true) throw new EventLineError(problems.get(at));
+    if (text.trim() === '') return null;
+    if (cells !== 'text') this.#noteBackslashes(text);
     try {
       const metadata = parseMetadataLine(text, this.#idOfLine);
-      if (metadata === null) this.#handler.event(parseEventLine(text, this.#idOfLine), text, this.#isDerived);
-      else this.#handler.metadata(metadata, text);
+      if (metadata !== null) return metadata;
+      const line = cells === undefined ? text : this.#columns.toLine(text, cells === 'text');
+      const { stream, event, createdAt } = parseEventLine(line, this.#idOfLine);
+      return { stream, event, createdAt, isDerived: this.#isDerived };
     } catch (error) {
       if (!(error instanceof EventLineError)) throw error;
-      throw new CommandFailure(`${this.place(this.number)}: ${error.message}`);
+      if (
+        parseObject(text) === null &&
+        parseObject(unescapeCopy(text)) !== null &&
+        !/\\[^bfnrtv]/.test(unpaired(text))
+      ) {
+        throw new EventLineError(`not valid JSON: ${DOUBLED_BACKSLASHES}`);
+      }
+      throw /^(unknown field|"id")/.test(error.message) ? new EventLineError(`${error.message}; ${FOR_TABLES}`) : error;
     }
+  }
+
+  /** The time of the last line, in microseconds since the epoch. Throws EventLineError. */
+  timeOf({ createdAt: text = '' }: EventLine): number {
+    const exact = parseEventTime(text);
+    const readings = exact === null ? readingsIn(text, this.#zone ?? (() => 0)) : [exact];
+    const time = readings.find((reading) => reading >= this.#lastTime - JITTER_MICROS) ?? readings.at(-1);
+    if (time === undefined) {
+      const found = text === '' ? 'missing' : `"${text.slice(0, 50)}"`;
+      throw new EventLineError(`"createdAt" must be a time like "2026-01-31T12:00:00Z", from 1970 on, but is ${found}`);
+    }
+    if (exact === null && this.#zone === null) {
+      throw new EventLineError(`"createdAt" has no zone: "${text}"; name it, for example with --time-zone UTC`);
+    }
+    if (readings.length > 1) (this.#ambiguous ??= { first: this.number, count: 0 }).count += 1;
+    return (this.#lastTime = time);
+  }
+
+  #noteBackslashes(text: string): void {
+    if (this.#doubledAt === false || !text.includes('\\')) return;
+    if (unpaired(text).includes('\\')) this.#doubledAt = false;
+    else if (/\\\\[bfnrtu/\\]/.test(text)) this.#doubledAt ??= this.number;
   }
 
   readonly #idOfLine = (stream: string, text: string): string => {
     this.#isDerived = true;
     return this.#ids.next(stream, text);
   };
+}
+
+/** The text without its pairs of backslashes. */
+function unpaired(text: string): string {
+  return text.replaceAll('\\\\', '');
 }

@@ -3,7 +3,6 @@
  * cheaper than line by line. Memory is bounded by a chunk and the longest line.
  */
 import { isUtf8 } from 'node:buffer';
-import { TextDecoder } from 'node:util';
 import { CommandFailure } from '../../../exit/failure.ts';
 
 /** The lines of one chunk. */
@@ -16,6 +15,12 @@ export interface LineBatch {
   readonly bytesRead: number;
   /** What messages call one of them. Default: line. */
   readonly unit?: 'element';
+  /** The line of the source on which each one begins, if they do not simply count up. */
+  readonly numbers?: readonly number[];
+  /** By index: why a line cannot be read. */
+  readonly problems?: ReadonlyMap<number, string>;
+  /** Set for the rows of a table: whether their values are any JSON, or all text as in CSV. */
+  readonly cells?: 'json' | 'text';
 }
 
 /** The maximum length of a line: the largest event in base64, with its other fields. */
@@ -25,7 +30,7 @@ const NEWLINE = 0x0a;
 
 /**
  * Splits `source` into lines. The last line needs no line end; a byte order mark is ignored. Throws
- * when a line is not UTF-8 or too long, after it has yielded the lines before it.
+ * when a line is too long, after it has yielded the lines before it.
  */
 export async function* readLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<LineBatch, void, undefined> {
   const splitter = new Splitter();
@@ -39,31 +44,27 @@ export async function* readLines(source: AsyncIterable<Uint8Array>): AsyncGenera
       if (waiting > LINE_BYTES_MAX) throw splitter.mistake(`longer than ${LINE_BYTES_MAX} bytes`);
       continue;
     }
-    yield* splitter.split(Buffer.concat([...pieces, chunk.subarray(0, end + 1)]));
+    yield splitter.split(Buffer.concat([...pieces, chunk.subarray(0, end + 1)]));
     const rest = chunk.subarray(end + 1);
     pieces = rest.length > 0 ? [rest] : [];
     waiting = rest.length;
   }
-  if (waiting > 0) yield* splitter.split(Buffer.concat(pieces));
+  if (waiting > 0) yield splitter.split(Buffer.concat(pieces));
 }
 
 /** Decodes and splits complete lines, in order. */
 class Splitter {
-  readonly #decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   #lines = 0;
   #bytesRead = 0;
 
   /** Splits `bytes`, which must end with a line end, except at the end of the file. */
-  *split(bytes: Buffer): Generator<LineBatch, void, undefined> {
-    try {
-      const text = this.#decoder.decode(bytes);
-      yield this.#batch(text, bytes.length);
-    } catch (error) {
-      if (!(error instanceof TypeError)) throw error;
-      const good = this.#goodLength(bytes);
-      if (good > 0) yield this.#batch(bytes.toString('utf8', 0, good), good);
-      throw this.mistake('not valid UTF-8');
+  split(bytes: Buffer): LineBatch {
+    if (isUtf8(bytes)) return this.#batch(bytes.toString(), bytes.length);
+    const problems = new Map<number, string>();
+    for (const [at, line] of bytes.toString('latin1').split('\n').entries()) {
+      if (!isUtf8(Buffer.from(line, 'latin1'))) problems.set(at, 'not valid UTF-8');
     }
+    return { ...this.#batch(bytes.toString(), bytes.length), problems };
   }
 
   /** Returns an error about the next line. */
@@ -80,15 +81,5 @@ class Splitter {
       lines: lines.map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line)),
       bytesRead: this.#bytesRead,
     };
-  }
-
-  /** Returns the number of bytes before the first line that is not UTF-8. */
-  #goodLength(bytes: Buffer): number {
-    let start = 0;
-    for (;;) {
-      const end = bytes.indexOf(NEWLINE, start) + 1;
-      if (end === 0 || !isUtf8(bytes.subarray(start, end))) return start;
-      start = end;
-    }
   }
 }

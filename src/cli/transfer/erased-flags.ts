@@ -1,12 +1,10 @@
 /**
  * Marks imported events as erased, as they were in the exported store. They arrive without content;
- * only an erasure gives them the mark. It runs last, because an erasure is an event with the
+ * only an erasure gives them the flag. It runs last, because an erasure is an event with the
  * current time.
  */
 import { PermissionDeniedError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';
-import type { AppendResult } from '../../domain/append.ts';
-import type { ProposedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { stopIfInterrupted } from '../../exit/failure.ts';
 
@@ -14,19 +12,15 @@ type Range = [from: number, to: number];
 
 const REASON = 'erased in the store that it was imported from';
 
-export class ErasedMarks {
+export class ErasedFlags {
   /** By stream: the revisions to mark. */
   readonly #ranges = new Map<string, Range[]>();
 
-  /** Takes an append of the import, and returns its result. */
-  note(stream: string, events: readonly ProposedEvent[], result: AppendResult): AppendResult {
-    for (const [at, event] of events.entries()) {
-      if (!('erased' in event)) continue;
-      const ranges = this.#ranges.get(stream) ?? [];
-      this.#ranges.set(stream, ranges);
-      extend(ranges, result.firstRevision + at);
-    }
-    return result;
+  /** Takes an imported event that was erased. */
+  note(stream: string, revision: number): void {
+    const ranges = this.#ranges.get(stream) ?? [];
+    this.#ranges.set(stream, ranges);
+    extend(ranges, revision);
   }
 
   /** Idempotent. Resolves with the number of streams in which this user may not erase. */

@@ -1,0 +1,27 @@
+/**
+ * The text format of PostgreSQL's COPY and psql's `\copy`, which escapes backslashes and control
+ * characters. JSON in this format often stays valid, but has other text.
+ */
+
+/** Names the cause when such input is met unexpectedly. */
+export const DOUBLED_BACKSLASHES =
+  "the text format of psql's \\copy doubles backslashes; if the file comes from there, add --format copy-text";
+
+/** PostgreSQL also reads octal and hexadecimal escapes, but never writes them. */
+const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
+
+/** Returns the text that PostgreSQL has escaped. */
+export function unescapeCopy(text: string): string {
+  return text.replaceAll(/\\([^])/g, (_, letter: string) => ESCAPES[letter] ?? letter);
+}
+
+/** Unescapes a whole input of one column. A row of `json_agg` may be too long to hold in memory. */
+export async function* unescapeChunks(source: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  let rest = '';
+  for await (const chunk of source) {
+    // In Latin-1, every byte survives, also of a character that the chunk cuts.
+    const text = rest + Buffer.from(chunk).toString('latin1');
+    rest = text.replaceAll('\\\\', '').endsWith('\\') ? '\\' : '';
+    yield Buffer.from(unescapeCopy(text.slice(0, text.length - rest.length)), 'latin1');
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Reads a table with a header: CSV, or the text format of COPY. Each row becomes a JSON object of
+ * texts and nulls. Memory is bounded by a chunk and the longest row.
+ */
+import { isUtf8 } from 'node:buffer';
+import { CsvError, parse } from 'csv-parse';
+import { CommandFailure } from '../../../exit/failure.ts';
+import { counted } from '../../../lib/text/quantities.ts';
+import { EventLineError } from '../../events/event-line.ts';
+import type { InputOptions } from './columns.ts';
+import { DOUBLED_BACKSLASHES, unescapeCopy } from './copy-text.ts';
+import { LINE_BYTES_MAX } from './line-source.ts';
+import type { LineBatch } from './line-source.ts';
+
+/** The cells are in Latin-1, so that invalid UTF-8 is found and not replaced. */
+type Row = readonly (string | null)[];
+
+const NO_HEADER = 'the first row must name the columns: delete any title above it, or export with HEADER';
+const QUOTES = 'a value with a quote must be enclosed in quotes, and its own quotes must be doubled';
+
+/** `head` is the beginning of the source. Throws where the rows can no longer be told apart. */
+export async function* readTable(
+  source: AsyncIterable<Uint8Array>,
+  head: string,
+  options: InputOptions,
+): AsyncGenerator<LineBatch, void, undefined> {
+  const isCopy = options.format === 'copy-text';
+  const delimiter = /[,;\t|]/.exec(head.replaceAll(/"[^"]*"/g, ''))?.[0] ?? ',';
+  const mayBeCopy = delimiter === '\t' && options.format === undefined;
+  const table = new Table(options, mayBeCopy);
+  const rows: Row[] = [];
+  const parser = parse({
+    delimiter,
+    encoding: 'latin1',
+    quote: isCopy ? null : '"',
+    record_delimiter: ['\r\n', '\n', '\r'],
+    relax_column_count: true,
+    max_record_size: LINE_BYTES_MAX,
+    // PostgreSQL writes NULL as nothing, and an empty text as two quotes.
+    cast: (value, { quoting }) => (value === (isCopy ? '\\N' : '') && !quoting ? null : value),
+    // The stream would drop the rows before an error.
+    on_record: (row) => void rows.push(row),
+  });
+  // The callbacks below get the same error.
+  parser.on('error', () => undefined);
+  let bytesRead = 0;
+  function* taken(error: unknown): Generator<LineBatch, void, undefined> {
+    yield table.take(rows.splice(0), bytesRead);
+    if (!(error instanceof Error)) return;
+    const isLong = error instanceof CsvError && error.code === 'CSV_MAX_RECORD_SIZE';
+    const problem = isLong ? `longer than ${LINE_BYTES_MAX} bytes` : `not valid CSV: ${QUOTES}`;
+    throw new CommandFailure(`line ${table.line}: ${problem}${mayBeCopy ? `; ${DOUBLED_BACKSLASHES}` : ''}`);
+  }
+  for await (const chunk of source) {
+    const hasMark = bytesRead === 0 && Buffer.from('\ufeff').equals(chunk.subarray(0, 3));
+    bytesRead += chunk.length;
+    yield* taken(await new Promise((resolve) => void parser.write(chunk.subarray(hasMark ? 3 : 0), resolve)));
+  }
+  yield* taken(await new Promise((resolve) => void parser.end((error?: unknown) => resolve(error))));
+}
+
+class Table {
+  readonly #options: InputOptions;
+  readonly #mayBeCopy: boolean;
+  #header: readonly string[] | null = null;
+  /** The line on which the next row begins. */
+  line = 1;
+
+  constructor(options: InputOptions, mayBeCopy: boolean) {
+    this.#options = options;
+    this.#mayBeCopy = mayBeCopy;
+  }
+
+  take(rows: readonly Row[], bytesRead: number): LineBatch {
+    const numbers: number[] = [];
+    const problems = new Map<number, string>();
+    const lines = rows.map((row, at) => {
+      numbers.push(this.line);
+      const all = row.join(' ');
+      this.line += all.split('\n').length;
+      try {
+        return /^[ \t]*$/.test(all) ? '' : this.#convert(row.map(this.#decode));
+      } catch (error) {
+        if (!(error instanceof EventLineError)) throw error;
+        if (this.#header === null) throw new CommandFailure(`line ${numbers[at] ?? 1}: ${error.message}`);
+        problems.set(at, error.message);
+        return '';
+      }
+    });
+    return { lines, numbers, problems, bytesRead, cells: 'text' };
+  }
+
+  #convert(cells: Row): string {
+    const header = this.#header;
+    if (header === null) {
+      const names = cells.map((name) => name ?? '');
+      const padded = names.find((name) => name !== name.trim());
+      if (padded !== undefined) {
+        throw new EventLineError(
+          `"${padded}" has spaces around it, which count in CSV: remove them in all rows; ${NO_HEADER}`,
+        );
+      }
+      this.#options.columns.fieldsOf(names.filter(Boolean), `; ${NO_HEADER}`);
+      this.#header = names;
+      return '';
+    }
+    if (cells.length < header.findLastIndex(Boolean) + 1 || cells.slice(header.length).some(Boolean)) {
+      throw new EventLineError(`the row has ${counted(cells.length, 'column')}, but the header has ${header.length}`);
+    }
+    if (header.every((name, at) => name === (cells[at] ?? ''))) throw new EventLineError('the row repeats the header');
+    const members = header.map((name, at) => [name, cells[at]] as const);
+    return JSON.stringify(Object.fromEntries(members.filter((member) => member.some(Boolean))));
+  }
+
+  readonly #decode = (cell: string | null): string | null => {
+    if (cell === null) return null;
+    // A cell that has a quote and has passed the parser was written as CSV.
+    if (this.#mayBeCopy && cell.includes('\\') && !cell.includes('"')) {
+      throw new EventLineError(`${DOUBLED_BACKSLASHES}; otherwise add --format csv`);
+    }
+    const bytes = Buffer.from(this.#options.format === 'copy-text' ? unescapeCopy(cell) : cell, 'latin1');
+    if (!isUtf8(bytes)) throw new EventLineError('not valid UTF-8; save the file in that encoding');
+    return bytes.toString();
+  };
+}

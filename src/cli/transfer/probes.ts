@@ -1,0 +1,61 @@
+/**
+ * Asks the store what an import would meet there, without writing.
+ *
+ * The store has no lookup by id, but it checks rights and tombstones, and recognises a repeated
+ * append, before it checks the expected version. So an append that expects an impossible version
+ * finds all this, and never stores anything.
+ */
+import { PermissionDeniedError, WrongExpectedVersionError } from '../../client/index.ts';
+import type { GraveyarClient } from '../../client/index.ts';
+import { isTemporary } from './ordered-writer.ts';
+
+/** More probes at once would miss their deadline if the user's rate of appends is limited. */
+const PROBES_MAX = 100;
+
+/** What the store says to an append. */
+export interface Probed {
+  /** Whether the stream has any of the ids. */
+  readonly exists: boolean;
+  /** Why the stream takes no events from this user. */
+  readonly refusal?: unknown;
+  /** The last revision of the stream, if it has events, but none of the ids. */
+  readonly lastRevision?: number | null;
+}
+
+/** Rejects only if the server gives no answer about the stream. */
+export async function probe(client: GraveyarClient, stream: string, ids: readonly string[]): Promise<Probed> {
+  const events = ids.map((id) => ({ id, type: 'probe' }));
+  try {
+    return { exists: (await client.append(stream, events, { expectedVersion: Number.MAX_SAFE_INTEGER })).duplicate };
+  } catch (error) {
+    if (isTemporary(error)) throw error;
+    if (error instanceof WrongExpectedVersionError) return { exists: false, lastRevision: error.actualRevision };
+    if ((error as { code?: unknown }).code === 'EVENT_ID_CONFLICT') return { exists: true };
+    return { exists: false, refusal: error };
+  }
+}
+
+/** Probes for each event, in order. */
+export async function probeEach(
+  client: GraveyarClient,
+  events: readonly { readonly stream: string; readonly event: { readonly id: string } }[],
+): Promise<readonly Probed[]> {
+  const answers: Probed[] = [];
+  while (answers.length < events.length) {
+    const next = events.slice(answers.length, answers.length + PROBES_MAX);
+    answers.push(...(await Promise.all(next.map(({ stream, event }) => probe(client, stream, [event.id])))));
+  }
+  return answers;
+}
+
+/** The time of the newest event that this user may see, in microseconds, or 0 if there is none. */
+export async function newestTime(client: GraveyarClient): Promise<number> {
+  try {
+    const [newest] = await client.readAll({ direction: 'backwards', limit: 1, includeSystem: true }).toArray();
+    return newest?.createdAt ?? 0;
+  } catch (error) {
+    // The server still refuses an event that cannot have its time.
+    if (error instanceof PermissionDeniedError) return 0;
+    throw error;
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * `graveyar import FILE`: opens the input, connects to the store, and shows the progress.
+ */
+import { createReadStream, statSync } from 'node:fs';
+import { basename } from 'node:path';
+import type { Readable } from 'node:stream';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { timeZoneOf } from '../events/event-time.ts';
+import { Progress } from '../progress.ts';
+import { withClient } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import type { Terminal } from '../terminal.ts';
+import { importEvents } from './import-events.ts';
+import type { ImportResult } from './import-events.ts';
+import { Columns } from './input/columns.ts';
+import type { InputOptions } from './input/columns.ts';
+import { openInput } from './input/input-format.ts';
+import { LineParser } from './input/line-parser.ts';
+
+/** The flags, as commander passes them. */
+export interface FileImportFlags extends ServerFlags {
+  readonly name?: string;
+  readonly keepTimes?: boolean;
+  readonly originalTimes?: boolean;
+  readonly dryRun?: boolean;
+  readonly format?: InputOptions['format'];
+  readonly column?: readonly string[];
+  readonly ignoreOtherColumns?: boolean;
+  readonly timeZone?: string;
+}
+
+const CHUNK_BYTES = 64 * 1024;
+
+/** Imports the file, or standard input for `-`. */
+export async function runFileImport(
+  file: string,
+  flags: FileImportFlags,
+  terminal: Terminal,
+): Promise<ImportResult & { readonly seconds: number }> {
+  const { keepTimes = false, originalTimes = false, dryRun = false, format } = flags;
+  const { clock, interrupted } = terminal;
+  const columns = new Columns(flags.column ?? [], flags.ignoreOtherColumns ?? false);
+  const zone = flags.timeZone === undefined ? null : timeZoneOf('--time-zone', flags.timeZone);
+  const { source, bytes } = open(file, terminal);
+  const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
+  try {
+    const result = await withClient(flags, terminal, async (client) => {
+      const { batches, isGzip, isPlain } = await openInput(source, { format, columns });
+      // A file has the same ids whether it is packed or not.
+      const parser = new LineParser(flags.name ?? basename(file, isGzip ? '.gz' : ''), { format, columns }, zone);
+      const onProgress = (events: number, read: number): void =>
+        progress.update(events, bytes === null || !isPlain ? null : read / bytes);
+      return importEvents(batches, client, {
+        parser,
+        keepTimes,
+        originalTimes,
+        dryRun,
+        clock,
+        onProgress,
+        interrupted,
+      });
+    });
+    progress.update(result.events, 1);
+    return { ...result, seconds: progress.seconds };
+  } finally {
+    // After a failure, an open pipe would keep the process alive.
+    source.destroy();
+    progress.finish();
+  }
+}
+
+/** Opens the input. `bytes` is its size, or null when that is unknown. */
+function open(file: string, terminal: Terminal): { source: Readable; bytes: number | null } {
+  if (file === '-') return { source: terminal.stdin, bytes: null };
+  try {
+    const stats = statSync(file);
+    if (stats.isDirectory()) throw new Error(`${file} is a directory`);
+    return {
+      source: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
+      bytes: stats.isFile() ? stats.size : null,
+    };
+  } catch (error) {
+    throw new CommandFailure(`cannot read the file: ${(error as Error).message}`, EXIT.usage);
+  }
+}

@@ -1,0 +1,232 @@
+// `graveyar import` keeps the order of its input whatever goes wrong, and changes no time silently.
+import fc from 'fast-check';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { GraveyarClient } from '../../../src/client/index.ts';
+import type { Append, AppendResult } from '../../../src/domain/append.ts';
+import { StoreError } from '../../../src/domain/errors.ts';
+import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { importInto } from '../../support/client/import-into.ts';
+import { eventId, part, transaction } from '../../support/events.ts';
+import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
+import { runInProcess } from '../../support/processes/in-process.ts';
+import { runs } from '../../support/runs.ts';
+import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
+
+type Run = (append: Append) => Promise<readonly AppendResult[]>;
+
+/** A server whose sequences pass through `disturb`. */
+async function disturbed(disturb: (append: Append, run: Run) => ReturnType<Run>) {
+  const pipeline = createPipeline(await MemoryStore.open());
+  onTestFinished(() => pipeline.stop());
+  const append: typeof pipeline.append = (asked, signal) =>
+    asked.isSequence === true ? disturb(asked, (one) => pipeline.append(one, signal)) : pipeline.append(asked, signal);
+  return serviceOfTest({ pipeline: { ...pipeline, append } });
+}
+
+const fileOf = (lines: readonly object[]): string =>
+  lines.map((line) => JSON.stringify({ stream: 's', type: 't', ...line })).join('\n');
+const mixed = (length: number) => Array.from({ length }, (_, data) => ({ stream: `s${(data >> 1) % 7}`, data }));
+const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);
+const numbers = (client: GraveyarClient) => Array.fromAsync(client.readAll(), (event) => Number(event.text()));
+const days = (client: GraveyarClient) =>
+  Array.fromAsync(client.readAll(), ({ createdAt }) => new Date(createdAt / 1000).toISOString().slice(0, 10));
+const dated = (...dates: string[]): string => fileOf(dates.map((date) => ({ createdAt: `${date}T00:00:00Z` })));
+
+describe('the order', () => {
+  it('survives an export, and an import with interruptions, failures and other writers', async () => {
+    const history = fc.array(fc.tuple(fc.nat(5), fc.integer({ min: 1, max: 3 })), { maxLength: 40, size: 'max' });
+    const faults = fc.array(fc.tuple(fc.constantFrom('lost', 'overload', 'writer'), fc.nat(10)), { maxLength: 4 });
+    const cuts = fc.array(fc.nat(100), { maxLength: 3 });
+    const property = fc.asyncProperty(history, faults, cuts, fc.boolean(), async (appends, planned, percents, keep) => {
+      const source = await serviceOfTest();
+      await using session = source.client().session();
+      await Promise.all(
+        appends.map(([n, count]) =>
+          session.append(
+            `s${n}`,
+            upTo(count).map((data) => ({ type: 't', data })),
+          ),
+        ),
+      );
+      const left = [...planned];
+      const target = await disturbed(async (append, run) => {
+        const [fault, count = Infinity] = left.pop() ?? [];
+        if (fault === 'overload') throw new StoreError('OVERLOADED', 'full', { queue: 'appends', limit: 1 });
+        if (fault === 'writer' && !keep) await run(transaction([part('s0', [left.length])]));
+        const results = await run({ ...append, streams: append.streams.slice(0, count + 1) });
+        if (fault === 'lost') throw new StoreError('OUTCOME_UNKNOWN', 'lost', { reason: 'failover' });
+        return results;
+      });
+      const { stdout: file } = await runInProcess(['export', '-', '--address', source.address]);
+      const flags = keep ? ['--keep-times'] : [];
+      for (const percent of percents) await importInto(target, file.slice(0, (file.length * percent) / 100), ...flags);
+      expect(await importInto(target, file, ...flags)).toMatchObject({ code: 0 });
+      const content = async (client: GraveyarClient) =>
+        (await client.readAll().toArray())
+          .filter(({ id }) => file.includes(id))
+          .map((event) => [event.streamId, event.id, event.text(), keep && event.createdAt]);
+      expect(await content(target.client())).toEqual(await content(source.client()));
+    });
+    const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+    console.log(`SEED=${seed}`);
+    await fc.assert(property, { seed, numRuns: runs(15), endOnFailure: true });
+  });
+
+  it.each([{ stream: 'closed' }, { typ: 1 }, { id: 5 }])('holds when %j stops it and is deleted', async (bad) => {
+    const target = await serviceOfTest();
+    await target.client().deleteStream('closed', { tombstone: true });
+    const lines: object[] = mixed(1100);
+    const { stderr } = await importInto(target, fileOf(lines.toSpliced(777, 0, bad)));
+    expect(stderr).toMatch(/line 778: .*\n777 events are in the store; .*twice, if the file's name/);
+    expect(await numbers(target.client())).toEqual(upTo(777));
+    expect((await importInto(target, fileOf(lines))).stdout).toContain('777 of them already existed');
+    expect(await numbers(target.client())).toEqual(upTo(1100));
+  });
+
+  it.each([
+    [1000, mixed(2500)],
+    [2, upTo(5).map(() => ({ dataText: 'x'.repeat(512 * 1024) }))],
+    [1, upTo(5).map(() => ({ dataText: 'x'.repeat(512 * 1024 + 1) }))],
+  ])('holds when a signal stops it after a batch of %i', async (count, lines) => {
+    const stop = new AbortController();
+    const target = await disturbed((append, run) => run(append).finally(() => stop.abort()));
+    const args = ['import', '-', '--address', target.address];
+    const { stderr } = await runInProcess(args, [Buffer.from(fileOf(lines))], {}, undefined, stop.signal);
+    expect(stderr).toContain('interrupted');
+    expect(await numbers(target.client())).toHaveLength(count);
+  });
+
+  it('keeps equal lines of files with different names', async () => {
+    const target = await serviceOfTest();
+    for (const name of ['monday', 'tuesday', 'monday']) await importInto(target, fileOf([{}, {}]), '--name', name);
+    expect(await numbers(target.client())).toHaveLength(4);
+  });
+
+  it('takes a repeated line once, and refuses one id for two events', async () => {
+    const target = await serviceOfTest();
+    const line = { id: eventId(1), data: 1 };
+    const { stderr } = await importInto(target, fileOf([line, line, { ...line, data: 2 }]));
+    expect(stderr).toContain('line 3: line 1 has a different event with the same "id"');
+    expect(await numbers(target.client())).toEqual([1]);
+  });
+});
+
+describe('the times', () => {
+  const file = dated('2020-01-01', '2020-01-11', '2020-01-03', '2020-01-04', '2020-02-01');
+
+  it('that change are reported with their cause, and can stay in the metadata', async () => {
+    const target = await serviceOfTest();
+    const { stdout } = await importInto(target, file, '--keep-times', '--original-times');
+    expect(stdout).toMatch(/2 times changed.*\n {2}line 2 .* 2 times by up to 8 days/);
+    expect(await days(target.client())).toEqual(['2020-01-01', '2020-01-11', '2020-01-11', '2020-01-11', '2020-02-01']);
+    const [third] = await target.client().readAll({ from: 2 }).toArray();
+    expect(Buffer.from(third?.metadata ?? []).toString()).toBe('{"originalCreatedAt":"2020-01-03T00:00:00.000Z"}');
+    expect((await importInto(target, dated('2190-01-01'), '--keep-times')).stdout).toMatch(/line 1 .* in the future/);
+  });
+
+  it('are ignored by a plain import, which says so once', async () => {
+    expect((await importInto(await serviceOfTest(), file)).stderr.match(/times in the file are ignored/g)).toHaveLength(
+      1,
+    );
+  });
+
+  it('stop an import when another writer comes in between', async () => {
+    const target = await disturbed(async (append, run) => {
+      const results = await run({ ...append, streams: append.streams.slice(0, 1) });
+      return run(transaction([part('other', [1])])).then(() => results);
+    });
+    expect((await importInto(target, file, '--keep-times')).stderr).toMatch(/line 2: .*newest event/);
+    expect(await target.client().readStream('s').toArray()).toHaveLength(1);
+  });
+
+  it.each([true, false])(
+    'are kept on a secured store, or nothing is written: awaitsImport is %s',
+    async (awaitsImport) => {
+      const target = await startSecured({}, {}, { awaitsImport });
+      await target.as().access.setUser('ann', { password: ADMIN.password, roles: ['writer'] });
+      for (const flags of [['admin', '--dry-run'], ['ann'], ['admin']]) {
+        const args = ['import', '-', '--keep-times', '--address', target.address, '--username', ...flags];
+        const run = await runInProcess(args, [Buffer.from(dated('2020-01-01'))], { GRAVEYAR_PASSWORD: ADMIN.password });
+        expect([run.code === 0, (run.stdout + run.stderr).includes('--await-import')]).toEqual([
+          awaitsImport,
+          !awaitsImport,
+        ]);
+      }
+      expect(await days(target.as())).toEqual(awaitsImport ? ['2020-01-01'] : []);
+    },
+  );
+});
+
+it.each([[[]], [['--ignore-other-columns']]])(
+  'a dry run with %j names every refused line, and writes nothing',
+  async (flags) => {
+    const target = await serviceOfTest();
+    await target.client().deleteStream('closed', { tombstone: true });
+    const file = `${fileOf([{}, { type: '' }, { stream: 'closed' }, { type: '\xff' }])}\nwrong\n{"stream":"s","streamMetadata":{}}\n${fileOf([{}])}`;
+    const { code, stdout } = await importInto(target, Buffer.from(file, 'latin1'), '--dry-run', ...flags);
+    expect([code, stdout.match(/^line \d/gm)?.sort()]).toEqual([1, ['line 2', 'line 3', 'line 4', 'line 5']]);
+    expect(stdout).toContain('2 valid events');
+    expect(await target.client().readAll({ includeSystem: true }).toArray()).toHaveLength(1);
+  },
+);
+
+describe('a table', () => {
+  const HEADER = ['stream', 'kind', 'id', 'data', 'tags'];
+  const ROWS = upTo(40).map((n) => ['ü', 't', `90071992547409${n + 60}`, '"{""a"":\r\n""\\n;,""} "', '"{a,""b c""}"']);
+  const csv = (delimiter: string, end: string): string => [HEADER, ...ROWS].map((row) => row.join(delimiter)).join(end);
+
+  it.each([
+    ['semicolons, a byte order mark and CRLF', `\ufeff${csv(';', '\r\n')}`],
+    ['empty rows', `\n,,,,\n${csv(',', '\n\n,,,,\n')}\n\n`],
+    ['tabs', csv('\t', '\n')],
+    ['empty columns', csv(',', ',,\n')],
+    ['UTF-16', Buffer.from(`\ufeff${csv(',', '\r')}`, 'utf16le')],
+  ])('with %s reads like a clean one', async (_, input) => {
+    const target = await serviceOfTest();
+    await importInto(target, input, '--column', 'type=kind');
+    const found = await Array.fromAsync(target.client().readStream('ü'), (event) => [event.text(), event.tags]);
+    expect(found).toEqual(ROWS.map(() => ['{"a":\r\n"\\n;,"} ', ['a', 'b c']]));
+    expect((await importInto(target, csv(',', '\n'), '--column', 'type=kind')).stdout).toContain('40 of them');
+  });
+
+  const DOUBLED = fileOf([{ data: 'a\nb' }, { data: 'a "b' }, {}]).replaceAll('\\', '\\\\');
+  it.each<[RegExp, string | Buffer, ...string[]]>([
+    [/line 1: .*delete any title/, 'My events\nstream,type\ns,t'],
+    [/line 1: no field takes "payload"/, 'stream,type,payload\ns,t,1'],
+    [/line 1: "data " has spaces/, 'stream,type,data \ns,t,1', '--ignore-other-columns'],
+    [/columns are ignored: "payload"/, 'stream,type,payload\ns,t,1', '--ignore-other-columns'],
+    [/line 1: two columns are named "type"/, 'stream,type,type\ns,t,u'],
+    [/line 4: the row has 1 column/, 'stream,type,dataText\r\ns,t,"a\r\nb"\r\n(1 row)'],
+    [/line 3: not valid CSV.*\n1 event is/, 'stream,type\ns,t\ns,"t'],
+    [/line 2: not valid UTF-8/, Buffer.from('stream,type\nü,t', 'latin1')],
+    [/line 2: .*dataHex/, 'stream,type,data\ns,t,\\x00'],
+    [/line 2: .*--time-zone/, 'stream,type,createdat\ns,t,2020-01-01 10:00:00', '--keep-times'],
+    [/line 2: .*--format copy-text/, 'stream\ttype\tdataText\ns\tt\ta\\nb'],
+    [/line 2: .*--format copy-text\n0 events are in the store\n/, DOUBLED],
+    [/line 2: .*--format copy-text\n0 events are in the store\n/, DOUBLED, '--ignore-other-columns'],
+    [/note: .*line 1: .*--format copy-text/, fileOf([{ data: 'a\\nb' }])],
+    [/"BST" is not a zone/, '', '--time-zone', 'BST'],
+  ])('gets the message %s', async (message, input, ...flags) => {
+    expect((await importInto(await serviceOfTest(), input, ...flags)).stderr).toMatch(message);
+  });
+
+  it('has local times that follow each other through the hour that a zone repeats', async () => {
+    const target = await serviceOfTest();
+    const rows = ['01:50', '02:40', '02:10', '03:00'].map((time) => `s,t,2020-10-25 ${time}`);
+    const file = ['stream,type,createdAt', ...rows].join('\n');
+    const { stderr } = await importInto(target, file, '--keep-times', '--time-zone', 'Europe/Berlin');
+    expect(stderr).toMatch(/2 times are in an hour .* line 3/);
+    const times = await Array.fromAsync(target.client().readAll(), ({ createdAt }) => new Date(createdAt / 1000));
+    expect(times.map((time) => time.toISOString().slice(11, 16))).toEqual(['23:50', '00:40', '01:10', '02:00']);
+  });
+
+  it('has derived ids that never change between versions', async () => {
+    const target = await serviceOfTest();
+    await importInto(target, 'stream,type,id,data\ns,t,7,1\ns,t,,1');
+    expect(await Array.fromAsync(target.client().readAll(), ({ id }) => id)).toEqual([
+      'fe4df845-6528-824f-86fa-3d2dcf7edebd',
+      'adf9f3e1-ddb1-898e-bea7-523580dadc09',
+    ]);
+  });
+});

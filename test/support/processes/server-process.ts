@@ -80,7 +80,9 @@ process.once('exit', () => {
 /** Starts a server, on free ports unless the flags say otherwise. Does not wait until it serves. */
 export function spawnServer(options: ServerProcessOptions): SpawnedServer {
   const { dataDirectory, main = MAIN, flags = [], wrapper = [], logFile } = options;
-  const fixed = ['--data-directory', dataDirectory, '--port', '0', '--metrics-port', '0', '--log-format', 'json'];
+  const defaults = { '--data-directory': dataDirectory, '--port': '0', '--metrics-port': '0', '--log-format': 'json' };
+  // A repeated flag would put a warning into the log.
+  const fixed = Object.entries(defaults).flatMap((pair) => (flags.includes(pair[0]) ? [] : pair));
   const [command = '', ...args] = [...wrapper, process.execPath, main, 'serve', ...fixed, ...flags];
   const child = spawn(command, args, {
     env: cleanEnvironment({}, main),

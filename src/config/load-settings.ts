@@ -112,9 +112,7 @@ function parseFile(file: SettingsSources['file'], problems: string[]): Map<strin
   try {
     content = JSON.parse(file.text);
   } catch (error) {
-    // The parser may quote the text around the error, and with it a secret.
-    const reason = (error as Error).message.replace(/^Unexpected token .*/s, 'a value lacks its quotes, or is missing');
-    problems.push(`${file.path}: not valid JSON: ${reason}`);
+    problems.push(`${file.path}: not valid JSON: ${syntaxProblem(file.text, error as Error)}`);
     return new Map();
   }
   if (typeof content !== 'object' || content === null || Array.isArray(content)) {
@@ -128,6 +126,17 @@ function parseFile(file: SettingsSources['file'], problems: string[]): Map<strin
     problems.push(`"${key}" in ${file.path}: no such setting${meant === null ? '' : `; did you mean ${meant}?`}`);
   }
   return found;
+}
+
+/** Names the mistake in a file that is not valid JSON. */
+function syntaxProblem(text: string, { message }: Error): string {
+  const outsideStrings = text.replace(/"(?:[^"\\\n]|\\.)*"/g, '""').trim();
+  if (outsideStrings === '') return 'the file is empty; write {} for no settings';
+  if (/(?:^|[\s,])(?:\/[/*]|#)/.test(outsideStrings)) return 'JSON allows no comments';
+  if (!outsideStrings.startsWith('{')) return 'the file must begin with "{"';
+  if (/,\s*\}/.test(outsideStrings)) return 'JSON allows no comma after the last value';
+  // The parser may quote the text around the error, and with it a secret.
+  return message.replace(/^Unexpected token .*/s, 'a value lacks its quotes, or is missing');
 }
 
 function checkRelations(settings: Settings, problems: string[]): void {

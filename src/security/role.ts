@@ -10,7 +10,7 @@ const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup
  */
 const GROUP_ACTIONS = ['group-consume', 'group-admin'] as const;
 /** Actions on the cluster and on users. `full-backup` reads all records, also of system streams. */
-const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users', 'full-backup'] as const;
+export const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users', 'full-backup'] as const;
 /** The actions that roles can grant. */
 export const ACTIONS = [...STREAM_ACTIONS, ...GROUP_ACTIONS, ...CLUSTER_ACTIONS] as const;
 

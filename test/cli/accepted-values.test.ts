@@ -162,6 +162,14 @@ describe('a value that cannot take effect', () => {
     expect((await offline(line)).stderr).toContain(text);
   });
 
+  it('gets a warning if it limits an action on the cluster to some streams', async () => {
+    const { address } = await startSecured();
+    const set = ['roles', 'set', 'r', '--address', address, '--username', ADMIN.username, '--grant'];
+    const grant = (text: string) => runInProcess([...set, text], [], { GRAVEYAR_PASSWORD: ADMIN.password });
+    expect(await grant('read,full-backup on a*')).toMatchObject(warned('"on a*" does not limit full-backup'));
+    expect(await grant('read,full-backup')).toMatchObject({ code: 0, stderr: '' });
+  });
+
   it('gets no warning if it is only repeated', async () => {
     const { run } = await storeWith('a');
     expect(await run('streams --all --json --json --timeout 9s --timeout 9s')).toMatchObject({ code: 0, stderr: '' });
@@ -209,6 +217,17 @@ describe('settings', () => {
     const { stdout, stderr } = await offline(`serve --print-config ${flags}`);
     expect(stderr.match(/only the last/g)).toHaveLength(1);
     expect(JSON.parse(stdout)).toMatchObject(expected);
+  });
+
+  it.each([
+    [' ', 'the file is empty'],
+    ['// ours\n{}', 'JSON allows no comments'],
+    ['{\n  # ours\n}', 'JSON allows no comments'],
+    ['port: 1', 'must begin with "{"'],
+    ['{"port":1,\n}', 'no comma after the last'],
+  ])('name the mistake in the file %j', async (text, cause) => {
+    await writeFile(at('wrong.json'), text);
+    expect((await offline(`serve --print-config --config ${at('wrong.json')}`)).stderr).toContain(cause);
   });
 
   const JWT = '"authentication":true,"jwtIssuer":"https://a","jwtAudience":"a"';

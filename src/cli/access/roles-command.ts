@@ -4,6 +4,8 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import type { Grant } from '../../client/index.ts';
+import { CLUSTER_ACTIONS } from '../../security/role.ts';
+import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { runsAccess, tableOf } from './access-command.ts';
 
@@ -44,6 +46,11 @@ export function addRolesCommand(program: Command, terminal: Terminal): void {
     );
   runsAccess(set, terminal, async (client, name, { grant = [] }) => {
     await client.access.setRole(name, grant);
+    for (const { actions, streams } of grant.filter((one) => one.streams !== '*')) {
+      for (const action of CLUSTER_ACTIONS.filter((one) => actions.includes(one))) {
+        warningsTo(terminal)(`--grant: "on ${streams}" does not limit ${action}, which applies to the whole cluster`);
+      }
+    }
     return { value: { role: name }, text: `role ${name} was set` };
   });
   const remove = roles.command('remove <role>').description('remove a role; its holders lose what it grants');

@@ -24,6 +24,12 @@ const EXTENSIONS = 3;
 /** A consumer is stuck when events wait, and the application takes none for this long. */
 const STUCK_MILLIS = 1_000;
 
+/**
+ * A process that was frozen begins no event for this long. Unread deliveries may have expired in
+ * the meantime, and the notice that says so is behind them in the connection.
+ */
+const CATCH_UP_MILLIS = 100;
+
 const OVERDUE = 'the consumer did not settle it in time';
 
 /** How long to wait until the server knows that the consumer has left. */
@@ -55,7 +61,8 @@ export class ConsumerCall implements Settler {
   readonly #held = new Map<number, Held>();
   /** How long the server lets a consumer hold an event without an extension. */
   #acknowledgeMillis = Infinity;
-  #extendedAt = 0;
+  #extendedAt = Infinity;
+  #isCatchingUp = false;
   /** When the application last asked for an event. */
   #askedAt = 0;
   /** The credits of returned and revoked events wait until the application asks for an event. */
@@ -93,7 +100,7 @@ export class ConsumerCall implements Settler {
       this.#withheld = 0;
       this.#sendSoon();
     }
-    return this.#shift();
+    return this.#isCatchingUp ? null : this.#shift();
   }
 
   /** The next event. Rejects when the call has ended. Null after {@link wake}. */
@@ -219,10 +226,20 @@ export class ConsumerCall implements Settler {
   #revokeOverdue(now: number): void {
     const since = now - this.#acknowledgeMillis;
     if (this.#extendedAt > since) return;
+    this.#catchUp();
     for (const [id, { receivedAt }] of this.#held) {
       if (receivedAt > since) return;
       this.#revoke(id);
     }
+  }
+
+  #catchUp(): void {
+    if (this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    this.#clock.setTimer(CATCH_UP_MILLIS, () => {
+      this.#isCatchingUp = false;
+      this.wake();
+    });
   }
 
   #revoke(id: number): void {

@@ -107,6 +107,7 @@ describe('the signal of a delivery is aborted', () => {
     clientClock.jump(LIMIT);
     expect(aborted(begun)).toEqual([true]);
     release();
+    clientClock.advance(100);
     await eventually('both events again', () => begun.length === 3);
     expect(begun.map(({ attempt }) => attempt)).toEqual([1, 2, 2]);
   });

@@ -7,10 +7,13 @@
  */
 import { PermissionDeniedError, WrongExpectedVersionError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';
+import { limits } from '../../domain/limits.ts';
 import { isTemporary } from './ordered-writer.ts';
 
-/** More probes at once would miss their deadline if the user's rate of appends is limited. */
-const PROBES_MAX = 100;
+interface Sought {
+  readonly stream: string;
+  readonly event: { readonly id: string };
+}
 
 /** What the store says to an append. */
 export interface Probed {
@@ -35,17 +38,36 @@ export async function probe(client: GraveyarClient, stream: string, ids: readonl
   }
 }
 
-/** Probes for each event, in order. */
-export async function probeEach(
-  client: GraveyarClient,
-  events: readonly { readonly stream: string; readonly event: { readonly id: string } }[],
-): Promise<readonly Probed[]> {
+/** Probes for each event, in order. The answers need not have `lastRevision`. */
+export async function probeEach(client: GraveyarClient, events: readonly Sought[]): Promise<readonly Probed[]> {
   const answers: Probed[] = [];
   while (answers.length < events.length) {
-    const next = events.slice(answers.length, answers.length + PROBES_MAX);
-    answers.push(...(await Promise.all(next.map(({ stream, event }) => probe(client, stream, [event.id])))));
+    const next = events.slice(answers.length, answers.length + limits.streamsPerTransaction);
+    const common = await probeTogether(client, next);
+    answers.push(
+      ...(await Promise.all(next.map(async ({ stream, event }) => common ?? probe(client, stream, [event.id])))),
+    );
   }
   return answers;
+}
+
+/** One transaction answers for all events if all are new, or all exist. Otherwise returns null. */
+async function probeTogether(client: GraveyarClient, events: readonly Sought[]): Promise<Probed | null> {
+  const parts = Array.from(
+    Map.groupBy(events, ({ stream }) => stream),
+    ([streamId, own]) => ({
+      streamId,
+      events: own.map(({ event }) => ({ id: event.id, type: 'probe' })),
+      expectedVersion: Number.MAX_SAFE_INTEGER,
+    }),
+  );
+  try {
+    await client.transaction(parts);
+    return { exists: true };
+  } catch (error) {
+    if (isTemporary(error)) throw error;
+    return error instanceof WrongExpectedVersionError ? { exists: false } : null;
+  }
 }
 
 /** The time of the newest event that this user may see, in microseconds, or 0 if there is none. */

@@ -79,6 +79,7 @@ describe('the order', () => {
     const lines: object[] = mixed(1100);
     const { stderr } = await importInto(target, fileOf(lines.toSpliced(777, 0, bad)));
     expect(stderr).toMatch(/line 778: .*\n777 events are in the store; .*twice, if the file's name/);
+    expect((await importInto(target, fileOf(lines), '--dry-run')).stdout).toContain('1,100 valid events, 777 of them');
     expect(await numbers(target.client())).toEqual(upTo(777));
     expect((await importInto(target, fileOf(lines))).stdout).toContain('777 of them already existed');
     expect(await numbers(target.client())).toEqual(upTo(1100));
@@ -209,6 +210,12 @@ describe('a table', () => {
     [/"BST" is not a zone/, '', '--time-zone', 'BST'],
   ])('gets the message %s', async (message, input, ...flags) => {
     expect((await importInto(await serviceOfTest(), input, ...flags)).stderr).toMatch(message);
+  });
+
+  it('keeps the escapes that COPY never writes', async () => {
+    const target = await serviceOfTest();
+    await importInto(target, String.raw`{"stream":"\u00e4","type":"t"}`, '--format', 'copy-text');
+    expect(await target.client().readStream('ä').toArray()).toHaveLength(1);
   });
 
   it('has local times that follow each other through the hour that a zone repeats', async () => {

@@ -10,9 +10,9 @@ export const DOUBLED_BACKSLASHES =
 /** PostgreSQL also reads octal and hexadecimal escapes, but never writes them. */
 const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
-/** Returns the text that PostgreSQL has escaped. */
+/** Returns the text that PostgreSQL has escaped. Other escapes belong to the text, and stay. */
 export function unescapeCopy(text: string): string {
-  return text.replaceAll(/\\([^])/g, (_, letter: string) => ESCAPES[letter] ?? letter);
+  return text.replaceAll(/\\([bfnrtv\\,;|])/g, (_, letter: string) => ESCAPES[letter] ?? letter);
 }
 
 /** Unescapes a whole input of one column. A row of `json_agg` may be too long to hold in memory. */

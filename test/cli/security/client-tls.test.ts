@@ -69,7 +69,16 @@ describe('a server with a certificate', () => {
       elsewhere.stop(),
     );
     expect(other.code).toBe(8);
-    const forwarded = await append(server, ['--address', server.address, '--tls-ca', at('ca.crt')]);
+    const forwarded = await runGraveyar([
+      'append',
+      's',
+      '--type',
+      't',
+      '--address',
+      server.address,
+      '--tls-ca',
+      at('ca.crt'),
+    ]);
     expect([forwarded.code, forwarded.stderr]).toEqual([0, '']);
   });
 });

@@ -3,10 +3,12 @@
  * throws if its promise is broken.
  */
 import { randomUUID } from 'node:crypto';
+import { isStoreError } from '../../src/domain/errors.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import { FencedLog } from '../../src/storage/cql/log/fenced-log.ts';
 import type { LogTable } from '../../src/storage/cql/log/log-table.ts';
+import { CqlFailure } from '../../src/storage/cql/log/log-table.ts';
 import { rewrittenId } from '../../src/storage/cql/log/row-version.ts';
 import { IntentLog } from '../../src/storage/cql/removal/intent-log.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
@@ -45,4 +47,26 @@ export async function rewrittenCommitIsRecognized(): Promise<void> {
   };
   const outcome = await first.commit({ id: row.group, count: 1, rows: [row], chunks: [] }, Uint8Array.of(0), signal);
   ensure(outcome === 'committed', 'a commit that took effect is not reported as lost', () => outcome);
+}
+
+/** A commit takes effect without an answer, and then the database refuses every statement. */
+export async function unansweredCommitStaysUnknown(): Promise<void> {
+  const { log } = memoryTables();
+  const leader = await takeOver(log, 1);
+  const waiting = new AbortController();
+  const swap = log.swap.bind(log);
+  log.swap = async (...attempt) => {
+    log.swap = () => {
+      // The leader gives up in the pause after this refusal, when no attempt is in progress.
+      setImmediate(() => waiting.abort());
+      return Promise.reject(new CqlFailure('nothing-done', 'unavailable'));
+    };
+    await swap(...attempt);
+    throw new CqlFailure('unknown', 'timeout');
+  };
+  const row = { position: 0, group: randomUUID(), size: 1, data: Uint8Array.of(1) };
+  const outcome = await leader
+    .commit({ id: row.group, count: 1, rows: [row], chunks: [] }, Uint8Array.of(0), waiting.signal)
+    .catch((error: unknown) => (isStoreError(error) ? error.code : String(error)));
+  ensure(outcome === 'OUTCOME_UNKNOWN', 'a commit that took effect is not reported as refused', () => outcome);
 }

@@ -10,7 +10,7 @@ import type { HuntResult } from './hunt.ts';
 
 const run = promisify(execFile);
 const ROOT = new URL('../../', import.meta.url).pathname;
-/** The longest hunts run thousands of seeds, and a seed of whole members takes about a second. */
+/** The longest hunts run over a thousand seeds of whole members, at about a second each. */
 const TIMEOUT_MILLIS = 60 * 60_000;
 const PROCESSES = 2;
 

@@ -3,6 +3,7 @@
  * line. Run it with `node --import ./test/faults/plant.ts test/faults/hunt.ts` and PLANTED_FAULT.
  * Without the planted fault, it must find nothing.
  */
+import { keepProcessAlive } from '../../src/lib/clock.ts';
 import { runCampaign } from '../simulation/campaign/campaign.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { FAULTS } from './table.ts';
@@ -35,4 +36,6 @@ async function hunt(name: string): Promise<HuntResult> {
   return { caught: failures.length > 0, seeds, events, message: failures[0]?.message ?? '' };
 }
 
+const release = keepProcessAlive();
 console.log(JSON.stringify(await hunt(process.env['PLANTED_FAULT'] ?? '')));
+release();

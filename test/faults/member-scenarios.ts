@@ -35,3 +35,18 @@ export async function setBackMemberElectsNobody(): Promise<void> {
     await cluster.stop();
   }
 }
+
+/** Whichever operation of the disk fails while a single member starts again, the start ends. */
+export async function failedStartEnds(): Promise<void> {
+  for (let operation = 1; ; operation++) {
+    const cluster = new MemoryCluster();
+    const { fileSystem } = (await cluster.open('a', { kind: 'alone' })).disk;
+    await cluster.append(1);
+    await cluster.crash('a');
+    fileSystem.failAt(fileSystem.operations + operation);
+    let hasEnded = false;
+    void Promise.allSettled([cluster.open('a', { kind: 'alone' })]).then(() => (hasEnded = true));
+    await eventually(`the end of a start whose operation ${operation} failed`, () => hasEnded, 20_000);
+    if (cluster.members.has('a')) return cluster.crash('a');
+  }
+}

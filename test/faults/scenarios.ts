@@ -16,7 +16,7 @@ import { runOrderedSession, runSharedAppends } from '../support/client/session-r
 import { runLoads } from '../support/pipeline/load-runs.ts';
 import { cqlNodes, reclaimingNode } from '../support/pipeline/load-subjects.ts';
 import { runRestores } from '../support/restore/restore-runs.ts';
-import { setBackMemberElectsNobody } from './member-scenarios.ts';
+import { failedStartEnds, setBackMemberElectsNobody } from './member-scenarios.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
@@ -284,11 +284,13 @@ export const SCENARIOS = {
   'chunks of a snapshot are whole transactions': chunksAreWholeTransactions,
   'a restore answers as the original did': () => seeded(runRestores, 6),
   'a member that was set back elects nobody': setBackMemberElectsNobody,
+  'a start that fails ends': failedStartEnds,
   'time never goes back': timeNeverGoesBack,
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
-  'nodes share a CQL database': () => seeded(simulateStore, 120),
+  'nodes share a CQL database': () => seeded(simulateStore, 60),
   'a deposed leader rewrites nothing': cql.deposedLeaderRewritesNothing,
   'a rewritten commit is recognized': cql.rewrittenCommitIsRecognized,
+  'an unanswered commit stays unknown': cql.unansweredCommitStaysUnknown,
   'reclaiming waits for the archive': archive.reclaimingWaits,
   'lost moments are told': archive.lossesAreTold,
   'a leader without a target loses nothing': archive.mistakenLeaderLosesNothing,

@@ -68,7 +68,7 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
     mistake: 'the driver repeats a failed statement, and reports only how the last attempt ended',
     find: 'const attempt = ask();',
     replace: 'const attempt = ask().catch(() => ask());',
-    caughtBy: STORE,
+    caughtBy: { scenario: 'an unanswered commit stays unknown' },
   },
   {
     name: 'cql-full-bucket-unsettled',

@@ -160,7 +160,7 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
     mistake: 'a member that fails while it opens waits for its own driver forever',
     find: 'await Promise.race([this.#begin(), this.store.failed]);',
     replace: 'await this.#begin();',
-    caughtBy: whole(6_000),
+    caughtBy: { scenario: 'a start that fails ends' },
   },
   {
     name: 'retry-applied-twice',

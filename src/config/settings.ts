@@ -97,7 +97,7 @@ export const settings = {
     '<path>',
   ),
   heal: wordSetting(
-    'what a quarantined member does: with ask, it waits for "graveyar cluster rejoin"; with rejoin, it discards its data and copies the data of the other members, which only one member does at a time',
+    'what a quarantined member does: with ask, it waits for "graveyar cluster rejoin"; with rejoin, it discards its data and copies the data of the other members; members rejoin one at a time',
     ['ask', 'rejoin'],
     'ask',
   ),
@@ -134,7 +134,7 @@ export const settings = {
     '720h',
   ),
   awaitImport: switchSetting(
-    "let a new store import events with their original times although it has users or backups: the store's own events get the time of the event before them, until an application first writes; set it on all members from their first start",
+    "let a new store import events with their original times even if it has users or backups: the store's own events get the time of the event before them, until an application first writes; set it on all members from their first start",
   ),
   metricsHost: textSetting('address to listen on for --metrics-port', '<address>', '127.0.0.1'),
   metricsPort: integerSetting(
@@ -177,7 +177,7 @@ export const settings = {
     '32MiB',
   ),
   diskReserve: optionalSizeSetting(
-    'the server refuses appends when less disk space than this is free, so that deletions and maintenance still work; if not set, a tenth of the disk but at most 1GiB, or half of a small disk',
+    'the server refuses appends when less disk space than this is free, so that deletions and maintenance still work; if not set, 1GiB on a disk of 10GiB or more, and up to half of a smaller disk',
     { min: 0, max: 1024 * GiB },
   ),
   archiveTo: optionalTextSetting(

@@ -54,12 +54,12 @@ export async function commandsPage(): Promise<string> {
   const [, ...exitCodes] = EXIT_CODE_HELP.split('\n');
   return page(
     'Commands',
-    '`graveyar COMMAND --help` shows more: defaults, file formats and examples. A flag is described where it first occurs.',
-    'Times look like `2026-12-01T10:00:00Z` or `2026-12-01 10:00`. Without a zone they are local, but a day alone begins at midnight UTC. Control characters in output are escaped, except in JSON lines of events to a pipe or file.',
+    '`graveyar COMMAND --help` shows more: defaults, file formats and examples. If several commands share a flag, only the first command describes it. The later commands list it after "Takes".',
+    'Times look like `2026-12-01T10:00:00Z` or `2026-12-01 10:00`. A time without a zone is local time, but a date without a time means midnight UTC. Commands escape control characters in their output, except when they write events as JSON lines to a pipe or file.',
     '## Repeated flags',
-    'A flag that selects or lists things adds up when you repeat it: `--revisions 0 --revisions 2` selects both events. The description of such a flag says that you can repeat it. Every other flag keeps its last value, and the command warns on standard error. The command also warns about a flag that has no effect beside the other flags.',
+    'A flag that selects or lists things adds up when you repeat it: `--revisions 0 --revisions 2` selects both events. The description of such a flag says that you can repeat it. Every other flag keeps its last value, and the command warns on standard error. The command also warns about a flag that has no effect in combination with the other flags.',
     '`--address` does not add up, because two flags may name different stores. Separate the members of one store with commas.',
-    'A consumer group stores several prefixes or patterns as one RE2 pattern, within the [limits](limits.md) of a pattern. With several `--stream-prefix` flags, its creator and its consumers therefore need their rights on all streams. If the values do not fit into one pattern, or the creator lacks those rights, `groups create` uses only the last value and warns.',
+    'A consumer group stores several prefixes or patterns as one RE2 pattern, within the [limits](limits.md) of a pattern. With several `--stream-prefix` flags, its creator and its consumers therefore need their rights on `*`, not only on those prefixes. If the values do not fit into one pattern, or the creator lacks those rights, `groups create` uses only the last value and warns.',
     '## Connecting',
     'Commands that talk to a server take these flags:',
     connection.join('\n'),

@@ -11,7 +11,7 @@ import { code, page, plain, table } from './markdown.ts';
 
 const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, which names the field. Text is measured in bytes of UTF-8.
 The SDK exports these numbers as \`limits\`. A server with less than 1 GiB of
-[memory](../operating/monitoring.md#memory) has a lower limit for the size of a request.`;
+[memory](../operating/production.md#memory) has a lower limit for the size of a request.`;
 
 /** Returns the doc comments of the properties in a file, by name. */
 function commentsIn(path: string): Map<string, string> {

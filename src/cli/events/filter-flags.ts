@@ -53,7 +53,7 @@ export function addFilterFlags(command: Command): Command {
     )
     .option('--type <type>', 'only events of this type; repeat for alternatives', listArgument)
     .option('--tag <tag>', 'only events with this tag; repeat to require all', listArgument)
-    .option('--system', 'include events of system streams, whose ids begin with $');
+    .option('--system', 'include events of system streams, such as $users');
 }
 
 /** Returns what the flags select. Throws when flags of different kinds are combined. */

@@ -52,7 +52,7 @@ interface RestoreFlags extends ArchiveFlags {
 /** Adds the command to `graveyar backup`. */
 export function addRestoreCommand(backup: Command, terminal: Terminal): void {
   const command = addArchiveFlags(backup.command('restore'))
-    .description('make a new store from an archive, as of any point in time')
+    .description('make a new store from an archive, up to a point in time')
     .requiredOption('--into <store>', 'the new data directory, or cql://host:port/keyspace?datacenter=name');
   addMomentFlags(command, '--to-time', '--to-position')
     .addOption(

@@ -97,7 +97,7 @@ function createRefusalMetrics(registry: Registry): Pick<ClusterObserver, 'messag
   });
   const refusedConnections = new Counter({
     name: `${METRIC_PREFIX}peer_connections_refused_total`,
-    help: 'Refused connections on the peer port, by reason: places, tls, protocol or membership.',
+    help: 'Refused connections on the peer port, by reason: places (too many), tls, protocol or membership.',
     labelNames: ['kind'],
     registers,
   });

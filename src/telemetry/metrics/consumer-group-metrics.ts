@@ -15,7 +15,7 @@ export interface GroupMeasurement extends GroupStats {
 const GAUGES: Readonly<Record<string, readonly [help: string, value: (group: GroupMeasurement) => number]>> = {
   consumers: ['Consumers of the consumer group.', ({ consumers }) => consumers],
   in_flight: ['Events that were delivered to consumers, and wait for their answer.', ({ inFlight }) => inFlight],
-  delayed: ['Refused events that wait for a retry.', ({ delayed }) => delayed],
+  delayed: ['Events that failed in a consumer, and wait for a retry.', ({ delayed }) => delayed],
   parked: ['Parked events.', ({ parked }) => parked],
   redeliveries: ['Redeliveries since the consumer group last started to run.', (group) => group.redeliveries],
   lag_events: ['Events that the consumer group still has to handle.', ({ lagEvents }) => lagEvents],

@@ -12,8 +12,8 @@ export function createSubscriptionMetrics({ registry }: MetricsRegistry): Subscr
   const registers = [registry];
   const gauge = (name: string, help: string): Gauge => new Gauge({ name: METRIC_PREFIX + name, help, registers });
   const subscribers = gauge('subscribers', 'Open subscriptions.');
-  const depthAppends = gauge('subscription_queue_appends', 'Appends in the longest live queue.');
-  const depthBytes = gauge('subscription_queue_bytes', 'Bytes in the largest live queue.');
+  const depthAppends = gauge('subscription_queue_appends', 'Appends in the longest queue of a subscriber.');
+  const depthBytes = gauge('subscription_queue_bytes', 'Bytes in the largest queue of a subscriber.');
   const fellBehind = new Counter({
     name: `${METRIC_PREFIX}subscriptions_fell_behind_total`,
     help: 'How often a subscriber was too slow for live events and fell back to reading from disk.',

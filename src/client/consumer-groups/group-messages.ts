@@ -24,7 +24,7 @@ export type GroupSource =
   | { readonly stream: string }
   | {
       readonly filter?: Filter;
-      /** Also delivers events of system streams, whose ids begin with `$`. Default: false. */
+      /** Also delivers the events of system streams. Default: false. */
       readonly includeSystem?: boolean;
     };
 

@@ -7,6 +7,7 @@ import type { Append, AppendResult } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { limits } from '../../domain/limits.ts';
 import type { CallerPipeline, EventPipeline } from '../../pipeline/event-pipeline.ts';
+import { appendErasure } from '../../pipeline/system/append-erasure.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import { accessMethods } from './access-methods.ts';
 import { METHOD_RULES } from '../access/method-rules.ts';
@@ -134,9 +135,10 @@ type MetadataCalls = Pick<
   'getStreamMetadata' | 'setStreamMetadata' | 'deleteStream' | 'eraseEvents' | 'eraseStream'
 >;
 
-function metadataMethods(pipelineOf: PipelineOf, forwarder: Forwarder | null): MetadataCalls {
+function metadataMethods(pipeline: EventPipeline, pipelineOf: PipelineOf, forwarder: Forwarder | null): MetadataCalls {
   const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
     pipelineOf(call).append(append, signal);
+  const erase: typeof run = (append, signal, call) => appendErasure(append, pipelineOf(call), pipeline, signal);
   const target = ({ streams }: Append): string => streams.map(subjectOfPart).join(' ');
   const change = (definition: UnaryMethod<Append, readonly AppendResult[]>, path: string): CallFactory =>
     leaderCalls(definition, path, forwarder, true);
@@ -152,7 +154,7 @@ function metadataMethods(pipelineOf: PipelineOf, forwarder: Forwarder | null): M
       setStreamMetadata.path,
     ),
     deleteStream: change({ read: readDeleteStream, run, encode: encodeDeleteStream, target }, deleteStream.path),
-    eraseEvents: change({ read: readEraseEvents, run, encode: encodeErased, target }, eraseEvents.path),
+    eraseEvents: change({ read: readEraseEvents, run: erase, encode: encodeErased, target }, eraseEvents.path),
     eraseStream: change({ read: readEraseStream, run, encode: encodeErased, target }, eraseStream.path),
   };
 }
@@ -186,7 +188,7 @@ function eventStore(
       framed: true,
       endless: true,
     }),
-    ...metadataMethods(pipelineOf, forwarder),
+    ...metadataMethods(pipeline, pipelineOf, forwarder),
     listStreams: unary({
       read: readListStreamsRequest,
       run: (request, signal, call) => pipelineOf(call).listStreams(request, signal),

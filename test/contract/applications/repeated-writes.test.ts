@@ -218,6 +218,22 @@ it('carries out different removals that have the same id', async () => {
   await expect(sdk.deleteStream('s', { deletionId: '' })).rejects.toMatchObject({ field: 'deletionId' });
 });
 
+it('carries out different erasures that have the same id over HTTP, each once', async () => {
+  const { sdk, http } = await clientsOf(await serviceOfTest());
+  const erase = (stream: string, which: object): Promise<unknown> =>
+    http.ok(`POST /streams/${stream}/erase-events`, { ...which, id: ID, reason: 'test' });
+  const eraseAll = async (): Promise<unknown[]> => [
+    await erase('a', { ranges: [{ from: 1, to: 1 }] }),
+    await erase('a', { ranges: [{ from: 0, to: 0 }] }),
+    await erase('b', { all: true }),
+  ];
+  for (const stream of ['a', 'b']) await sdk.append(stream, EVENTS);
+  const answers = await eraseAll();
+  await sdk.append('b', [moved(1)]);
+  expect(await eraseAll()).toEqual(answers);
+  expect(await Array.fromAsync(sdk.readAll(), ({ erased }) => erased)).toEqual([true, true, true, true, false]);
+});
+
 it('repeats a truncation of the CLI that has left no event', async () => {
   const { sdk, cli } = await clientsOf(await serviceOfTest());
   await sdk.append('s', EVENTS);

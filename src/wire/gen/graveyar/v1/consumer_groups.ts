@@ -99,10 +99,7 @@ export interface GroupSource_AllSource {
   filter:
     | Filter
     | undefined;
-  /**
-   * Whether to deliver events of system streams, whose ids begin with "$", except those of consumer
-   * groups.
-   */
+  /** Whether to deliver the events of system streams, except those of consumer groups. */
   includeSystem: boolean;
 }
 

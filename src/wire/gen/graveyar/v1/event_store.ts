@@ -878,8 +878,9 @@ export interface EraseEventsRequest {
     | ExpectedVersion
     | undefined;
   /**
-   * UUID that makes the call safe to repeat. Empty: the server generates one. Each erasure
-   * needs its own id, also in another stream: a call with a known id erases nothing.
+   * UUID that makes the call safe to repeat. Empty: the server generates one. A call with a
+   * known id is a new erasure if it names another stream or other ranges. With `all`, it repeats an
+   * erasure of one range that begins at revision 0.
    */
   id: string;
   /** See AppendEventRequest. It also covers the ranges. */

@@ -11,7 +11,7 @@ export { formatEventTime };
 /** These match RFC 3339, and the variants of it that ISO 8601 and SQL tools write. */
 const DAY = /(?<year>\d{4})(?:-(?<month>\d\d)(?:-(?<day>\d\d))?)?/.source;
 const CLOCK = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?/.source;
-const ZONE = /(?<zone>Z|UTC|GMT|(?<hours>[+-]\d\d)(?::?(?<minutes>\d\d))?)/.source;
+const ZONE = /(?<zone>Z|UTC|GMT|(?<hours>[+-]\d\d)(?::?(?<minutes>\d\d)(?::(?<seconds>[0-5]\d))?)?)/.source;
 const TIME = new RegExp(`^${DAY}(?:(?:T| +)${CLOCK} *${ZONE}?)?$`, 'i');
 /** Matches other forms in which day and month are clear: `2026/01/31`, and the output of `date`. */
 const OTHER_TIME = /^\d{4}[/-]\d\d?[/-]\d|^(?=.*\b\d{4}\b).*\b(jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i;
@@ -133,11 +133,13 @@ function isBeyondMonth(text: string): boolean {
  */
 function microsOf(parts: Readonly<Record<string, string | undefined>>): number | null {
   const { year = '', month = '01', day = '01', hour, minute = '00', second = '00', fraction = '' } = parts;
-  const { hours, minutes = '00' } = parts;
+  const { hours, minutes = '00', seconds = '00' } = parts;
   const date = `${year}-${month}-${day}`;
   // `Date` reads 30 February as 2 March.
   if (new Date(date).getUTCDate() !== Number(day)) return null;
   const offset = `${hours ?? '+00'}:${minutes}`;
-  const time = Date.parse(`${date}T${(hour ?? '').padStart(2, '0')}:${minute}:${second}${offset}`);
+  // `Date` takes no seconds in an offset.
+  const offsetMillis = Number(seconds) * (offset.startsWith('-') ? -1000 : 1000);
+  const time = Date.parse(`${date}T${(hour ?? '').padStart(2, '0')}:${minute}:${second}${offset}`) - offsetMillis;
   return time >= 0 ? time * 1000 + Number(fraction.padEnd(6, '0').slice(0, 6)) : null;
 }

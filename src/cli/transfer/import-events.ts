@@ -22,7 +22,7 @@ import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import { formerId } from './line-ids.ts';
 import type { MetadataLine } from './metadata-line.ts';
-import { isTemporary, OrderedWriter } from './ordered-writer.ts';
+import { isTemporary, OrderedWriter, STORE_REPLACED } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
 import { newestTime, probe, probeEach } from './probes.ts';
 
@@ -94,6 +94,7 @@ class Import {
   /** By id and stream: the lines of the window that bring their own id. */
   readonly #ids = new Map<string, { readonly number: number; readonly checksum: number }>();
   #window = { events: 0, characters: 0 };
+  #bytesRead = 0;
   #hasDerivedIds = false;
   /** Whether the first release has imported lines of the file. Null until that is known. */
   #hasFormerIds: boolean | null = null;
@@ -105,6 +106,7 @@ class Import {
     this.#options = options;
     this.#times = new EventTimes(options.clock);
     this.#writer = new OrderedWriter<Line>(client, {
+      interrupted: options.interrupted,
       select: (lines) => this.#select(lines),
       stored: ({ stream, event }, { revision, duplicate }) => {
         if ('erased' in event) this.#erased.note(stream, revision);
@@ -147,6 +149,7 @@ class Import {
         // Metadata gets the current time, so with kept times it must wait for the last event.
         if (!keepTimes) await this.#setMetadata();
       }
+      this.#bytesRead = batch.bytesRead;
       onProgress(this.#done.events, batch.bytesRead);
       stopIfInterrupted(interrupted);
     }
@@ -274,6 +277,7 @@ class Import {
   #count(duplicate: boolean): void {
     this.#done.events += 1;
     if (duplicate) this.#done.duplicates += 1;
+    this.#options.onProgress(this.#done.events, this.#bytesRead);
   }
 
   /** Throws, except in a dry run. */
@@ -298,6 +302,7 @@ class Import {
     const { lines, exitCode } = describeFailure(error);
     const { events } = this.#done;
     const message = lines.join('\n');
+    if (message === STORE_REPLACED) return new CommandFailure(message, exitCode);
     let advice = `; ${AGAIN}${this.#hasDerivedIds ? UNCHANGED : ''}`;
     if (isGarbled(error)) advice = '; their text may be garbled, so delete their streams or start with a new store';
     if (events === 0 || message.includes(NEEDS_NEW_STORE)) advice = '';

@@ -9,7 +9,8 @@ import { InvalidArgumentError, PermissionDeniedError, StreamNotFoundError } from
 import type { AppendResult, AppendSession, GraveyarClient } from '../../client/index.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
 import { defined } from '../../lib/assert.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import { NEEDS_NEW_STORE } from './event-times.ts';
@@ -31,6 +32,8 @@ export interface Stored {
 
 /** What a writer asks and tells its owner. If a method throws, the writer fails. */
 export interface WriterHooks<T> {
+  /** Stops the writer before its next call. */
+  readonly interrupted: AbortSignal;
   /** Returns those events of a batch that must be appended. */
   select(batch: readonly T[]): Promise<readonly T[]>;
   stored(item: T, place: Stored): void;
@@ -44,6 +47,10 @@ interface Part {
   readonly events: ProposedEvent[];
   readonly createdAt: number | undefined;
 }
+
+/** The message for a store that gives out a position for the second time. */
+export const STORE_REPLACED =
+  'the store was restored or replaced during the import, and now has later events without earlier ones; import into a new store';
 
 /** A batch of this size meets its deadline over a slow link too. A larger event goes alone. */
 const BATCH_BYTES = 1024 * 1024;
@@ -59,6 +66,7 @@ export class OrderedWriter<T extends ImportedEvent> {
   /** Only for servers before 0.3.0, which take times in no transaction. */
   #session: AppendSession | null = null;
   #nextPosition: number | null = null;
+  #highestPosition = -1;
 
   constructor(client: GraveyarClient, hooks: WriterHooks<T>) {
     this.#client = client;
@@ -104,6 +112,7 @@ export class OrderedWriter<T extends ImportedEvent> {
     const items = await this.#hooks.select(batch);
     let size = items.length;
     for (let at = 0; at < items.length;) {
+      stopIfInterrupted(this.#hooks.interrupted);
       const sent = items.slice(at, at + size);
       const results = await this.#append(partsOf(sent)).catch((error: unknown) => {
         if (isTemporary(error)) throw error;
@@ -114,6 +123,8 @@ export class OrderedWriter<T extends ImportedEvent> {
       for (const { firstRevision, lastRevision, firstPosition, duplicate } of results) {
         for (let revision = firstRevision; revision <= lastRevision; revision++) {
           const position = firstPosition + revision - firstRevision;
+          if (!duplicate && position <= this.#highestPosition) throw new CommandFailure(STORE_REPLACED, EXIT.conflict);
+          this.#highestPosition = Math.max(this.#highestPosition, position);
           this.#hooks.stored(defined(items[at++], 'an event for each revision'), { revision, position, duplicate });
         }
       }

@@ -98,6 +98,31 @@ describe('the order', () => {
     expect(await numbers(target.client())).toHaveLength(count);
   });
 
+  it('holds when a signal stops it within a batch, of which an older server takes one append at a time', async () => {
+    const stop = new AbortController();
+    const target = await disturbed((append, run) =>
+      run({ ...append, streams: append.streams.slice(0, 1) }).finally(() => stop.abort()),
+    );
+    const args = ['import', '-', '--address', target.address];
+    const { stderr } = await runInProcess(args, [Buffer.from(fileOf(mixed(6)))], {}, undefined, stop.signal);
+    expect(stderr).toContain('interrupted\n2 events are in the store');
+    expect(await numbers(target.client())).toEqual([0, 1]);
+  });
+
+  it('cannot hold when the store is replaced meanwhile, so the import fails', async () => {
+    const former = createPipeline(await MemoryStore.open());
+    onTestFinished(() => former.stop());
+    let calls = 0;
+    const target = await disturbed((append, run) =>
+      calls++ === 0
+        ? former.append({ ...append, streams: append.streams.slice(0, 1) }, new AbortController().signal)
+        : run(append),
+    );
+    const { code, stderr } = await importInto(target, fileOf([{ stream: 'a' }, { stream: 'b' }]));
+    expect(code).toBe(9);
+    expect(stderr).toMatch(/restored or replaced.*into a new store\n$/);
+  });
+
   it('keeps equal lines of files with different names', async () => {
     const target = await serviceOfTest();
     for (const name of ['monday', 'tuesday', 'monday']) await importInto(target, fileOf([{}, {}]), '--name', name);
@@ -124,6 +149,12 @@ describe('the times', () => {
     const [third] = await target.client().readAll({ from: 2 }).toArray();
     expect(Buffer.from(third?.metadata ?? []).toString()).toBe('{"originalCreatedAt":"2020-01-03T00:00:00.000Z"}');
     expect((await importInto(target, dated('2190-01-01'), '--keep-times')).stdout).toMatch(/line 1 .* in the future/);
+  });
+
+  it.each(['09:15:30-00:44:30', '10:44:30+00:44:30'])('may have an offset with seconds: %s', async (time) => {
+    const target = await serviceOfTest();
+    await importInto(target, fileOf([{ createdAt: `1971-01-01 ${time}` }]), '--keep-times');
+    expect(await target.client().readAll().toArray()).toMatchObject([{ createdAt: Date.UTC(1971, 0, 1, 10) * 1000 }]);
   });
 
   it('are ignored by a plain import, which says so once', async () => {
@@ -207,6 +238,7 @@ describe('a table', () => {
     [/line 2: .*--format copy-text\n0 events are in the store\n/, DOUBLED],
     [/line 2: .*--format copy-text\n0 events are in the store\n/, DOUBLED, '--ignore-other-columns'],
     [/note: .*line 1: .*--format copy-text/, fileOf([{ data: 'a\\nb' }])],
+    [/line 2: the row has 4 columns/, 'stream,type,dataText\ns,t,a\\,', '--format', 'copy-text'],
     [/"BST" is not a zone/, '', '--time-zone', 'BST'],
   ])('gets the message %s', async (message, input, ...flags) => {
     expect((await importInto(await serviceOfTest(), input, ...flags)).stderr).toMatch(message);
@@ -217,6 +249,15 @@ describe('a table', () => {
     await importInto(target, String.raw`{"stream":"\u00e4","type":"t"}`, '--format', 'copy-text');
     expect(await target.client().readStream('ä').toArray()).toHaveLength(1);
   });
+
+  it.each(['stream\ttype\tdataText\ns\tt\t@', '{"stream":"s","type":"t","dataText":"@"}'])(
+    'has the octal and hexadecimal escapes that COPY reads: %j',
+    async (file) => {
+      const target = await serviceOfTest();
+      await importInto(target, file.replace('@', String.raw`\303\251\x4A\41`.repeat(7)), '--format', 'copy-text');
+      expect(await Array.fromAsync(target.client().readAll(), (event) => event.text())).toEqual(['éJ!'.repeat(7)]);
+    },
+  );
 
   it('has local times that follow each other through the hour that a zone repeats', async () => {
     const target = await serviceOfTest();

@@ -41,10 +41,11 @@ export class EventCopy {
   /** Events that were in the store already. */
   existing = 0;
 
-  constructor(client: GraveyarClient, isDryRun: boolean) {
+  constructor(client: GraveyarClient, isDryRun: boolean, interrupted: AbortSignal) {
     this.#client = client;
     this.#stored = client.readAll({ includeSystem: true })[Symbol.asyncIterator]();
     this.#writer = new OrderedWriter(client, {
+      interrupted,
       select: (batch) => Promise.resolve(isDryRun ? [] : batch),
       stored: ({ event }, { revision, position, duplicate }) => {
         this.#firstPosition ??= position;

@@ -44,7 +44,7 @@ export async function importStore(
 ): Promise<StoreImportResult> {
   const end = await source.end();
   const ledger = new StreamLedger(exclude);
-  const copy = new EventCopy(client, dryRun);
+  const copy = new EventCopy(client, dryRun, interrupted);
   const times = new EventTimes(null);
   const refusals: string[] = [];
   let events = 0;

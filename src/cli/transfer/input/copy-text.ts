@@ -7,12 +7,17 @@
 export const DOUBLED_BACKSLASHES =
   "the text format of psql's \\copy doubles backslashes; if the file comes from there, add --format copy-text";
 
-/** PostgreSQL also reads octal and hexadecimal escapes, but never writes them. */
 const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
-/** Returns the text that PostgreSQL has escaped. Other escapes belong to the text, and stay. */
+/**
+ * Returns the text that PostgreSQL would read. An octal or hexadecimal escape becomes one byte, in
+ * Latin-1. Unknown escapes belong to the text, and stay.
+ */
 export function unescapeCopy(text: string): string {
-  return text.replaceAll(/\\([bfnrtv\\,;|])/g, (_, letter: string) => ESCAPES[letter] ?? letter);
+  return text.replaceAll(/\\([bfnrtv\\,;|]|[0-7]{1,3}|x[\da-fA-F]{1,2})/g, (_, escape: string) => {
+    const byte = escape.startsWith('x') ? Number.parseInt(escape.slice(1), 16) : Number.parseInt(escape, 8);
+    return Number.isNaN(byte) ? (ESCAPES[escape] ?? escape) : String.fromCharCode(byte % 256);
+  });
 }
 
 /** Unescapes a whole input of one column. A row of `json_agg` may be too long to hold in memory. */
@@ -21,7 +26,8 @@ export async function* unescapeChunks(source: AsyncIterable<Uint8Array>): AsyncI
   for await (const chunk of source) {
     // In Latin-1, every byte survives, also of a character that the chunk cuts.
     const text = rest + Buffer.from(chunk).toString('latin1');
-    rest = text.replaceAll('\\\\', '').endsWith('\\') ? '\\' : '';
+    rest = /\\(?:x[\da-fA-F]?|[0-7]{0,2})$/.exec(text.replaceAll('\\\\', ' '))?.[0] ?? '';
     yield Buffer.from(unescapeCopy(text.slice(0, text.length - rest.length)), 'latin1');
   }
+  if (rest !== '') yield Buffer.from(unescapeCopy(rest), 'latin1');
 }

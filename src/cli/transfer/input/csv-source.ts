@@ -104,7 +104,9 @@ class Table {
       this.#header = names;
       return '';
     }
-    if (cells.length < header.findLastIndex(Boolean) + 1 || cells.slice(header.length).some(Boolean)) {
+    // Spreadsheets add empty cells. In the text format, such a cell follows an escaped delimiter.
+    const hasMore = cells.slice(header.length).some((cell) => Boolean(cell) || this.#options.format === 'copy-text');
+    if (cells.length < header.findLastIndex(Boolean) + 1 || hasMore) {
       throw new EventLineError(`the row has ${counted(cells.length, 'column')}, but the header has ${header.length}`);
     }
     if (header.every((name, at) => name === (cells[at] ?? ''))) throw new EventLineError('the row repeats the header');

@@ -144,6 +144,8 @@ describe('a value that cannot take effect', () => {
     ['streams --all --limit 100', '--limit has no effect with --all'],
     ['export - --system', '--system has no effect'],
     ['groups create g --tag-prefix t', '--tag-prefix has no effect'],
+    ['stream set a --custom {"k":1,"k":2}', 'the key "k" more than once'],
+    ['stream set a --custom {"list":[{"k":1,"k":2}]}', 'the key "k" more than once'],
     ['consume g --limit 0 --exec-timeout 1s', '--exec-timeout has no effect without --exec'],
     ['consume g --limit 0 --exec true --json', '--json has no effect with --exec'],
   ])('gets a warning: %s', async (line, text) => {
@@ -168,6 +170,27 @@ describe('a value that cannot take effect', () => {
     const grant = (text: string) => runInProcess([...set, text], [], { GRAVEYAR_PASSWORD: ADMIN.password });
     expect(await grant('read,full-backup on a*')).toMatchObject(warned('"on a*" does not limit full-backup'));
     expect(await grant('read,full-backup')).toMatchObject({ code: 0, stderr: '' });
+  });
+
+  it('gets a warning if it is the tag prefix of an updated group with another strategy', async () => {
+    const { run } = await storeWith();
+    await run('groups create g');
+    expect(await run('groups update g --tag-prefix t')).toMatchObject(warned('--tag-prefix has no effect'));
+    await run('groups update g --strategy by-tag');
+    expect(await run('groups update g --tag-prefix u')).toMatchObject({ code: 0, stderr: '' });
+  });
+
+  it('gets a warning if it is a variable that bench does not read', async () => {
+    const { run } = await storeWith();
+    const { stderr } = await run('bench --workload none', { GRAVEYAR_TOKEN: '' });
+    expect(stderr.match(/\w+(?= has no effect)/g)).toEqual(['GRAVEYAR_USERNAME', 'GRAVEYAR_PASSWORD']);
+  });
+
+  it('gets a warning if it is a TLS file of a KurrentDB source without TLS', async () => {
+    const { address } = await startSecured();
+    const from = `kurrentdb://${address}?tls=false&TLSCAFILE=a&userKeyFile=b`;
+    const { stderr } = await offline(`import --address ${address} --from ${from}`);
+    expect(stderr.match(/\w+(?= has no effect with tls=false)/g)).toEqual(['tlsCaFile', 'userKeyFile']);
   });
 
   it('gets no warning if it is only repeated', async () => {

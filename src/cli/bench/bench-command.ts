@@ -15,7 +15,7 @@ import { addressFlag, countArgument, durationArgument } from '../server-address.
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { grouped, renderTable } from '../table.ts';
-import { write, writeJson } from '../terminal.ts';
+import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { startChild } from './child-program.ts';
 import type { ChildProgram } from './child-program.ts';
@@ -58,6 +58,19 @@ export const EMPTY_SERVER_READY = 'empty server ready';
 
 const WARM_UP_SHARE = 0.25;
 
+/**
+ * Other commands connect with these variables. Here they could make a script fail that has worked,
+ * because released versions ignored them.
+ */
+const UNUSED_VARIABLES = [
+  'GRAVEYAR_USERNAME',
+  'GRAVEYAR_PASSWORD',
+  'GRAVEYAR_TOKEN',
+  'GRAVEYAR_TOKEN_FILE',
+  'GRAVEYAR_INSECURE',
+  'GRAVEYAR_CONNECTION_DIRECTORY',
+];
+
 const HELP = `
 Starts a temporary server with an empty data directory and removes both afterwards; with --address, it measures a running
 server instead. Every append is synced to disk before it is acknowledged. For "append", the same client also makes a call
@@ -93,6 +106,9 @@ export function addBenchCommand(program: Command, terminal: Terminal): void {
 }
 
 async function bench(flags: BenchFlags, terminal: Terminal): Promise<void> {
+  for (const name of UNUSED_VARIABLES.filter((one) => terminal.environment[one])) {
+    warningsTo(terminal)(`${name} has no effect on bench; put a connection string into GRAVEYAR_ADDRESS instead`);
+  }
   const unknown = flags.workload?.find((wanted) => WORKLOADS.every(({ name }) => name !== wanted));
   if (unknown !== undefined)
     throw new CommandFailure(`--workload: unknown workload ${unknown}; see graveyar bench --help`, EXIT.usage);

@@ -34,6 +34,8 @@ interface ShowFlags extends ServerFlags {
   readonly watch?: boolean;
 }
 
+const UNUSED_TAG_PREFIX = '--tag-prefix has no effect without --strategy by-tag';
+
 const HELP = `
 Examples:
   graveyar groups create mailer --type-prefix order- --from-end
@@ -83,7 +85,12 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     withClient(flags, terminal, async (client) => {
       const settings = settingsOf(flags);
       if (Object.keys(settings).length === 0) throw new CommandFailure('nothing to change: see --help', EXIT.usage);
-      await client.groups.update(name, settings, { signal: terminal.interrupted }).catch(throwWithFlag);
+      const options = { signal: terminal.interrupted };
+      await client.groups.update(name, settings, options).catch(throwWithFlag);
+      if (flags.tagPrefix !== undefined) {
+        const strategy = settings.strategy ?? (await client.groups.get(name, options)).settings.strategy;
+        if (strategy !== 'by-tag') warningsTo(terminal)(UNUSED_TAG_PREFIX);
+      }
       await write(terminal.stdout, `updated: ${name}\n`);
     }),
   );
@@ -104,9 +111,7 @@ async function createGroup(
   terminal: Terminal,
 ): Promise<void> {
   const warn = warningsTo(terminal);
-  if (flags.tagPrefix !== undefined && flags.strategy !== 'by-tag') {
-    warn('--tag-prefix has no effect without --strategy by-tag');
-  }
+  if (flags.tagPrefix !== undefined && flags.strategy !== 'by-tag') warn(UNUSED_TAG_PREFIX);
   const options = { signal: terminal.interrupted };
   const createWithLast = async (why: string): Promise<void> => {
     await client.groups.create(name, newGroup(flags, lastFilterOf(flags, flags.stream)), options);

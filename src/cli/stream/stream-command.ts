@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import type { Expected, StreamMetadata, StreamMetadataState } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
 import { expectArgument } from '../events/append-command.ts';
+import { repeatedKeyWarnings } from '../../config/warnings/flag-warnings.ts';
 import { parseWord } from '../../config/word.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { parseExactJson, parseWithDigits, stringifyWithDigits } from '../../lib/text/exact-json.ts';
@@ -15,7 +16,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { addServerFlags, countArgument, durationArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
-import { write, writeJson } from '../terminal.ts';
+import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { aclLines, addAclFlags, changedAcl, changesAcl } from './acl-flags.ts';
 import type { AclFlags } from './acl-flags.ts';
@@ -146,6 +147,7 @@ async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<v
   if (maxCount === undefined && maxAge === undefined && custom === undefined && !changesAcl(flags)) {
     throw new CommandFailure('nothing to set: give --max-count, --max-age, --custom or an --acl flag', EXIT.usage);
   }
+  if (custom !== undefined) repeatedKeyWarnings('--custom', custom).forEach(warningsTo(terminal));
   if (typeof maxAge === 'number' && maxAge % 1000 !== 0) {
     throw new CommandFailure('--max-age must be in whole seconds', EXIT.usage);
   }

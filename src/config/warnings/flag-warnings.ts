@@ -5,6 +5,7 @@
  * Invariant: a warning never quotes a value, which may contain a password.
  */
 import type { Command } from 'commander';
+import { parseObject, rawChildren } from '../../lib/text/raw-members.ts';
 
 /** Receives one warning, as a sentence without a newline. */
 export type Warn = (message: string) => void;
@@ -58,8 +59,24 @@ export function valueWarnings(where: string, placeholder: string, text: string):
   return repetitionWarnings(where, 'parameter', names);
 }
 
+/** Returns a warning for each key that a JSON object repeats. Other text gets no warning. */
+export function repeatedKeyWarnings(where: string, text: string): readonly string[] {
+  return parseObject(text) === null ? [] : keyWarnings(where, text.trimStart(), 0);
+}
+
+/** Deeper values are not searched, so that no text can exhaust the stack. */
+const DEPTH_MAX = 64;
+
+function keyWarnings(where: string, json: string, depth: number): readonly string[] {
+  if (depth > DEPTH_MAX || !/^[{[]/.test(json)) return [];
+  const children = rawChildren(json, Infinity);
+  const keys = children.flatMap(([key]) => (key === null ? [] : (JSON.parse(key) as string)));
+  const nested = children.flatMap(([key, value]) => keyWarnings(`${key ?? 'an item'} in ${where}`, value, depth + 1));
+  return [...repetitionWarnings(where, 'key', keys), ...nested];
+}
+
 /** Returns one warning for each name that occurs more than once. */
-export function repetitionWarnings(where: string, kind: 'key' | 'parameter', names: readonly string[]): string[] {
+function repetitionWarnings(where: string, kind: 'key' | 'parameter', names: readonly string[]): string[] {
   const repeated = new Set(names.filter((name, at) => names.indexOf(name) !== at));
   return [...repeated].map((name) => `${where} has the ${kind} "${name}" more than once; only the last one counts`);
 }

@@ -1,24 +1,13 @@
 /**
  * Finds the settings of a server that are valid, but have no effect. Nothing here does I/O.
  */
-import { parseObject, rawChildren } from '../../lib/text/raw-members.ts';
 import { isEverywhere } from '../../net/host-port.ts';
 import { hasPeerPort } from '../advertised.ts';
-import { repetitionWarnings } from './flag-warnings.ts';
 import { flagOf, variableOf } from '../setting.ts';
 import { SETTING_KEYS, settingOf } from '../settings.ts';
 import type { SettingKey, Settings } from '../settings.ts';
 
 const CQL_KEYS = SETTING_KEYS.filter((key) => key.startsWith('cql'));
-
-/** Returns a warning for each key that a JSON object repeats. Other text gets no warning. */
-export function repeatedKeyWarnings(where: string, text: string): readonly string[] {
-  if (parseObject(text) === null) return [];
-  const members = rawChildren(text, Infinity);
-  const keys = members.map(([key]) => JSON.parse(key ?? '""') as string);
-  const nested = members.flatMap(([key, value]) => repeatedKeyWarnings(`${key ?? ''} in ${where}`, value));
-  return [...repetitionWarnings(where, 'key', keys), ...nested];
-}
 
 /** Returns a warning for each setting that differs from its default, and that nothing uses. */
 export function unusedSettingWarnings(settings: Settings): readonly string[] {

@@ -10,6 +10,7 @@ import { SourceError, SourceStore } from '../../../grpc/kurrent/source/source-st
 import { Progress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
 import type { ServerFlags } from '../../server-address.ts';
+import { warningsTo } from '../../terminal.ts';
 import type { Terminal } from '../../terminal.ts';
 import { importStore } from './import-store.ts';
 import type { StoreImportResult } from './import-store.ts';
@@ -53,9 +54,10 @@ export async function runStoreImport(
   }
 }
 
-function openSource(from: string, { clock, environment, interrupted }: Terminal): SourceStore {
+function openSource(from: string, terminal: Terminal): SourceStore {
+  const { clock, environment, interrupted } = terminal;
   try {
-    const address = parseConnectionString(from, '--from', environment[PASSWORD_VARIABLE]);
+    const address = parseConnectionString(from, '--from', environment[PASSWORD_VARIABLE], warningsTo(terminal));
     const { tls } = address;
     const given = Object.entries({ ...tls }).flatMap(([part, path]) =>
       path === null ? [] : [[part, readFileSync(path)] as const],

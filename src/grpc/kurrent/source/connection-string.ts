@@ -26,9 +26,9 @@ export const PASSWORD_VARIABLE = 'GRAVEYAR_SOURCE_PASSWORD';
 /**
  * Ignores options that only concern SDKs. `password` is for the user named in the string. The
  * string itself must not contain a password: every user of the machine can list the arguments of a
- * process. Throws INVALID_ARGUMENT for `field`.
+ * process. Throws INVALID_ARGUMENT for `field`. Calls `warn` for each TLS file that is not used.
  */
-export function parseConnectionString(text: string, field: string, password = ''): SourceAddress {
+export function parseConnectionString(text: string, field: string, password = '', warn?: (message: string) => void): SourceAddress {
   const refuse = (): never => {
     throw invalidArgument(field, 'is not a connection string', 'kurrentdb://user@host:2113?tls=true');
   };
@@ -42,6 +42,9 @@ export function parseConnectionString(text: string, field: string, password = ''
     throw invalidArgument(field, 'has tlsVerifyCert=false', 'tlsCaFile with the authority of the server');
   }
   const file = (name: string): string | null => options.get(name) ?? null;
+  for (const name of isOff('tls') ? ['tlsCaFile', 'userCertFile', 'userKeyFile'] : []) {
+    if (options.has(name.toLowerCase())) warn?.(`${field}: ${name} has no effect with tls=false`);
+  }
   return {
     hosts: hosts.split(',').map((host) => parseHostPort(host, DEFAULT_PORT) ?? refuse()),
     authorization:

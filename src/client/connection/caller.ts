@@ -12,10 +12,11 @@ import type { Endpoints, Purpose } from './endpoints.ts';
 import { checkOptions } from '../arguments.ts';
 import { callMetadata } from './call-metadata.ts';
 import { connectFailure, deadlinePassed } from './connect-failure.ts';
+import { ClusterCheck } from './members/cluster-check.ts';
 import { Discovery } from './members/discovery.ts';
 import type { Listing } from './members/discovery.ts';
 import { errorFromCall } from '../error-from-status.ts';
-import { DeadlineExceededError, GraveyarError, UnauthenticatedError, UnavailableError } from '../errors.ts';
+import { DeadlineExceededError, GraveyarError, NotLeaderError, UnauthenticatedError, UnavailableError } from '../errors.ts';
 import { waitFor } from './pause.ts';
 import { isRedirect, Retries } from './retries.ts';
 import { deadlineForGrpc } from '../../wire/call-deadline.ts';
@@ -31,6 +32,8 @@ import type { Loaded } from '../../wire/lists/loads.ts';
 
 /** Timeout of the call that lists the members. */
 const LEARN_MILLIS = 5_000;
+/** The same, while other calls wait for the answer. */
+const CHECK_MILLIS = 2_000;
 
 /**
  * How long a call waits for one connection while there are other addresses. Longer than connecting
@@ -54,6 +57,7 @@ export class Caller {
   readonly settings: ClientSettings;
   readonly #endpoints: Endpoints;
   readonly #discovery: Discovery | null;
+  readonly #check: ClusterCheck;
   readonly #appends: SharedAppends;
   readonly #loads: SharedLoads;
 
@@ -61,6 +65,7 @@ export class Caller {
     this.#endpoints = endpoints;
     this.settings = settings;
     this.#discovery = endpoints.discovers ? new Discovery(settings.clock, (member) => this.#learn(member)) : null;
+    this.#check = new ClusterCheck(endpoints);
     this.#appends = new SharedAppends(settings.clock);
     this.#loads = new SharedLoads(settings.clock);
   }
@@ -113,7 +118,7 @@ export class Caller {
       const given = this.#authorizationFor(connection, deadline, signal);
       const authorization = given instanceof Promise ? await given : given;
       try {
-        const client = connection.ready ?? (await this.#connected(connection, deadline, signal));
+        const client = this.#check.ready(connection, purpose) ?? (await this.#connected(connection, deadline, signal));
         signal?.throwIfAborted();
         const answer = await attempt(client, request, deadline, authorization);
         this.#answered(connection);
@@ -142,7 +147,7 @@ export class Caller {
    */
   async load(connection: Connection, attempt: LoadAttempt): Promise<Loaded> {
     const { signal } = attempt;
-    const client = connection.ready;
+    const client = this.#check.ready(connection, 'read');
     if (client === null || !this.#loads.isShared(client, attempt)) return null;
     const given = this.#authorizationFor(connection, Infinity, signal);
     const authorization = given instanceof Promise ? await given : given;
@@ -177,7 +182,7 @@ export class Caller {
     const connection = this.#endpoints.next('read', chosen);
     const deadline = deadlineMillis === undefined ? Infinity : this.#now() + deadlineMillis;
     const authorization = await this.#authorizationFor(connection, deadline, signal);
-    const client = connection.ready ?? (await this.#connectedOrFailed(connection, deadline, signal));
+    const client = this.#check.ready(connection, 'read') ?? (await this.#connectedOrFailed(connection, deadline, signal));
     const limit = { deadline: this.#forGrpc(deadline) };
     const metadata = callMetadata(false, authorization);
     signal?.throwIfAborted();
@@ -214,7 +219,7 @@ export class Caller {
   async duplex(path: string): Promise<OpenedCall> {
     const connection = this.#endpoints.next('append');
     const authorization = await this.#authorizationFor(connection, Infinity, undefined);
-    const client = connection.ready ?? (await this.#connectedOrFailed(connection, Infinity, undefined));
+    const client = this.#check.ready(connection, 'append') ?? (await this.#connectedOrFailed(connection, Infinity, undefined));
     const metadata = callMetadata(this.#endpoints.requiresLeader, authorization);
     const call = client.makeBidiStreamRequest(path, identity, identity, metadata, {});
     call.on('data', () => {
@@ -229,6 +234,7 @@ export class Caller {
   }
 
   #answered(connection: Connection): void {
+    if (connection.address === this.#check.namedLeader) this.#check.namedLeader = null;
     this.#endpoints.answered(connection);
     this.#discovery?.answered(connection);
   }
@@ -237,15 +243,17 @@ export class Caller {
    * Asks a member for the list of members. Never rejects: without an answer, the client keeps the
    * addresses it has.
    */
-  async #learn(connection: Connection): Promise<Listing> {
+  async #learn(connection: Connection, millis = LEARN_MILLIS): Promise<Listing> {
     const client = connection.ready;
     if (client === null) return 'impossible';
     const { path } = ClusterService.listMembers;
-    const deadline = this.#now() + LEARN_MILLIS;
+    const deadline = this.#now() + millis;
     try {
       const metadata = callMetadata(false, await this.#authorizationFor(connection, deadline, undefined));
       const answer = await callOnce(client, path, new Uint8Array(0), metadata, this.#forGrpc(deadline), undefined);
-      const addresses = ListMembersResponse.decode(answer).members.map(({ clientAddress }) => clientAddress);
+      const { members, clusterId } = ListMembersResponse.decode(answer);
+      if (!this.#check.accepts(connection, client, clusterId)) return 'impossible';
+      const addresses = members.map(({ clientAddress }) => clientAddress);
       this.#endpoints.learn(addresses, connection);
       // A new cluster does not know the addresses of all its members yet.
       return addresses.length === 0 || addresses.includes('') ? 'incomplete' : 'complete';
@@ -257,6 +265,7 @@ export class Caller {
   /** Converts a failure into the caller's error, and chooses the next endpoint. */
   #failed(connection: Connection, error: unknown): Error {
     const failure = errorFromCall(error);
+    this.#check.namedLeader = failure instanceof NotLeaderError ? failure.endpoint : null;
     const reason = connectFailure(error);
     if (reason !== null) return this.#endpoints.unreachable(connection, reason, failure);
     // Only our own deadline can pass without any answer. Every other error came over a connection.
@@ -295,7 +304,7 @@ export class Caller {
    */
   async #open(connection: Connection): Promise<Client> {
     try {
-      return await connection.open();
+      return await this.#check.open(connection, () => this.#learn(connection, CHECK_MILLIS));
     } catch (error) {
       this.#failed(connection, error);
       throw error;

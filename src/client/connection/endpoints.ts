@@ -133,6 +133,11 @@ export class Endpoints {
     return this.#reachability.givenUp;
   }
 
+  /** Whether the address comes from a list of members, and not from the application. */
+  isDiscovered(address: string): boolean {
+    return this.#discovered.has(address);
+  }
+
   /** Records that the member answered. */
   answered({ address }: Connection): void {
     this.#reachability.reached(address);

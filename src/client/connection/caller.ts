@@ -16,7 +16,13 @@ import { ClusterCheck } from './members/cluster-check.ts';
 import { Discovery } from './members/discovery.ts';
 import type { Listing } from './members/discovery.ts';
 import { errorFromCall } from '../error-from-status.ts';
-import { DeadlineExceededError, GraveyarError, NotLeaderError, UnauthenticatedError, UnavailableError } from '../errors.ts';
+import {
+  DeadlineExceededError,
+  GraveyarError,
+  NotLeaderError,
+  UnauthenticatedError,
+  UnavailableError,
+} from '../errors.ts';
 import { waitFor } from './pause.ts';
 import { isRedirect, Retries } from './retries.ts';
 import { deadlineForGrpc } from '../../wire/call-deadline.ts';
@@ -182,7 +188,8 @@ export class Caller {
     const connection = this.#endpoints.next('read', chosen);
     const deadline = deadlineMillis === undefined ? Infinity : this.#now() + deadlineMillis;
     const authorization = await this.#authorizationFor(connection, deadline, signal);
-    const client = this.#check.ready(connection, 'read') ?? (await this.#connectedOrFailed(connection, deadline, signal));
+    const client =
+      this.#check.ready(connection, 'read') ?? (await this.#connectedOrFailed(connection, deadline, signal));
     const limit = { deadline: this.#forGrpc(deadline) };
     const metadata = callMetadata(false, authorization);
     signal?.throwIfAborted();
@@ -219,7 +226,8 @@ export class Caller {
   async duplex(path: string): Promise<OpenedCall> {
     const connection = this.#endpoints.next('append');
     const authorization = await this.#authorizationFor(connection, Infinity, undefined);
-    const client = this.#check.ready(connection, 'append') ?? (await this.#connectedOrFailed(connection, Infinity, undefined));
+    const client =
+      this.#check.ready(connection, 'append') ?? (await this.#connectedOrFailed(connection, Infinity, undefined));
     const metadata = callMetadata(this.#endpoints.requiresLeader, authorization);
     const call = client.makeBidiStreamRequest(path, identity, identity, metadata, {});
     call.on('data', () => {

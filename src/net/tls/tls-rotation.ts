@@ -51,7 +51,7 @@ export interface KeyPair {
 }
 
 /** Returns why a certificate must not be presented, or null when it may. */
-export type CertificateCheck = (certificate: X509Certificate) => string | null;
+export type CertificateCheck = (certificate: X509Certificate, issuers: readonly X509Certificate[]) => string | null;
 
 /** The current time: monotonic milliseconds, and microseconds since the epoch. */
 export interface Moment {
@@ -120,14 +120,17 @@ export class TlsRotation {
   }
 
   /** Refuses a certificate that is worse than the current one. */
-  #check({ chain: [certificate] }: KeyPair, nowSeconds: number): void {
+  #check({ chain }: KeyPair, nowSeconds: number): void {
+    const [certificate, ...others] = chain;
     if (certificate === undefined) return;
+    // A file may also contain unrelated certificates, which the other side ignores.
+    const issuers = others.filter((other) => chain.some((one) => one !== other && one.checkIssued(other)));
     const isValidNow = this.expiresAt > nowSeconds && startOf(this.#shown?.chain[0] ?? certificate) <= nowSeconds;
     if (isValidNow && startOf(certificate) > nowSeconds) {
       throw new TlsContentError('certificate', `it is not valid before ${certificate.validFrom}`);
     }
     const isExpired = endOf(certificate) <= nowSeconds && this.expiresAt > nowSeconds;
-    const problem = isExpired ? `it expired on ${certificate.validTo}` : this.#problemOf(certificate);
+    const problem = isExpired ? `it expired on ${certificate.validTo}` : this.#problemOf(certificate, issuers);
     if (problem !== null) throw new TlsContentError('certificate', problem);
   }
 

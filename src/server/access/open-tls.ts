@@ -103,20 +103,27 @@ function openClientTls(
   return openFiles(paths, flags, { ...context, problemOf: serverProblem });
 }
 
-function serverProblem(certificate: X509Certificate): string | null {
+function serverProblem(certificate: X509Certificate, issuers: readonly X509Certificate[]): string | null {
   return allowsUsage(certificate, 'serverAuth')
-    ? null
+    ? issuerProblem(issuers, 'serverAuth')
     : 'clients would reject it: its extended key usage lacks serverAuth';
+}
+
+/** The extended key usage of an authority limits all certificates below it. */
+function issuerProblem(issuers: readonly X509Certificate[], usage: 'serverAuth' | 'clientAuth'): string | null {
+  return issuers.every((issuer) => allowsUsage(issuer, usage))
+    ? null
+    : `the extended key usage of an authority in its chain lacks ${usage}; get it from another authority`;
 }
 
 function memberCheck(settings: Settings): CertificateCheck {
   let host: string | null = null;
-  return (one) => {
+  return (one, issuers) => {
     const certificate = one.toLegacyObject();
     // The first certificate decides which host the member announces. Later ones must cover it too.
     host ??= peerHostIn(memberAddresses(settings, certificate)[0]);
     const problem = certificateProblem(certificate, host);
-    if (problem === null) return null;
+    if (problem === null) return issuerProblem(issuers, 'serverAuth') ?? issuerProblem(issuers, 'clientAuth');
     const advice =
       certificateProblem(certificate, null) === null
         ? 'if this member has moved, set --advertise-peer or correct --initial-members'
@@ -168,7 +175,8 @@ function openFiles(
   options: Required<TlsFilesOptions>,
 ): TlsFiles {
   const files = readFiles(paths, flags, options);
-  const problem = options.problemOf(new X509Certificate(files.forMembers.current.cert));
+  // Its issuers are left out, because released versions started with any issuer.
+  const problem = options.problemOf(new X509Certificate(files.forMembers.current.cert), []);
   if (problem === null) return files;
   files.close();
   throw new CommandFailure(`${flags.certificate}: ${problem}`, EXIT.usage);

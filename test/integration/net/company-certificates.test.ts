@@ -6,8 +6,13 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { factsOf } from '../../../src/certificates/certificate-facts.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
+import { loadSettings } from '../../../src/config/load-settings.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
 import { keyPairOf } from '../../../src/net/tls/tls-rotation.ts';
 import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
+import { openServerTls } from '../../../src/server/access/open-tls.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
 import { messageOf, startMember } from '../../support/cluster/peer-transports.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fixedTls } from '../../support/net/fixed-tls.ts';
@@ -173,4 +178,21 @@ describe('unusual subjects and names', () => {
     a.transport.setPeers([b.peer]);
     await expect.poll(() => b.connected).toContainEqual(a.peer);
   });
+});
+
+it.each([
+  ['theirs', 'theirs', 'theirs'],
+  ['servers', 'servers', 'ours'],
+  ['clients', 'ours', 'ours'],
+])('a renewal by the authority "%s" shows %s to clients and %s to members', async (team, ...expected) => {
+  const install = (name: string): unknown => run(`cp ${name}-chain.crt tls.crt && cp ${name}-host.key tls.key`);
+  run('cp root.crt ca.crt');
+  install('ours');
+  const settings = loadSettings({ flags: { tlsDirectory: path, peerPort: '4002' }, environment: {}, file: null });
+  const tls = openServerTls(settings, new MetricsRegistry(), { clock: systemClock, logger: silentLogger });
+  onTestFinished(() => tls.close());
+  install(team);
+  await tls.reload();
+  const issuers = [tls.clients, tls.members].map((files) => files?.shown?.chain[0]?.issuer);
+  expect(issuers).toEqual(expected.map((name) => `CN=${name}`));
 });

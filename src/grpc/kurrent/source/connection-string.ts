@@ -28,7 +28,12 @@ export const PASSWORD_VARIABLE = 'GRAVEYAR_SOURCE_PASSWORD';
  * string itself must not contain a password: every user of the machine can list the arguments of a
  * process. Throws INVALID_ARGUMENT for `field`. Calls `warn` for each TLS file that is not used.
  */
-export function parseConnectionString(text: string, field: string, password = '', warn?: (message: string) => void): SourceAddress {
+export function parseConnectionString(
+  text: string,
+  field: string,
+  password = '',
+  warn?: (message: string) => void,
+): SourceAddress {
   const refuse = (): never => {
     throw invalidArgument(field, 'is not a connection string', 'kurrentdb://user@host:2113?tls=true');
   };

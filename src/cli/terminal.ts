@@ -3,7 +3,9 @@
  * so commands use no globals. {@link write} respects back-pressure.
  */
 import { once } from 'node:events';
+import { addAbortSignal } from 'node:stream';
 import type { Readable, Writable } from 'node:stream';
+import { stopIfInterrupted } from '../exit/failure.ts';
 import type { Clock } from '../lib/clock.ts';
 import { printable } from '../lib/text/printable.ts';
 
@@ -32,6 +34,16 @@ export interface Terminal {
 export async function write(stream: Writable, text: string): Promise<void> {
   if (stream.errored !== null) throw stream.errored;
   if (!stream.write(text)) await once(stream, 'drain');
+}
+
+/** Yields the chunks of an input. Throws when the command is interrupted, even if none arrives. */
+export async function* chunksOf(input: Readable, interrupted: AbortSignal): AsyncIterable<Uint8Array> {
+  try {
+    yield* addAbortSignal(interrupted, input) as AsyncIterable<Uint8Array>;
+  } catch (error) {
+    stopIfInterrupted(interrupted);
+    throw error;
+  }
 }
 
 /** Writes a value as one line of JSON, with all control characters escaped. */

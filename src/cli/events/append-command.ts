@@ -14,7 +14,7 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { readPayload, refuseBrokenJson, unmarkedJson } from './payload-argument.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
-import { write, writeJson } from '../terminal.ts';
+import { chunksOf, write, writeJson } from '../terminal.ts';
 import { lineId } from '../transfer/line-ids.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -131,11 +131,11 @@ async function eventOfFlags(flags: AppendFlags, terminal: Terminal): Promise<New
   };
 }
 
-async function eventsOfInput(stream: string, { stdin }: Terminal): Promise<NewEvent[]> {
+async function eventsOfInput(stream: string, { stdin, interrupted }: Terminal): Promise<NewEvent[]> {
   if (stdin.isTTY === true) {
     throw new CommandFailure('give --type, or events on standard input; see graveyar append --help', EXIT.usage);
   }
-  const input = await readAll(stdin);
+  const input = await readAll(chunksOf(stdin, interrupted));
   const text = decodeText(input);
   if (text === null) throw new CommandFailure('standard input is not valid UTF-8', EXIT.usage);
   const lines = text.split('\n');

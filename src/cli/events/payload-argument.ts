@@ -8,6 +8,7 @@ import { buffer as readAll } from 'node:stream/consumers';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { withoutByteOrderMark } from '../../lib/text/decode-text.ts';
+import { chunksOf } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The bytes, with the media type detected from them. */
@@ -20,8 +21,8 @@ export interface Payload {
  * Returns the payload that the value of `flag` stands for. Throws a CommandFailure when the file
  * cannot be read.
  */
-export async function readPayload(argument: string, flag: string, { stdin }: Terminal): Promise<Payload> {
-  if (argument === '-') return typed(await readAll(stdin));
+export async function readPayload(argument: string, flag: string, { stdin, interrupted }: Terminal): Promise<Payload> {
+  if (argument === '-') return typed(await readAll(chunksOf(stdin, interrupted)));
   if (!argument.startsWith('@')) return typed(Buffer.from(argument));
   try {
     return typed(await readFile(argument.slice(1)));

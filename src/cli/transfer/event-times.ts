@@ -88,7 +88,7 @@ export function describeChanges({ retimed, timeChanges }: TimeChanges, isDryRun:
   const causes = timeChanges.map(({ cause, time, isFuture, events, secondsMax }) => {
     const [unit, seconds] = Object.entries(UNITS).find(([, length]) => secondsMax >= 2 * length) ?? [];
     const amount = seconds === undefined ? `${secondsMax} s` : counted(Math.ceil(secondsMax / seconds), unit ?? '');
-    const why = isFuture ? 'is in the future' : 'is followed by older events';
+    const why = isFuture ? "is in the future by this machine's clock" : 'is followed by older events';
     return `  ${cause} (${time}) ${why}, and moves ${counted(events, 'time')} by up to ${amount}`;
   });
   const verb = isDryRun ? 'would change' : 'changed';

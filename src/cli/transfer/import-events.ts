@@ -149,6 +149,7 @@ class Import {
         // Metadata gets the current time, so with kept times it must wait for the last event.
         if (!keepTimes) await this.#setMetadata();
       }
+      if (batch.note !== undefined) this.#notes.add(batch.note);
       this.#bytesRead = batch.bytesRead;
       onProgress(this.#done.events, batch.bytesRead);
       stopIfInterrupted(interrupted);

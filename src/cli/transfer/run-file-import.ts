@@ -10,6 +10,7 @@ import { timeZoneOf } from '../events/event-time.ts';
 import { Progress } from '../progress.ts';
 import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
+import { chunksOf } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { importEvents } from './import-events.ts';
 import type { ImportResult } from './import-events.ts';
@@ -46,7 +47,7 @@ export async function runFileImport(
   const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
   try {
     const result = await withClient(flags, terminal, async (client) => {
-      const { batches, isGzip, isPlain } = await openInput(source, { format, columns });
+      const { batches, isGzip, isPlain } = await openInput(chunksOf(source, interrupted), { format, columns });
       // A file has the same ids whether it is packed or not.
       const parser = new LineParser(flags.name ?? basename(file, isGzip ? '.gz' : ''), { format, columns }, zone);
       const onProgress = (events: number, read: number): void =>

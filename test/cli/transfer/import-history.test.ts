@@ -1,9 +1,12 @@
 // `graveyar import` keeps the order of its input whatever goes wrong, and changes no time silently.
+import { PassThrough, Readable } from 'node:stream';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { runProgram } from '../../../src/cli/program.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { Append, AppendResult } from '../../../src/domain/append.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { importInto } from '../../support/client/import-into.ts';
 import { eventId, part, transaction } from '../../support/events.ts';
@@ -138,6 +141,25 @@ describe('the order', () => {
   });
 });
 
+it.each(['import -', 'append s', 'append s --type t --data -'])(
+  'a signal ends %s on a silent pipe',
+  async (command) => {
+    const target = await serviceOfTest();
+    const stop = new AbortController();
+    const stdin = new Readable({ read: () => stop.abort('SIGTERM') });
+    const code = await runProgram([...command.split(' '), '--address', target.address], {
+      stdin,
+      stdout: new PassThrough(),
+      stderr: new PassThrough(),
+      environment: {},
+      clock: systemClock,
+      interrupted: stop.signal,
+    });
+    // An open pipe would keep the process alive.
+    expect([code, stdin.destroyed]).toEqual([143, true]);
+  },
+);
+
 describe('the times', () => {
   const file = dated('2020-01-01', '2020-01-11', '2020-01-03', '2020-01-04', '2020-02-01');
 
@@ -148,7 +170,9 @@ describe('the times', () => {
     expect(await days(target.client())).toEqual(['2020-01-01', '2020-01-11', '2020-01-11', '2020-01-11', '2020-02-01']);
     const [third] = await target.client().readAll({ from: 2 }).toArray();
     expect(Buffer.from(third?.metadata ?? []).toString()).toBe('{"originalCreatedAt":"2020-01-03T00:00:00.000Z"}');
-    expect((await importInto(target, dated('2190-01-01'), '--keep-times')).stdout).toMatch(/line 1 .* in the future/);
+    expect((await importInto(target, dated('2190-01-01'), '--keep-times')).stdout).toMatch(
+      /line 1 .* in the future by this machine's clock/,
+    );
   });
 
   it.each(['09:15:30-00:44:30', '10:44:30+00:44:30'])('may have an offset with seconds: %s', async (time) => {
@@ -242,6 +266,17 @@ describe('a table', () => {
     [/"BST" is not a zone/, '', '--time-zone', 'BST'],
   ])('gets the message %s', async (message, input, ...flags) => {
     expect((await importInto(await serviceOfTest(), input, ...flags)).stderr).toMatch(message);
+  });
+
+  it.each(['csv', 'copy-text'])('may have the end marker of COPY, as %s', async (format) => {
+    const target = await serviceOfTest();
+    const { code } = await importInto(target, 'stream\ttype\tdata\ns\tt\t1\n\\.\n', '--format', format);
+    expect([code, await numbers(target.client())]).toEqual([0, [1]]);
+  });
+
+  it.each(['', '\n', '\r'])('may be cut off only if it has no line end: %j', async (end) => {
+    const { stderr } = await importInto(await serviceOfTest(), `stream,type,data\ns,t,12${end}`, '--dry-run');
+    expect(stderr.includes('note: the last row has no line end')).toBe(end === '');
   });
 
   it('keeps the escapes that COPY never writes', async () => {

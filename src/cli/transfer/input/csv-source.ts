@@ -17,6 +17,9 @@ type Row = readonly (string | null)[];
 
 const NO_HEADER = 'the first row must name the columns: delete any title above it, or export with HEADER';
 const QUOTES = 'a value with a quote must be enclosed in quotes, and its own quotes must be doubled';
+const MAY_BE_CUT =
+  'the last row has no line end; if the input was cut off, its last value is incomplete, and a second import does not correct it';
+const END_OF_COPY = '\\.';
 
 /** `head` is the beginning of the source. Throws where the rows can no longer be told apart. */
 export async function* readTable(
@@ -44,6 +47,7 @@ export async function* readTable(
   // The callbacks below get the same error.
   parser.on('error', () => undefined);
   let bytesRead = 0;
+  let endsWithinRow = false;
   function* taken(error: unknown): Generator<LineBatch, void, undefined> {
     yield table.take(rows.splice(0), bytesRead);
     if (!(error instanceof Error)) return;
@@ -54,9 +58,12 @@ export async function* readTable(
   for await (const chunk of source) {
     const hasMark = bytesRead === 0 && Buffer.from('\ufeff').equals(chunk.subarray(0, 3));
     bytesRead += chunk.length;
+    if (chunk.length > 0) endsWithinRow = !Buffer.from('\r\n').includes(chunk.at(-1) ?? 0);
     yield* taken(await new Promise((resolve) => void parser.write(chunk.subarray(hasMark ? 3 : 0), resolve)));
   }
   yield* taken(await new Promise((resolve) => void parser.end((error?: unknown) => resolve(error))));
+  // PostgreSQL ends every row, but valid CSV need not, so this is no reason to refuse the row.
+  if (endsWithinRow) yield { lines: [], bytesRead, note: MAY_BE_CUT };
 }
 
 class Table {
@@ -79,7 +86,7 @@ class Table {
       const all = row.join(' ');
       this.line += all.split('\n').length;
       try {
-        return /^[ \t]*$/.test(all) ? '' : this.#convert(row.map(this.#decode));
+        return /^[ \t]*$/.test(all) || all === END_OF_COPY ? '' : this.#convert(row.map(this.#decode));
       } catch (error) {
         if (!(error instanceof EventLineError)) throw error;
         if (this.#header === null) throw new CommandFailure(`line ${numbers[at] ?? 1}: ${error.message}`);

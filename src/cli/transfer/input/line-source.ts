@@ -21,6 +21,8 @@ export interface LineBatch {
   readonly problems?: ReadonlyMap<number, string>;
   /** Set for the rows of a table: whether their values are any JSON, or all text as in CSV. */
   readonly cells?: 'json' | 'text';
+  /** A warning about the input, for the result. */
+  readonly note?: string;
 }
 
 /** The maximum length of a line: the largest event in base64, with its other fields. */

@@ -68,12 +68,12 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     )
     .option('--events-only', 'with --from: leave metadata and deletions to a later import')
     .option('--exclude <stream...>', 'with --from: streams to leave out; repeatable')
-    .option('--name <name>', "name to derive ids from, for lines without one (default: the file's name)")
+    .option('--name <name>', "name to derive ids from, for lines without an id (default: the file's name)")
     .option('--keep-times', 'keep the times of the events; the store must have no newer event')
     .option('--original-times', 'add the time of each event in the source to its metadata, as "originalCreatedAt"')
-    .option('--time-zone <zone>', 'zone of the times that name none, such as UTC or Europe/Berlin')
+    .option('--time-zone <zone>', 'time zone for times that have no zone, such as UTC or Europe/Berlin')
     .option('--column <field=column>', 'the column of a table that holds a field; repeatable', listArgument)
-    .option('--ignore-other-columns', 'leave out the columns of a table that hold no field')
+    .option('--ignore-other-columns', 'leave out the columns of a table that are not mapped to a field')
     .addOption(
       new Option(
         '--format <format>',

@@ -21,3 +21,7 @@ it.each([
   console.log(`${seeds} seeds from ${SAMPLE_SEED}`, totals);
   expect(totals.committed).toBeGreaterThan(5 * seeds);
 });
+
+it('a leader takes over although pages are merged while it loads the event ids', async () => {
+  expect((await simulateStore(5_116_480)).removed).toBeGreaterThan(0);
+});

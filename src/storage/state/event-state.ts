@@ -26,6 +26,7 @@ import { recordsIn } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { StoreTail } from '../../ports/store.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
+import { readRecords } from './read/read-records.ts';
 import { encodeApplied, encodePosition } from './values.ts';
 import type { AppliedState } from './values.ts';
 import { Erasures, erasuresIn, writeErasures } from './erasures.ts';
@@ -405,7 +406,7 @@ export class EventState {
   /**
    * Everything stored from the item that contains `from` on, in bounded chunks: records with their
    * removed events, and what is left of reclaimed ones. The last item may extend beyond
-   * `appliedEnd` of the call.
+   * `appliedEnd` of the call. Pages that are merged into a removed range meanwhile leave a gap.
    */
   records(from: number, direction: ReadDirection): AsyncIterable<readonly PageItem[]> {
     const view = this.#view();
@@ -474,7 +475,8 @@ export class EventState {
     if (from > this.appliedEnd)
       throw corruption('event id index', `it covers ${from} events, but the state has only ${this.appliedEnd}`);
     if (from === this.appliedEnd) return;
-    for await (const appends of this.records(from, 'forwards')) {
+    // A deposed leader of a CQL store may still merge pages, so `records` could leave a gap.
+    for await (const appends of readRecords(this.#view(), from, this.#erasures.forRead())) {
       for (const append of appends) this.#eventIds.restore(append);
     }
   }

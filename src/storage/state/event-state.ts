@@ -34,7 +34,7 @@ import { HistoryChecksum } from './history-checksum.ts';
 import { loadDecisionFacts } from './decision-facts.ts';
 import { EventReads } from './read/event-reads.ts';
 import type { ReclaimableState } from './reclaimable-state.ts';
-import { readAllBackwards, readAllForwards } from './read/read-all.ts';
+import { readAllBackwards } from './read/read-all.ts';
 import { assertSameRecords, itemsBehind, recordsBehind } from './repeated-records.ts';
 import { RecentHeads } from './recent-heads.ts';
 import { Retentions, retentionsIn } from './retentions.ts';
@@ -406,11 +406,11 @@ export class EventState {
   /**
    * Everything stored from the item that contains `from` on, in bounded chunks: records with their
    * removed events, and what is left of reclaimed ones. The last item may extend beyond
-   * `appliedEnd` of the call. Pages that are merged into a removed range meanwhile leave a gap.
+   * `appliedEnd` of the call. A read forwards has no gaps.
    */
   records(from: number, direction: ReadDirection): AsyncIterable<readonly PageItem[]> {
     const view = this.#view();
-    return direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from);
+    return direction === 'forwards' ? readRecords(view, from) : readAllBackwards(view, from);
   }
 
   /** The state as its reclaimer sees it, which gives back the space of removed events. */
@@ -475,8 +475,7 @@ export class EventState {
     if (from > this.appliedEnd)
       throw corruption('event id index', `it covers ${from} events, but the state has only ${this.appliedEnd}`);
     if (from === this.appliedEnd) return;
-    // A deposed leader of a CQL store may still merge pages, so `records` could leave a gap.
-    for await (const appends of readRecords(this.#view(), from, this.#erasures.forRead())) {
+    for await (const appends of this.records(from, 'forwards')) {
       for (const append of appends) this.#eventIds.restore(append);
     }
   }

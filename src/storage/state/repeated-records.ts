@@ -11,7 +11,7 @@ import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
-import { readAllForwards } from './read/read-all.ts';
+import { readRecords } from './read/read-records.ts';
 import type { StateView } from './state-view.ts';
 
 /**
@@ -62,7 +62,7 @@ export async function assertSameRecords(repeated: readonly StoredAppend[], view:
   const first = repeated[0];
   if (first === undefined) return;
   let i = 0;
-  for await (const chunk of readAllForwards(view, first.firstPosition)) {
+  for await (const chunk of readRecords(view, first.firstPosition)) {
     for (const stored of chunk) {
       const end = stored.firstPosition + stored.count;
       for (let wanted = repeated[i]; wanted !== undefined && wanted.firstPosition < end; wanted = repeated[i]) {

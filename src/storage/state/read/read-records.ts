@@ -1,5 +1,5 @@
 /**
- * Reads what the state has for each position, for backups. Contract: `Store.records`.
+ * Reads what the state has for each position, without a gap, even while space is reclaimed.
  */
 import { eraseEvents } from '../../../record/erase-events.ts';
 import { StoredRecord } from '../../../record/record.ts';
@@ -9,13 +9,13 @@ import type { StateView } from '../state-view.ts';
 import { readAllForwards } from './read-all.ts';
 
 /**
- * Yields the items from the one that contains `from` to the end of the view, without erased
- * content.
+ * Yields the items from the one that contains `from` to the end of the view. With `erased`, they
+ * have no content that waits for its erasure.
  */
 export async function* readRecords(
   view: StateView,
   from: number,
-  erased: ErasedForRead,
+  erased?: ErasedForRead,
 ): AsyncGenerator<readonly PageItem[]> {
   // Pages that are merged into a removed range during a read leave a gap. The next read finds it.
   for (let next = from; next < view.end;) {
@@ -24,7 +24,7 @@ export async function* readRecords(
       for (const item of chunk) {
         const end = item.firstPosition + item.count;
         if (item.firstPosition > next || end <= next) break;
-        const isErased = item instanceof StoredRecord && erased.any() ? erased.of(item.streamId) : null;
+        const isErased = item instanceof StoredRecord && erased?.any() === true ? erased.of(item.streamId) : null;
         items.push(item instanceof StoredRecord && isErased !== null ? eraseEvents(item, isErased) : item);
         next = end;
       }

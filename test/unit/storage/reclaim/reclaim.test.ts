@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
+import { recordSource } from '../../../../src/ports/record-source.ts';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
 import { joinGroup } from '../../../../src/record/group.ts';
@@ -19,6 +20,38 @@ import { answersOf, anyTwinStep, reclaimerOf, Twins } from '../../../support/sto
 const SIGNAL = new AbortController().signal;
 const DELETION = '{"$tb":9223372036854775807}';
 const EVERYTHING = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
+
+describe('pages that are merged during a read', () => {
+  /** The pages of a deleted stream are merged as soon as a read has fetched its first chunk. */
+  async function mergedDuringRead() {
+    const twins = await Twins.open();
+    for (let i = 0; i < 100; i += 1) await twins.play({ kind: 'append', parts: [['a', 1, 3000]] });
+    await twins.play({ kind: 'change', name: 'a', document: DELETION });
+    const keys = twins.reclaimedKeys;
+    const scan = keys.scan.bind(keys);
+    keys.scan = async (range, options) => {
+      const entries = await scan(range, options);
+      if (range.gte[0] !== keyKinds.page || options.reverse === true) return entries;
+      keys.scan = scan;
+      await twins.reclaimer.reclaim(0, SIGNAL);
+      return entries;
+    };
+    return twins;
+  }
+
+  it('leave no gap in a snapshot', async () => {
+    const { reclaimed } = await mergedDuringRead();
+    const source = recordSource((from) => reclaimed.records(from, 'forwards'), reclaimed.appliedEnd);
+    const items = (await Array.fromAsync(source.records(0))).flat();
+    expect(items.reduce((sum, { count }) => sum + count, 0)).toBe(reclaimed.appliedEnd);
+  });
+
+  it('are not taken for diverged records when they arrive again', async () => {
+    const { reclaimed, plain } = await mergedDuringRead();
+    await reclaimed.applyRecords(joinGroup((await Array.fromAsync(plain.records(0, 'forwards'))).flat()));
+    expect(reclaimed.appliedEnd).toBe(plain.appliedEnd);
+  });
+});
 
 describe('reclaiming', () => {
   it('changes no answer, whatever was removed and erased, and leaves a sound state', async () => {

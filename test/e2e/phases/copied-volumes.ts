@@ -5,7 +5,6 @@
 import { execFileSync } from 'node:child_process';
 import { claimName, memberSelector } from '../../../operator/resources/names.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
-import type { ClientOptions } from '../../../src/client/index.ts';
 import type { KubernetesObject } from '../../tooling/kubernetes/kubernetes-api.ts';
 import { OtherStore } from '../other-store.ts';
 import { rollingRestart } from './rolling-restart.ts';
@@ -53,7 +52,7 @@ export async function startCopies(scene: Scene): Promise<void> {
   await staging.settled(1);
   const { clusterId } = (await staging.resource())?.status ?? {};
   if (clusterId === (await cluster.resource())?.status?.clusterId) throw new Error('the copy has the same cluster id');
-  const events = await countEvents(staging.address, await clientOptions(cluster, STAGING));
+  const events = await countEvents(cluster, staging.address);
   if (events < before) throw new Error(`the copy has ${events} events, but ${before} were acknowledged before`);
   await checkUntouched(cluster);
   note(`${events} events in the copy, ${before} acknowledged before it was made`);
@@ -120,10 +119,12 @@ async function checkUntouched(cluster: TestCluster): Promise<void> {
   }
 }
 
-async function countEvents(address: string, options: ClientOptions): Promise<number> {
-  const client = new GraveyarClient(address, options);
+async function countEvents(cluster: TestCluster, address: string): Promise<number> {
+  const client = new GraveyarClient(address, await clientOptions(cluster, STAGING));
   let events = 0;
   try {
+    // The leader replaces the copied password in the background, as the manual says.
+    await cluster.until('the administrator to sign in', () => client.cluster.status().then(() => null), 30_000);
     for await (const batch of client.readAll({ consistency: 'linearizable' }).batches()) events += batch.length;
     return events;
   } finally {

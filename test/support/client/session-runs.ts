@@ -49,6 +49,7 @@ function start(seed: number, isOrdered: boolean): Run {
     answered: nothing,
     failed: nothing,
     discovers: false,
+    isDiscovered: () => false,
     givenUp: false,
     requiresLeader: true,
   } as unknown as Endpoints;

@@ -35,6 +35,8 @@ import { OpenOperations } from './open-operations.ts';
 import type { CatchUp } from './open-operations.ts';
 import type { OperatorToken } from './authentication/operator-token.ts';
 import { PasswordHasher } from './authentication/password-hasher.ts';
+import { NO_OWNER, ownerOf, rightsOfOwner } from './owner.ts';
+import type { Owner } from './owner.ts';
 import { isGroupAction } from './role.ts';
 import type { Action, ClusterAction, GroupAction } from './role.ts';
 import { NO_USER_LIMITS, UserLimits } from './user-limits.ts';
@@ -89,6 +91,17 @@ export interface CallInfo {
   isLogged: boolean;
 }
 
+/**
+ * The store as an owner may use it, with the owner's rights at each moment. Everything fails with
+ * PERMISSION_DENIED when the owner lacks a right or is gone, and with NOT_SERVING when this member
+ * cannot tell. Nothing is audited, or counted against the user's limits.
+ */
+export interface OwnerAccess {
+  readonly rights: () => Promise<Rights>;
+  readonly pipeline: GuardedPipeline;
+  readonly groups: ConsumerGroupGuard;
+}
+
 /** How long a call waits until this member has read the users, or has learned the newest ones. */
 const CATCH_UP_MILLIS = 5_000;
 
@@ -102,6 +115,7 @@ export class AccessControl {
   readonly #streams: Readonly<Record<AccessStream, SystemStream>>;
   /** The JWT issuer's keys. Null: no JWTs are accepted. */
   readonly #keys: IssuerKeys | null;
+  readonly #jwtRules: JwtRules | null;
   readonly #authenticator: Authenticator;
   readonly #operatorToken: OperatorToken | null;
   readonly #operations: OpenOperations;
@@ -137,7 +151,7 @@ export class AccessControl {
     const fold = (event: RecordedEvent): void => {
       this.#first.stepDown();
       const change = decodeChange(event);
-      if (change !== null) directory.fold(change, event.createdAt);
+      if (change !== null) directory.fold(change, event.createdAt, event.id);
     };
     const follow = (name: AccessStream): SystemStream =>
       pipeline.follow(name, fold, (problem) => this.#noteProblem(name, problem));
@@ -150,6 +164,7 @@ export class AccessControl {
     this.accounts = new Accounts({ pipeline, directory, streams: this.#streams, hasher, clock });
     this.#keys = required && jwt !== null ? new IssuerKeys(jwt.keys, clock, logger) : null;
     const jwts = this.#keys === null || jwt === null ? null : new JwtVerifier(jwt.rules, this.#keys, clock);
+    this.#jwtRules = jwt?.rules ?? null;
     this.#authenticator = new Authenticator(directory, hasher, clock, jwts);
     this.#operatorToken = operatorToken;
     const version = (): number => directory.version + pipeline.acls.version + this.#problemChanges;
@@ -305,7 +320,7 @@ export class AccessControl {
 
   /** The pipeline as the caller may use it. One for each call. */
   pipelineFor(caller: Caller, call: CallInfo): CallerPipeline {
-    const guarded = this.#guardedFor(caller, call);
+    const guarded = this.#guarded(this.#identify(caller, call));
     if (call.audited) return guarded;
     const { method, forwarded, client } = call;
     const { address } = caller;
@@ -316,18 +331,48 @@ export class AccessControl {
 
   /** Consumer groups as the caller may use them. */
   groupsFor(caller: Caller, call: CallInfo): ConsumerGroupGuard {
-    const { visibility } = this.#guardedFor(caller, call);
-    const caughtUp = (): Promise<void> | null => this.#catchUp(this.#stopped.signal);
-    const parts = { acls: this.#pipeline.acls, operations: this.#operations, visibility, caughtUp };
-    return new ConsumerGroupGuard(parts, this.#identify(caller, call));
+    return this.#groupGuard(this.#identify(caller, call));
   }
 
-  #guardedFor(caller: Caller, call: CallInfo): GuardedPipeline {
+  /** Returns the owner of what the caller creates. The caller is null without authentication. */
+  ownerOf(caller: Caller | null): Owner {
+    if (caller === null) return NO_OWNER;
+    // This throws if the user was replaced by another of the same name during the call.
+    this.rightsOf(caller);
+    return ownerOf(caller, this.#directory, this.#jwtRules);
+  }
+
+  /** Returns null without authentication, where every owner may do everything. */
+  actingFor(owner: Owner): OwnerAccess | null {
+    if (!this.required) return null;
+    const refuse = (action: Action, target: string): StoreError => permissionDenied(owner.user, action, target);
+    const current = (): Rights => {
+      this.#assertFollowing();
+      const rights = rightsOfOwner(owner, this.#directory, this.#jwtRules);
+      if (typeof rights !== 'string') return rights;
+      throw new StoreError('PERMISSION_DENIED', rights, permissionDenied(owner.user, 'read', 'any stream').details);
+    };
+    const caller = { expiresAt: Infinity, rights: current, spend: () => undefined, refuse };
+    const rights = async (): Promise<Rights> => {
+      await this.#catchUp(this.#stopped.signal);
+      return current();
+    };
+    return { rights, pipeline: this.#guarded(caller), groups: this.#groupGuard(caller) };
+  }
+
+  #groupGuard(caller: GuardedCaller): ConsumerGroupGuard {
+    const { visibility } = this.#guarded(caller);
+    const caughtUp = (): Promise<void> | null => this.#catchUp(this.#stopped.signal);
+    const parts = { acls: this.#pipeline.acls, operations: this.#operations, visibility, caughtUp };
+    return new ConsumerGroupGuard(parts, caller);
+  }
+
+  #guarded(caller: GuardedCaller): GuardedPipeline {
     const pipeline = this.#pipeline;
     const operations = this.#operations;
     const caughtUp = this.#catchUp;
     const parts = { pipeline, acls: pipeline.acls, operations, caughtUp };
-    return new GuardedPipeline(parts, this.#identify(caller, call));
+    return new GuardedPipeline(parts, caller);
   }
 
   #identify(caller: Caller, call: CallInfo): GuardedCaller {

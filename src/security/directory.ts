@@ -13,6 +13,7 @@ export type RoleHolder = Pick<User, 'name' | 'roles'>;
 export class Directory {
   readonly #users = new Map<string, User>();
   readonly #passwordTimes = new Map<string, number>();
+  readonly #accounts = new Map<string, string>();
   readonly #roles = new Map<string, Role>(BUILT_IN_ROLES.map((role) => [role.name, role]));
   readonly #tokens = new Map<string, Token>();
   readonly #tokensByHash = new Map<string, Token>();
@@ -46,6 +47,11 @@ export class Directory {
     return this.#passwordTimes.get(name) ?? 0;
   }
 
+  /** The id of the event that created the user. It tells apart users who had the same name. */
+  accountOf(name: string): string | null {
+    return this.#accounts.get(name) ?? null;
+  }
+
   token(id: string): Token | null {
     return this.#tokens.get(id) ?? null;
   }
@@ -71,18 +77,20 @@ export class Directory {
     return rights;
   }
 
-  /** Takes the next change, and the time of its event. */
-  fold({ kind, value }: AccessChange, createdAt = 0): void {
+  /** Takes the next change, and the time and id of its event. */
+  fold({ kind, value }: AccessChange, createdAt = 0, eventId = ''): void {
     this.#version += 1;
     this.#rights = new WeakMap();
     switch (kind) {
       case 'user':
         if (value.password?.hash !== this.user(value.name)?.password?.hash)
           this.#passwordTimes.set(value.name, createdAt);
+        if (!this.#users.has(value.name)) this.#accounts.set(value.name, eventId);
         this.#users.set(value.name, value);
         break;
       case 'user-removed':
         this.#users.delete(value.name);
+        this.#accounts.delete(value.name);
         this.#passwordTimes.delete(value.name);
         break;
       case 'role':

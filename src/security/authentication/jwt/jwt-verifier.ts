@@ -34,6 +34,8 @@ export interface JwtRules {
 export interface JwtIdentity {
   readonly name: string;
   readonly roles: readonly string[];
+  /** The values of the roles claim that gave these roles. */
+  readonly groups: readonly string[];
   /** Why the user has no roles, or null if the user has some. */
   readonly whyNoRole: string | null;
   /** Microseconds since the epoch. */
@@ -140,7 +142,8 @@ export class JwtVerifier {
         ? `it has no text in the claim "${rolesClaim}" (--jwt-roles-claim)`
         : `--jwt-roles lists no value of its claim "${rolesClaim}"`;
     const whyNoRole = granted.length === 0 ? cause : null;
-    return { name: USER_PREFIX + name, roles: [...new Set(granted)], whyNoRole, expiresAt };
+    const groups = [...new Set(texts)].filter((text) => roles.has(text));
+    return { name: USER_PREFIX + name, roles: [...new Set(granted)], groups, whyNoRole, expiresAt };
   }
 }
 

@@ -86,6 +86,11 @@ export interface Append {
    */
   readonly isSequence?: boolean;
   /**
+   * The feature level, 4 or higher, that all members must have. Otherwise the append fails with
+   * MEMBER_OUTDATED. By default, the level follows from the streams.
+   */
+  readonly level?: number | undefined;
+  /**
    * The store that all expected versions and the condition were read from. By default, any store is
    * accepted.
    */

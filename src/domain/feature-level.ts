@@ -6,18 +6,31 @@
  * - 2: also stream metadata, deletion and erasure.
  * - 3: also events in ordinary streams whose ids begin with `$`. Lower levels take them for system
  *   events, so their subscriptions and consumer groups would skip them.
+ * - 4: also the definitions that release 0.3.0 adds, such as webhooks. A leader of a lower level
+ *   would ignore or misread them. Such an append names its level itself.
  */
 import type { Append } from './append.ts';
+import { StoreError } from './errors.ts';
 import { isSystemStream, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 
 /** The level of members that do not report one. */
 export const FIRST_LEVEL = 1;
 
 /** The level of this version. */
-export const FEATURE_LEVEL = 3;
+export const FEATURE_LEVEL = 4;
+
+/** The level for {@link Append.level} of what only release 0.3.0 and later understand. */
+export const LEVEL_0_3 = 4;
 
 /** The level that a member needs to apply the append. */
-export function levelOf({ streams }: Append): number {
+export function levelOf({ streams, level }: Append): number {
+  if (level !== undefined) return level;
   if (streams.some(({ streamId }) => streamId.startsWith(SYSTEM_PREFIX) && !isSystemStream(streamId))) return 3;
   return streams.some(({ change, erasure }) => change !== undefined || erasure !== undefined) ? 2 : FIRST_LEVEL;
+}
+
+/** The error for a change that this member cannot apply. */
+export function memberOutdated(id: number, name: string): StoreError {
+  const message = `member ${name} runs an older version that cannot apply this change; nothing was done: update ${name}, or remove it from the cluster, then try again`;
+  return new StoreError('MEMBER_OUTDATED', message, { memberId: String(id), name });
 }

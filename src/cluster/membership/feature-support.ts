@@ -6,7 +6,9 @@
  * The level is not part of the greeting, because a greeting says nothing about a member that is
  * down.
  */
-import { notServing, StoreError } from '../../domain/errors.ts';
+import { notServing } from '../../domain/errors.ts';
+import type { StoreError } from '../../domain/errors.ts';
+import { memberOutdated } from '../../domain/feature-level.ts';
 import type { PeerRecords } from '../attestation/peer-records.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from './configuration.ts';
@@ -33,11 +35,7 @@ export function refusalAtLevel(parts: FeatureSupportParts, level: number): Store
   const nameOf = (id: number): string =>
     parts.driver.configuration.members.find((member) => member.id === id)?.name ?? String(id);
   const behind = levels.find((member) => member.level !== null && member.level < level);
-  if (behind !== undefined) {
-    const name = nameOf(behind.id);
-    const message = `member ${name} runs an older version that cannot apply this change; nothing was done: update ${name}, or remove it from the cluster, then try again`;
-    return new StoreError('MEMBER_OUTDATED', message, { memberId: String(behind.id), name });
-  }
+  if (behind !== undefined) return memberOutdated(behind.id, nameOf(behind.id));
   const unknown = levels.find((member) => member.level === null);
   if (unknown === undefined) return null;
   const name = nameOf(unknown.id);

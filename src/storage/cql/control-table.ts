@@ -34,6 +34,8 @@ export interface NodeRecord {
    * report it.
    */
   readonly shown: number | null;
+  /** The node's feature level. A node before 0.3.0 does not report it. */
+  readonly level?: number | undefined;
 }
 
 /** All calls reject with a `CqlFailure` when the database gave no answer. */

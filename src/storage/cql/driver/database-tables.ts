@@ -32,7 +32,8 @@ export function databaseTables(
 function databaseControl(session: CqlConnection, store: string): ControlTable {
   // The number of events that a node shows is kept in the column `beat` of a second partition,
   // because servers may not add a column. That row is written first and read last, so every listed
-  // node has one, unless the node runs an older release.
+  // node has one, unless the node runs an older release. Its column `endpoint` has the node's
+  // feature level, where 0.2.0 wrote an address that no release reads.
   const shownIn = `${store}/shown`;
   return {
     async read() {
@@ -59,7 +60,8 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
     },
 
     async beat(node) {
-      if (node.shown !== null) await session.write([beatOf(shownIn, node, node.shown, 2 * NODE_SECONDS)]);
+      const report = { ...node, endpoint: String(node.level ?? '') };
+      if (node.shown !== null) await session.write([beatOf(shownIn, report, node.shown, 2 * NODE_SECONDS)]);
       await session.write([beatOf(store, node, node.beat, NODE_SECONDS)]);
     },
 
@@ -67,11 +69,12 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
       const rows = await session.read(NODES, [store]);
       const reports = await session.read(NODES, [shownIn]);
       const shown = new Map(reports.map((row) => [numberIn(row, 'id'), numberIn(row, 'beat')]));
+      const levels = new Map(reports.map((row) => [numberIn(row, 'id'), levelIn(row)]));
       return rows.map((row) => {
         const id = numberIn(row, 'id');
         const name = textIn(row, 'name');
         const endpoint = textIn(row, 'endpoint');
-        return { id, name, endpoint, beat: numberIn(row, 'beat'), shown: shown.get(id) ?? null };
+        return { id, name, endpoint, beat: numberIn(row, 'beat'), shown: shown.get(id) ?? null, level: levels.get(id) };
       });
     },
 
@@ -86,6 +89,11 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
 function beatOf(store: string, { id, name, endpoint, beat }: NodeRecord, value: number, seconds: number): Statement {
   const query = `INSERT INTO nodes (store, id, name, endpoint, beat) VALUES (?, ?, ?, ?, ?) USING TTL ${seconds} AND TIMESTAMP ?`;
   return { query, params: [store, BigInt(id), name, endpoint, BigInt(value), BigInt(beat)] };
+}
+
+function levelIn(report: Row): number | undefined {
+  const text = textIn(report, 'endpoint');
+  return /^\d+$/.test(text) ? Number(text) : undefined;
 }
 
 function recordIn(row: Row): StoreRecord {

@@ -8,6 +8,7 @@
 import type { DecisionFacts, DecisionNeed } from '../../../domain/append.ts';
 import { notLeader, notServing } from '../../../domain/errors.ts';
 import type { StoreError } from '../../../domain/errors.ts';
+import { memberOutdated } from '../../../domain/feature-level.ts';
 import { tooManyErasures } from '../../../domain/removal/erasure-limit.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { assert } from '../../../lib/assert.ts';
@@ -38,6 +39,8 @@ import { LogFollower } from './log-follower.ts';
 /** The gauges that only this engine has. The reference of the metrics describes each. */
 export type CqlGauge = 'cql_epoch' | 'cql_in_contact' | 'cql_leading' | 'cql_nodes';
 
+/** Servers before 0.3.0 report no feature level, and accept all appends up to this level. */
+const UNREPORTED_LEVEL = 3;
 const CLOSED = 'the store is closed';
 
 export interface CqlStoreParts extends Omit<TermParts, 'show' | 'showUpTo'> {
@@ -159,8 +162,9 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return (await this.#leadership.holds(epoch)) ? 'committed' : 'lost-race';
   }
 
-  refusalAtLevel(): null {
-    return null;
+  refusalAtLevel(level: number): StoreError | null {
+    const behind = this.#parts.election.nodes.find((node) => (node.level ?? UNREPORTED_LEVEL) < level);
+    return behind === undefined ? null : memberOutdated(behind.id, behind.name);
   }
 
   async loadForDecision(need: DecisionNeed): Promise<DecisionFacts> {

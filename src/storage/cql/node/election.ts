@@ -4,6 +4,7 @@
  * appends, so that nodes do not hinder each other. Safety does not depend on it: see `FencedLog`.
  */
 import { randomUUID } from 'node:crypto';
+import { FEATURE_LEVEL } from '../../../domain/feature-level.ts';
 import { ConditionWaiters } from '../../../lib/flow/condition-waiters.ts';
 import type { ControlTable, NodeRecord, StoreRecord } from '../control-table.ts';
 import { askWithin, untilAnswered } from '../until-answered.ts';
@@ -164,7 +165,8 @@ export class Election {
 
   #nextBeat(): NodeRecord {
     this.#beat += 1;
-    return { ...this.#parts.node, beat: this.#beat, shown: this.#hasLeft ? LEFT : this.#parts.shown() };
+    const shown = this.#hasLeft ? LEFT : this.#parts.shown();
+    return { ...this.#parts.node, beat: this.#beat, shown, level: FEATURE_LEVEL };
   }
 
   async #claim(leader: number, signal: AbortSignal): Promise<number | null> {

@@ -81,6 +81,15 @@ export class ConsumerGroupGuard {
     throw this.#refusal({ action: 'read', why: ", but a stream's ACL hides one of them from this user" }, name);
   }
 
+  /** Rejects with PERMISSION_DENIED unless the caller may read a stream that it has named. */
+  async checkStream(streamId: string): Promise<void> {
+    await this.#parts.caughtUp();
+    const acl = await this.#parts.acls.of(streamId);
+    if (!mayTouch(this.#caller.rights(), NEEDS.read, streamId, acl)) {
+      throw this.#caller.refuse('read', `stream "${streamId}"`);
+    }
+  }
+
   /** Returns null if the caller has all necessary rights. */
   async #missing(action: GroupAction, source: GroupSource): Promise<Missing | null> {
     await this.#parts.caughtUp();

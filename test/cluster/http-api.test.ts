@@ -101,6 +101,7 @@ it('serves every route on a follower, and live events go on at another member wh
       expect(await api.failure(`POST /groups/none/parked/${action}`, { selection })).toMatch(/^404/);
     }
   }
+  expect(await api.ok('GET /streams/d/events/1/fates')).toMatchObject({ fates: [{ reason: 'no stock' }] });
   const parked = await api.ok<{ events: { id: number }[] }>('GET /groups/g/parked?pageSize=1');
   expect(parked).toMatchObject({ events: [{ reason: 'no stock', event: ORDER.events[0] }], more: true });
   expect(await api.ok('POST /groups/g/parked/replay', { selection: { ids: [parked.events[0]?.id] } })).toEqual({

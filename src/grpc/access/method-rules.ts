@@ -94,6 +94,7 @@ const groups: Rules<typeof ConsumerGroupsService> = {
   getGroup: consumes,
   listGroups: consumes,
   consume: consumes,
+  listFates: consumes,
   listParked: consumes,
   replayParked: changesGroups,
   discardParked: changesGroups,

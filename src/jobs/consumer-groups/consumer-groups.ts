@@ -16,6 +16,8 @@ import type { Clock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { fateIn, readTraced } from './event-fate.ts';
+import type { Fate } from './event-fate.ts';
 import type { SourcePipeline } from './feed/event-source.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
@@ -85,6 +87,20 @@ const MEMORY_BYTES = 64 * 1024 * 1024;
 /** A part of the list of consumer groups. */
 export interface GroupPage {
   readonly groups: readonly GroupStatus[];
+  readonly more: boolean;
+}
+
+/** Asks for the fates of an event in up to `limit` consumer groups after a name. */
+export interface FateQuery {
+  readonly streamId: string;
+  readonly revision: number;
+  readonly after: string;
+  readonly limit: number;
+}
+
+/** A part of the fates of an event, sorted by consumer group. */
+export interface FatePage {
+  readonly fates: readonly (Fate & { readonly group: string })[];
   readonly more: boolean;
 }
 
@@ -220,6 +236,27 @@ export class ConsumerGroups {
     // The status counts an event as parked before that is durable.
     await group.runner?.flushParked();
     return parkedPage(this.#parts, group.definition, after, limit, signal);
+  }
+
+  /** Returns the fates of an event in the visible consumer groups. Rejects like `readTraced`. */
+  async fates(
+    query: FateQuery,
+    signal: AbortSignal,
+    isVisible: (source: GroupSource) => Promise<boolean>,
+  ): Promise<FatePage> {
+    const directory = await this.#job.current();
+    const event = await readTraced(this.#parts, query, signal);
+    const fates: FatePage['fates'][number][] = [];
+    for (const group of directory.all) {
+      const { name, source } = group.definition;
+      if (name <= query.after || !(await isVisible(source))) continue;
+      if (fates.length === query.limit) return { fates, more: true };
+      const fate = await group.betweenChanges(() => fateIn(this.#parts, group, event, signal), signal);
+      if (!group.isDeleted) fates.push({ ...fate, group: name });
+      // Compiling many filters in one turn would delay appends.
+      await this.#parts.nextTurn();
+    }
+    return { fates, more: false };
   }
 
   /**

@@ -105,6 +105,18 @@ export class ServedGroup {
     await paused;
   }
 
+  /** Runs `read`, and again if a replay, a discard or a change of the definition overlapped it. */
+  async betweenChanges<T>(read: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (;;) {
+      const change = this.#changing;
+      await change;
+      signal.throwIfAborted();
+      const result = await read();
+      this.#signal.throwIfAborted();
+      if (change === this.#changing) return result;
+    }
+  }
+
   /** What is known while it does not run. Concurrent callers share one read. */
   atRest(): Promise<RestingGroup> {
     if (this.#resting !== null) return this.#resting;

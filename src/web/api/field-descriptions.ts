@@ -72,6 +72,7 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   'Grant.actions': { items: { type: 'string', enum: ACTIONS } },
   'Grant.streams': text(1, limits.streamIdBytes),
   'GroupSettings.tagPrefix': text(0, limits.tagBytes),
+  'ListFatesRequest.after': text(0, limits.streamIdBytes),
   'ListGroupsRequest.after': text(0, limits.streamIdBytes),
   'ListStreamsRequest.prefix': text(0, limits.streamIdBytes),
   'ParkedSelection.ids': { maxItems: SELECTED_IDS_MAX },

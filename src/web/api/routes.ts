@@ -70,6 +70,7 @@ export const ROUTES: readonly Route[] = [
   route('GET /groups/{name}', Groups.getGroup, 'Get a consumer group'),
   route('PATCH /groups/{name}', Groups.updateGroup, 'Change a consumer group'),
   route('DELETE /groups/{name}', Groups.deleteGroup, 'Delete a consumer group'),
+  route('GET /streams/{streamId}/events/{revision}/fates', Groups.listFates, 'List the fates of an event'),
   route('GET /groups/{group}/parked', Groups.listParked, 'List parked events'),
   route('POST /groups/{group}/parked/replay', Groups.replayParked, 'Replay parked events'),
   route('POST /groups/{group}/parked/discard', Groups.discardParked, 'Discard parked events'),

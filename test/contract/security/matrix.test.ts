@@ -86,6 +86,7 @@ const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
   getGroup: 'd d d d d a d a',
   listGroups: 'd d d d d a d a',
   consume: 'd d d d d a d a',
+  listFates: 'd d d d d a d a',
   listParked: 'd d d d d a d a',
   replayParked: 'd d d d d a d a',
   discardParked: 'd d d d d a d a',

@@ -16,6 +16,7 @@ import type { Forwarder } from '../../calls/forwarder.ts';
 import { EventRelay } from '../append/session-relay.ts';
 import type { CallFactory, UnaryMethod } from '../../calls/unary-call.ts';
 import { ConsumeCall } from './consume-call.ts';
+import { encodeFates, readListFates } from './fate-messages.ts';
 import { readCreateGroup, readGroupName, readListGroups, readUpdateGroup } from './group-request.ts';
 import { encodeGroup, encodeGroups } from './group-response.ts';
 import { encodeCount, encodeParked, readListParked, readSelection } from './parked-messages.ts';
@@ -87,7 +88,11 @@ function changes(
   };
 }
 
-function lists(groups: ConsumerGroups, atLeader: Define, check: Check): Record<'getGroup' | 'listGroups', CallFactory> {
+function lists(
+  groups: ConsumerGroups,
+  atLeader: Define,
+  check: Check,
+): Record<'getGroup' | 'listGroups' | 'listFates', CallFactory> {
   return {
     getGroup: atLeader('getGroup', {
       read: (message) => readGroupName(GetGroupRequest, message),
@@ -104,6 +109,14 @@ function lists(groups: ConsumerGroups, atLeader: Define, check: Check): Record<'
         return groups.list(after, limit, signal, (source) => admitted.groups.may('group-consume', source));
       },
       encode: encodeGroups,
+    }),
+    listFates: atLeader('listFates', {
+      read: readListFates,
+      run: async (query, signal, { admitted }) => {
+        await admitted?.groups.checkStream(query.streamId);
+        return groups.fates(query, signal, async (source) => admitted?.groups.may('group-consume', source) ?? true);
+      },
+      encode: encodeFates,
     }),
   };
 }

@@ -14,7 +14,7 @@ import { defined } from '../../../lib/assert.ts';
 import { checkpointOf } from './checkpoint.ts';
 import type { Checkpoint, Parking } from './checkpoint.ts';
 import type { Dispatched, DispatcherCounts, Refusal } from './delivery.ts';
-import type { Entry, EventQueue, SourceEvent } from './entry.ts';
+import type { Entry, EntryState, EventQueue, SourceEvent } from './entry.ts';
 import { Holders } from './holders.ts';
 import type { Holder, Overdue } from './holders.ts';
 import { KeyedQueue } from './keyed-queue.ts';
@@ -87,6 +87,11 @@ export class Dispatcher {
       parked: this.parked.durable,
       redeliveries: this.#redeliveries,
     };
+  }
+
+  /** Returns the state of an event, or undefined if the event is not in memory. */
+  stateOf(place: number): EntryState | undefined {
+    return this.#open.get(place)?.state;
   }
 
   /** How many events a consumer holds. */

@@ -12,7 +12,7 @@ export type Values = (name: string) => string;
 
 export interface FormProps {
   /** A function sees the fields as the user types. */
-  children: ComponentChildren | ((values: Values) => ComponentChildren);
+  children?: ComponentChildren | ((values: Values) => ComponentChildren);
   submit: (values: Values, data: FormData) => Promise<void>;
   button: string;
   danger?: boolean | undefined;

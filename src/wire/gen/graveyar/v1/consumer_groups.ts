@@ -80,6 +80,44 @@ export namespace ParkedPolicy {
   export type UNRECOGNIZED = typeof ParkedPolicy.UNRECOGNIZED;
 }
 
+/** The state of an event in a consumer group. */
+export const FateState = {
+  /** FATE_STATE_UNSPECIFIED - Never sent. */
+  FATE_STATE_UNSPECIFIED: 0,
+  /**
+   * FATE_STATE_HANDLED - A consumer acknowledged or skipped it, or it was parked and discarded. The store does not record
+   * which.
+   */
+  FATE_STATE_HANDLED: 1,
+  /** FATE_STATE_WAITING - It will be delivered, perhaps not for the first time. */
+  FATE_STATE_WAITING: 2,
+  /** FATE_STATE_IN_FLIGHT - A consumer holds it. */
+  FATE_STATE_IN_FLIGHT: 3,
+  /** FATE_STATE_PARKED - It is parked. */
+  FATE_STATE_PARKED: 4,
+  /** FATE_STATE_BEFORE_START - The consumer group starts after it. */
+  FATE_STATE_BEFORE_START: 5,
+  /** FATE_STATE_NOT_SELECTED - The source of the consumer group does not have it, or an ACL hides it from the group. */
+  FATE_STATE_NOT_SELECTED: 6,
+  /** FATE_STATE_UNKNOWN - The consumer group has passed it, but the store cannot tell whether it was delivered. */
+  FATE_STATE_UNKNOWN: 7,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type FateState = typeof FateState[keyof typeof FateState];
+
+export namespace FateState {
+  export type FATE_STATE_UNSPECIFIED = typeof FateState.FATE_STATE_UNSPECIFIED;
+  export type FATE_STATE_HANDLED = typeof FateState.FATE_STATE_HANDLED;
+  export type FATE_STATE_WAITING = typeof FateState.FATE_STATE_WAITING;
+  export type FATE_STATE_IN_FLIGHT = typeof FateState.FATE_STATE_IN_FLIGHT;
+  export type FATE_STATE_PARKED = typeof FateState.FATE_STATE_PARKED;
+  export type FATE_STATE_BEFORE_START = typeof FateState.FATE_STATE_BEFORE_START;
+  export type FATE_STATE_NOT_SELECTED = typeof FateState.FATE_STATE_NOT_SELECTED;
+  export type FATE_STATE_UNKNOWN = typeof FateState.FATE_STATE_UNKNOWN;
+  export type UNRECOGNIZED = typeof FateState.UNRECOGNIZED;
+}
+
 /** Which events a consumer group delivers. Exactly one kind must be set. */
 export interface GroupSource {
   /** The events. */
@@ -429,6 +467,44 @@ export interface Delivery {
   attempt: number;
   /** The event goes to another consumer unless it is settled within this time. */
   deadlineMillis: number;
+}
+
+/** Asks for the fates of an event. */
+export interface ListFatesRequest {
+  /** The stream of the event. */
+  streamId: string;
+  /** The revision of the event. */
+  revision: number;
+  /** Maximum number of consumer groups, up to 1,000. 0: 100. */
+  pageSize: number;
+  /** Only consumer groups after this name. Empty: from the first. */
+  after: string;
+}
+
+/** A page of fates. */
+export interface ListFatesResponse {
+  /** Sorted by the name of the consumer group. */
+  fates: Fate[];
+  /** Whether more follow: pass the last name as `after`. */
+  more: boolean;
+}
+
+/** What has become of an event in one consumer group. */
+export interface Fate {
+  /** The consumer group. */
+  group: string;
+  /** The state of the event. A handled event was acknowledged, skipped or discarded. */
+  state: FateState;
+  /** Why the event is in this state, for people. It may be empty. */
+  reason: string;
+  /** How often a waiting, in-flight or parked event was delivered since its last replay. */
+  attempts: number;
+  /** The id with which a parked event is replayed or discarded. */
+  parkedId?:
+    | number
+    | undefined;
+  /** When it was parked, in microseconds since 1970-01-01T00:00:00Z. */
+  parkedAt?: number | undefined;
 }
 
 /** Lists parked events. */
@@ -2389,6 +2465,243 @@ export const Delivery: MessageFns<Delivery> = {
   },
 };
 
+function createBaseListFatesRequest(): ListFatesRequest {
+  return { streamId: "", revision: 0, pageSize: 0, after: "" };
+}
+
+export const ListFatesRequest: MessageFns<ListFatesRequest> = {
+  encode(message: ListFatesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.streamId !== "") {
+      writer.uint32(10).string(message.streamId);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).uint64(message.revision);
+    }
+    if (message.pageSize !== 0) {
+      writer.uint32(24).uint32(message.pageSize);
+    }
+    if (message.after !== "") {
+      writer.uint32(34).string(message.after);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListFatesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListFatesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.streamId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.pageSize = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListFatesResponse(): ListFatesResponse {
+  return { fates: [], more: false };
+}
+
+export const ListFatesResponse: MessageFns<ListFatesResponse> = {
+  encode(message: ListFatesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.fates) {
+      Fate.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.more !== false) {
+      writer.uint32(16).bool(message.more);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListFatesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListFatesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.fates.push(Fate.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.more = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFate(): Fate {
+  return { group: "", state: 0, reason: "", attempts: 0, parkedId: undefined, parkedAt: undefined };
+}
+
+export const Fate: MessageFns<Fate> = {
+  encode(message: Fate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.group !== "") {
+      writer.uint32(10).string(message.group);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.reason !== "") {
+      writer.uint32(26).string(message.reason);
+    }
+    if (message.attempts !== 0) {
+      writer.uint32(32).uint32(message.attempts);
+    }
+    if (message.parkedId !== undefined) {
+      writer.uint32(40).uint64(message.parkedId);
+    }
+    if (message.parkedAt !== undefined) {
+      writer.uint32(48).int64(message.parkedAt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Fate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.attempts = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.parkedId = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.parkedAt = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseListParkedRequest(): ListParkedRequest {
   return { group: "", pageSize: 0, after: undefined };
 }
@@ -2951,6 +3264,19 @@ export const ConsumerGroupsService = {
     responseSerialize: (value: ConsumeResponse): Buffer => Buffer.from(ConsumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ConsumeResponse => ConsumeResponse.decode(value),
   },
+  /**
+   * Tells what has become of one event in each consumer group that the caller may see, one page per
+   * call. The caller must be allowed to read the event.
+   */
+  listFates: {
+    path: "/graveyar.v1.ConsumerGroups/ListFates" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListFatesRequest): Buffer => Buffer.from(ListFatesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListFatesRequest => ListFatesRequest.decode(value),
+    responseSerialize: (value: ListFatesResponse): Buffer => Buffer.from(ListFatesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListFatesResponse => ListFatesResponse.decode(value),
+  },
   /** Lists parked events in the order in which they were parked, one page per call. */
   listParked: {
     path: "/graveyar.v1.ConsumerGroups/ListParked" as const,
@@ -3008,6 +3334,11 @@ export interface ConsumerGroupsServer extends UntypedServiceImplementation {
    * UNAVAILABLE when the leader or the settings change: join again.
    */
   consume: handleBidiStreamingCall<ConsumeRequest, ConsumeResponse>;
+  /**
+   * Tells what has become of one event in each consumer group that the caller may see, one page per
+   * call. The caller must be allowed to read the event.
+   */
+  listFates: handleUnaryCall<ListFatesRequest, ListFatesResponse>;
   /** Lists parked events in the order in which they were parked, one page per call. */
   listParked: handleUnaryCall<ListParkedRequest, ListParkedResponse>;
   /**
@@ -3111,6 +3442,25 @@ export interface ConsumerGroupsClient extends Client {
   consume(): ClientDuplexStream<ConsumeRequest, ConsumeResponse>;
   consume(options: Partial<CallOptions>): ClientDuplexStream<ConsumeRequest, ConsumeResponse>;
   consume(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<ConsumeRequest, ConsumeResponse>;
+  /**
+   * Tells what has become of one event in each consumer group that the caller may see, one page per
+   * call. The caller must be allowed to read the event.
+   */
+  listFates(
+    request: ListFatesRequest,
+    callback: (error: ServiceError | null, response: ListFatesResponse) => void,
+  ): ClientUnaryCall;
+  listFates(
+    request: ListFatesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListFatesResponse) => void,
+  ): ClientUnaryCall;
+  listFates(
+    request: ListFatesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListFatesResponse) => void,
+  ): ClientUnaryCall;
   /** Lists parked events in the order in which they were parked, one page per call. */
   listParked(
     request: ListParkedRequest,

@@ -1,0 +1,145 @@
+/**
+ * Finds out what has become of one event in a consumer group.
+ *
+ * Invariant: nothing is guessed. A consumer group remembers only the events that it has not
+ * settled. So an event that it has passed counts as handled only if it must have been delivered.
+ */
+import { GROUP_STREAMS } from '../../domain/consumer-group.ts';
+import type { GroupSource } from '../../domain/consumer-group.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { compileFilter, matchesFilter } from '../../domain/query/compiled-filter.ts';
+import { isSystemStream, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { readSummaries } from '../../record/event-summaries.ts';
+import { readEvent } from '../../record/read-event.ts';
+import { EventKeys } from './feed/event-keys.ts';
+import type { GroupParts } from './group-runner.ts';
+import { parkedPage } from './parked-page.ts';
+import type { ServedGroup } from './served-group.ts';
+import type { ParkedEvent } from './state/parked-events.ts';
+import { lastEvent, LINEARIZABLE, LOCAL } from './state/stream-reads.ts';
+
+/** The fate of an event in one consumer group. `consumer_groups.proto` explains the states. */
+export interface Fate {
+  readonly state: 'handled' | 'waiting' | 'in-flight' | 'parked' | 'before-start' | 'not-selected' | 'unknown';
+  /** Why the event is in this state, for people. */
+  readonly reason?: string;
+  readonly attempts?: number;
+  readonly parked?: ParkedEvent;
+}
+
+/** An event whose fate is asked for. */
+export interface TracedEvent extends RecordedEvent {
+  readonly keyBy: (keys: EventKeys) => string;
+  /** Whether the metadata of its stream, and so perhaps the ACL, is newer than the event. */
+  readonly hasNewerMetadata: boolean;
+}
+
+const HIDDEN = "the stream's ACL hides it from the creator of the consumer group";
+const DOUBTS = {
+  erasedMatch: 'the consumer group has passed the event, but its filter tests content that was erased',
+  erasedKey: 'the event may still wait behind a slow one: the tag that would tell was erased',
+  acl: "the consumer group has passed the event, but the stream's ACL may have been different then",
+  start: 'the consumer group has passed the event, but the release that created it did not record its start',
+};
+
+/** Reads the event. Rejects as a read does, and with INVALID_ARGUMENT if the event is not there. */
+export async function readTraced(
+  { pipeline }: GroupParts,
+  { streamId, revision }: Pick<RecordedEvent, 'streamId' | 'revision'>,
+  signal: AbortSignal,
+): Promise<TracedEvent> {
+  const read = { streamId, direction: 'forwards', fromRevision: revision, limit: 1 } as const;
+  const [batch] = await Array.fromAsync(pipeline.readStream({ ...read, consistency: LINEARIZABLE }, signal));
+  const [summary] = batch === undefined ? [] : readSummaries(batch.wire);
+  if (batch === undefined || summary?.revision !== revision) {
+    throw invalidArgument('revision', `the event ${revision} of "${streamId}" was removed, or is not appended yet`);
+  }
+  const metadata = await lastEvent(pipeline, metadataStreamOf(streamId), signal, LOCAL);
+  return {
+    ...readEvent(batch.wire, summary.start, summary.end),
+    keyBy: (keys) => keys.of(summary, batch.wire),
+    hasNewerMetadata: metadata !== null && metadata.position > summary.position,
+  };
+}
+
+/**
+ * Returns the fate of the event. Call it within {@link ServedGroup.betweenChanges}: an event that
+ * is replayed meanwhile would be found neither among the open nor among the parked events.
+ */
+export async function fateIn(
+  parts: GroupParts,
+  group: ServedGroup,
+  event: TracedEvent,
+  signal: AbortSignal,
+): Promise<Fate> {
+  const { source, settings, startsAfter, aclNames } = group.definition;
+  const isSelected = selects(source, event);
+  if (!isSelected && !(event.erased && testsContent(source))) return { state: 'not-selected' };
+  const place = source.kind === 'stream' ? event.revision : event.position;
+  if (place <= (startsAfter ?? -1)) return { state: 'before-start' };
+
+  const { runner } = group;
+  const { after, open, postponed } = runner?.dispatcher.unsettled(runner.now()) ?? (await group.atRest());
+  const state = runner?.dispatcher.stateOf(place);
+  const attempts = open.find((one) => one.place === place)?.attempts;
+  if (attempts !== undefined) return state === 'sent' ? { state: 'in-flight', attempts } : waiting(group, attempts);
+  const isPassed = place <= (after ?? -1);
+  if (state === 'parking') await runner?.flushParked();
+  const parked = isPassed ? await findParked(parts, group, place, signal) : null;
+  if (parked !== null) return parked;
+  // The parking could not be stored, so the event will be delivered again.
+  if (state === 'parking') return waiting(group, 0);
+
+  const hidden = aclNames && (await parts.pipeline.acls.visibleTo(aclNames).hidden(() => [event.streamId]));
+  const leftOut: Fate | null = hidden?.has(event.streamId) ? { state: 'not-selected', reason: HIDDEN } : null;
+  const keys = new EventKeys(settings);
+  const behind = postponed.filter((one) => one.place <= place).map(({ key }) => keys.current(key));
+  if (!isPassed || behind.includes(event.keyBy(keys))) {
+    return leftOut ?? (isSelected ? waiting(group, 0) : { state: 'not-selected' });
+  }
+  if (aclNames !== undefined && event.hasNewerMetadata) return unknown('acl');
+  if (leftOut !== null) return leftOut;
+  if (!isSelected) return unknown('erasedMatch');
+  if (event.erased && settings.strategy === 'by-tag' && behind.length > 0) return unknown('erasedKey');
+  return startsAfter === undefined ? unknown('start') : { state: 'handled' };
+}
+
+function selects(source: GroupSource, event: RecordedEvent): boolean {
+  const { streamId } = event;
+  if (source.kind === 'stream') return source.streamId === streamId;
+  if (isSystemStream(streamId) && (!source.includeSystem || streamId.startsWith(GROUP_STREAMS))) return false;
+  return source.filter === null || matchesFilter(compileFilter(source.filter), event);
+}
+
+/** Returns whether an erasure may change the answer of the filter. It keeps stream and type. */
+function testsContent(source: GroupSource): boolean {
+  if (source.kind === 'stream' || source.filter === null) return false;
+  const { filter } = source;
+  if (filter.kind === 'query') return filter.query.items.some(({ tags }) => tags.length > 0);
+  return !/^(stream|type)-/.test(filter.kind);
+}
+
+async function findParked(
+  parts: GroupParts,
+  group: ServedGroup,
+  place: number,
+  signal: AbortSignal,
+): Promise<Fate | null> {
+  const { definition, runner } = group;
+  if ((runner?.dispatcher.counts ?? (await group.atRest())).parked === 0) return null;
+  const parked = (await parts.parkedList.read(definition, signal)).find((one) => one.place === place);
+  if (parked === undefined) return null;
+  const [listed] = (await parkedPage(parts, definition, parked.id - 1, 1, signal)).events;
+  return { state: 'parked', parked, attempts: parked.attempts, reason: listed?.reason ?? '' };
+}
+
+function waiting({ stalls, runner }: ServedGroup, attempts: number): Fate {
+  const isDeserted = (runner?.consumers.length ?? 0) === 0;
+  const reason = stalls.current?.message ?? (isDeserted ? 'no consumer is connected' : '');
+  return { state: 'waiting', attempts, reason };
+}
+
+function unknown(doubt: keyof typeof DOUBTS): Fate {
+  return { state: 'unknown', reason: DOUBTS[doubt] };
+}

@@ -7,8 +7,10 @@
  */
 import { builtinModules } from 'node:module';
 import { join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
 import type { Metafile, Plugin } from 'esbuild';
+import * as sandbox from '../../jobs/projections/sandbox/thread-files.ts';
 import { defined } from '../../lib/assert.ts';
 import * as buildInfo from '../../lib/build-info.ts';
 import { ROOT } from '../checkout.ts';
@@ -22,7 +24,7 @@ const TARGET = { platform: 'node', target: 'node20.19' } as const;
 const BUILT_IN = new RegExp(`^(node:)?(${builtinModules.filter((name) => !name.startsWith('node:')).join('|')})$`);
 
 /** Replaces the modules that are not needed, or would not work in an application's own bundle. */
-const selfContained: Plugin = {
+const selfContained = (sandboxFiles: string): Plugin => ({
   name: 'self-contained',
   setup(plugin) {
     const replace = (namespace: string, filter: RegExp, contentsOf: (path: string) => string): void => {
@@ -37,15 +39,34 @@ const selfContained: Plugin = {
         .map(([name, value]) => (typeof value === 'function' ? '' : `export const ${name} = ${JSON.stringify(value)};`))
         .join('\n'),
     );
+    replace('inline', /\/thread-files\.ts$/, () => sandboxFiles);
     // grpc-js loads it only to serve channelz and load reports, which nothing here does.
     replace('absent', /^@grpc\/proto-loader$/, () => `throw new Error('@grpc/proto-loader is not bundled');`);
     // The translations of zod would be a seventh of the test store.
     replace('empty', /^\.\.\/locales\/index\.js$/, () => '');
   },
-};
+});
+
+/** Returns a module that contains the files of the sandbox's thread, and their sources' paths. */
+async function inlineSandbox(): Promise<{ text: string; inputs: string[] }> {
+  const { outputFiles, metafile } = await build({
+    ...TARGET,
+    bundle: true,
+    format: 'cjs',
+    write: false,
+    metafile: true,
+    absWorkingDir: ROOT,
+    preserveSymlinks: true,
+    entryPoints: [fileURLToPath(sandbox.entry)],
+  });
+  const text = `export const entry = ${JSON.stringify(defined(outputFiles[0], 'a bundle').text)};
+    export const wasm = Buffer.from('${Buffer.from(sandbox.wasm).toString('base64')}', 'base64');`;
+  return { text, inputs: Object.keys(metafile.inputs) };
+}
 
 /** Returns the files by their paths in the package, and the paths of the bundled sources. */
 export async function bundle(): Promise<{ files: Map<string, string>; inputs: string[] }> {
+  const inlined = await inlineSandbox();
   const { outputFiles, metafile } = await build({
     ...TARGET,
     bundle: true,
@@ -60,7 +81,7 @@ export async function bundle(): Promise<{ files: Map<string, string>; inputs: st
     entryPoints: ENTRY_POINTS,
     external: Object.keys(OPTIONAL_PEERS),
     inject: [join(import.meta.dirname, 'node-20.ts')],
-    plugins: [selfContained],
+    plugins: [selfContained(inlined.text)],
   });
   const files = new Map<string, string>();
   for (const { path, text } of outputFiles) {
@@ -79,7 +100,7 @@ export async function bundle(): Promise<{ files: Map<string, string>; inputs: st
     if (isChunk) continue;
     files.set(name.replace(/js$/, 'mjs'), importsPeer(output) ? text : reExport(name, output.exports));
   }
-  return { files, inputs: Object.keys(metafile.inputs) };
+  return { files, inputs: [...Object.keys(metafile.inputs), ...inlined.inputs] };
 }
 
 /** A peer may have a copy for each format, and an adapter must use the application's. */

@@ -24,7 +24,7 @@ import type { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { derivedFilter } from '../read/derived-stream.ts';
+import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { EventForm } from '../read/links.ts';
 import { readUuid } from '../values/uuid.ts';
 import { confirmation, encodeDelivery } from './consumer-answers.ts';

@@ -5,7 +5,7 @@ import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts'
 import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
 import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { Positions } from '../values/position.ts';
-import { derivedFilter } from '../read/derived-stream.ts';
+import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { annotatedStart, givenSettings } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
 

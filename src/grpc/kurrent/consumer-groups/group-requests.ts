@@ -17,7 +17,7 @@ import type {
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { readPosition } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
-import { derivedFilter } from '../read/derived-stream.ts';
+import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { printFirst, startInEffect } from './group-info.ts';

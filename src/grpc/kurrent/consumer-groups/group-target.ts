@@ -7,7 +7,7 @@ import { validateGroupName } from '../../../domain/consumer-group.ts';
 import type { GroupSource } from '../../../domain/consumer-group.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { StreamIdentifier } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
-import { derivedFilter } from '../read/derived-stream.ts';
+import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { readStreamName } from '../values/stream-name.ts';
 
 /** Stands for the whole store. */

@@ -3,16 +3,13 @@
  */
 import { isStoreError } from '../../../domain/errors.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
-import { limits } from '../../../domain/limits.ts';
+import { LINK_TYPE, linkTarget } from '../../../domain/query/derived-stream.ts';
 import { validateStreamId } from '../../../domain/validate/validate-text.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
 import type { ReadResp_ReadEvent as ReadEvent } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type { Positions } from '../values/position.ts';
 import { eventMessage } from './recorded-event.ts';
-
-/** The type of a link. Its data is `revision@stream`. */
-const LINK_TYPE = '$>';
 
 /** After other errors, the event may exist, and a consumer must not skip it. */
 const UNREACHABLE = new Set([
@@ -74,10 +71,9 @@ async function linkedEvent(
   { data }: RecordedEvent,
   signal: AbortSignal,
 ): Promise<RecordedEvent | null> {
-  if (data.length > 2 * limits.streamIdBytes) return null;
-  const [, revision, streamId] = /^(\d{1,16})@(.+)$/su.exec(Buffer.from(data).toString()) ?? [];
-  const fromRevision = Number(revision);
-  if (streamId === undefined || !Number.isSafeInteger(fromRevision)) return null;
+  const target = linkTarget(data);
+  if (target === null) return null;
+  const { streamId, revision: fromRevision } = target;
   const consistency = { kind: 'local' } as const;
   const read = { streamId, direction: 'forwards', fromRevision, limit: 1, consistency } as const;
   try {

@@ -10,7 +10,7 @@ import { decodeRequest } from '../../../wire/request-reader.ts';
 import { readPosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { readFilter } from './read-filter.ts';
-import { readDerivedFilter } from './derived-stream.ts';
+import { readDerivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { EventForm } from './links.ts';
 
 /** How the client wants the events. */

@@ -1,0 +1,37 @@
+/**
+ * KurrentDB's links, and its streams `$ce-<category>` and `$et-<type>`. Its clients know those as
+ * streams of links; here they are filters, and the links are synthesized while reading. Pure.
+ *
+ * Invariant: the revision of such a link is the position of its event, as clients number it.
+ */
+import type { Filter } from './filter.ts';
+import { limits } from '../limits.ts';
+import { validateFilter } from '../validate/validate-query.ts';
+
+/** The type of a link. Its data is `revision@stream`. */
+export const LINK_TYPE = '$>';
+
+const CATEGORY = '$ce-';
+const EVENT_TYPE = '$et-';
+
+/** The filter that selects the events of the stream, not validated. Null: it is a stored stream. */
+export function derivedFilter(stream: string): Filter | null {
+  if (stream.startsWith(CATEGORY)) return { kind: 'stream-prefix', prefix: `${stream.slice(CATEGORY.length)}-` };
+  if (!stream.startsWith(EVENT_TYPE)) return null;
+  return { kind: 'query', query: { items: [{ types: [stream.slice(EVENT_TYPE.length)], tags: [] }] } };
+}
+
+/** The same, validated. Throws INVALID_ARGUMENT. */
+export function readDerivedFilter(stream: string): Filter | null {
+  const filter = derivedFilter(stream);
+  if (filter !== null) validateFilter(filter, 'stream_identifier');
+  return filter;
+}
+
+/** Returns what the data of a link points to, or null if it is malformed. */
+export function linkTarget(data: Uint8Array): { streamId: string; revision: number } | null {
+  if (data.length > 2 * limits.streamIdBytes) return null;
+  const [, digits, streamId] = /^(\d{1,16})@(.+)$/su.exec(new TextDecoder().decode(data)) ?? [];
+  const revision = Number(digits);
+  return streamId === undefined || !Number.isSafeInteger(revision) ? null : { streamId, revision };
+}

@@ -1,0 +1,50 @@
+/**
+ * The functions that the top level of a script calls, from `fromAll` to `outputTo`. They only
+ * record, because they run again for each event; `definition.ts` checks the record once.
+ * The function runs inside QuickJS from its text, so it may use nothing else of this module.
+ */
+
+type Callback = (...values: unknown[]) => unknown;
+
+/** What one run of the top level has declared. */
+export interface Declared {
+  /** The name and the arguments of each call, in order. */
+  readonly calls: [string, unknown[]][];
+  handlers?: Readonly<Record<string, Callback>>;
+  partitionBy?: Callback;
+}
+
+/** Defines the global functions. Returns a function that runs a top level from a clean slate. */
+export function declarations(): (topLevel: () => void) => Declared {
+  let declared: Declared | null = null;
+  const chain: Record<string, Callback> = {};
+  const recorder = (name: string): Callback =>
+    Object.freeze((...values: unknown[]) => {
+      if (declared === null) throw new Error(`${name}() can only be called at the top level`);
+      declared.calls.push([name, values]);
+      if (name === 'when') declared.handlers = values[0] as Record<string, Callback>;
+      else if (name === 'partitionBy') declared.partitionBy = values[0] as Callback;
+      return chain;
+    });
+
+  const sources = ['fromAll', 'fromStream', 'fromStreams', 'fromCategory', 'fromCategories', 'fromFilter', 'fromQuery'];
+  for (const name of [...sources, 'options']) Reflect.set(globalThis, name, recorder(name));
+  for (const name of ['foreachStream', 'partitionBy', 'when', 'transformBy', 'filterBy', 'outputState', 'outputTo']) {
+    chain[name] = recorder(name);
+  }
+  // QuickJS would only say "not a function".
+  const refuse = (_: object, name: PropertyKey): never => {
+    throw new Error(`${String(name)}() is not supported`);
+  };
+  Object.freeze(Object.setPrototypeOf(chain, new Proxy(Object.freeze({}), { get: refuse })));
+
+  return (topLevel) => {
+    // These are the variables that the script has assigned without declaring them.
+    for (const name of Object.keys(globalThis)) Reflect.deleteProperty(globalThis, name);
+    const run: Declared = { calls: [] };
+    declared = run;
+    topLevel();
+    declared = null;
+    return run;
+  };
+}

@@ -1,0 +1,135 @@
+/**
+ * Passes one event to a script.
+ * Each function runs inside QuickJS from its text, so it may use nothing else of this module.
+ */
+import type { Declared } from './declarations.ts';
+import type { ExactValues } from './exact-values.ts';
+
+/** The fields of an event except its data. An array is parsed faster than an object. */
+export type Header = [
+  streamId: string,
+  eventType: string,
+  sequenceNumber: number,
+  position: number,
+  eventId: string,
+  created: string,
+  tags: readonly string[],
+  metadataRaw: string,
+  linkMetadataRaw: string,
+  partition: string,
+  kind: 'json' | 'other' | 'too large' | 'deletion',
+  hasLongNumbers: boolean,
+];
+
+/** What the thread calls. `header` is the JSON of a {@link Header}. */
+export interface Guest {
+  /** Returns the JSON of the calls of the top level, with `{"function":true}` for each function. */
+  load(topLevel: () => void): string;
+  /** Returns the event's partition, or "" if it has none. */
+  partition(header: string, data: string | null): string;
+  /** Returns the state. If the script transforms it, a line with the result or nothing follows. */
+  handle(header: string, data: string | null, state: string | null): string;
+}
+
+/** `seal`: the result of `lockDown`. `tooLarge`: the error for data beyond the limit. */
+export function handling(
+  { parse, stringify }: ExactValues,
+  declare: (topLevel: () => void) => Declared,
+  seal: () => void,
+  tooLarge: string,
+): Guest {
+  let script = (): void => {};
+  const fail = (message: string): never => {
+    throw new Error(message);
+  };
+
+  function parseIfValid(text: string | null, hasLongNumbers: boolean): unknown {
+    try {
+      return text ? parse(text, hasLongNumbers) : undefined;
+    } catch (error) {
+      if (error instanceof SyntaxError) return undefined;
+      throw error;
+    }
+  }
+
+  function eventOf(header: Header, bodyRaw: string | null): object {
+    const data = header[10] === 'json' ? parseIfValid(bodyRaw, header[11]) : undefined;
+    const event = {
+      streamId: header[0],
+      eventType: header[1],
+      sequenceNumber: header[2],
+      position: header[3],
+      eventId: header[4],
+      created: header[5],
+      tags: header[6],
+      metadataRaw: header[7],
+      metadata: parseIfValid(header[7], header[11]) ?? null,
+      linkMetadataRaw: header[8],
+      linkMetadata: parseIfValid(header[8], header[11]) ?? null,
+      partition: header[9],
+      isJson: data !== undefined,
+      data: data ?? null,
+      body: data ?? null,
+      bodyRaw,
+    };
+    if (header[10] !== 'too large') return event;
+    const absent = { get: () => fail(tooLarge) };
+    return Object.defineProperties(event, { isJson: absent, data: absent, body: absent, bodyRaw: absent });
+  }
+
+  return {
+    load(topLevel) {
+      script = topLevel;
+      const { calls } = declare(script);
+      seal();
+      return JSON.stringify(calls, (_, value: unknown) =>
+        typeof value === 'function' ? { function: true } : (value ?? null),
+      );
+    },
+    partition(header, data) {
+      const key = declare(script).partitionBy?.call(undefined, eventOf(JSON.parse(header) as Header, data)) ?? '';
+      if (typeof key === 'string') return key.slice(0, 100_000);
+      if (typeof key === 'number' || typeof key === 'bigint') return stringify(key, 'the partition');
+      return fail(`partitionBy() must return a string, a number or null, and returned ${typeof key}`);
+    },
+    handle(headerText, data, stateText) {
+      const header = JSON.parse(headerText) as Header;
+      const { calls, handlers = {} } = declare(script);
+      const type = header[1];
+      const isNamed = Object.hasOwn(handlers, type) && type !== '$init' && type !== '$deleted';
+      const name = header[10] === 'deletion' ? '$deleted' : isNamed ? type : '$any';
+      const before = stateText === null ? (handlers['$init']?.() ?? {}) : parse(stateText, header[11]);
+      const returned = handlers[name]?.(before, eventOf(header, data));
+      const after = returned === undefined ? before : returned;
+      const state = stringify(after, 'the state');
+      let result: unknown = after;
+      let isTransformed = false;
+      for (const call of calls) {
+        const callback = call[1][0] as (state: unknown) => unknown;
+        if (call[0] === 'transformBy') {
+          const transformed = callback(result);
+          if (transformed === null) return `${state}\n`;
+          result = transformed ?? result;
+          isTransformed = true;
+        } else if (call[0] === 'filterBy' && !callback(result)) return `${state}\n`;
+      }
+      return isTransformed ? `${state}\n${stringify(result, 'the result')}` : state;
+    },
+  };
+}
+
+/** Makes a short error of whatever `run` throws, because the library copies all of it. */
+export function withPlainErrors(run: (a: unknown, b: unknown, c: unknown) => string): typeof run {
+  const short = (value: unknown): string => String(value).slice(0, 2000);
+  return (a, b, c) => {
+    try {
+      return run(a, b, c);
+    } catch (thrown) {
+      const { name = 'Error', message = thrown, stack = '' } = Object(thrown) as Record<string, unknown>;
+      throw Object.defineProperties(new Error(short(message)), {
+        name: { value: short(name) },
+        stack: { value: short(stack) },
+      });
+    }
+  };
+}

@@ -1,0 +1,67 @@
+/**
+ * What the sandbox and its thread send each other. The thread has one request at a time.
+ */
+import type { Header } from './guest/handling.ts';
+import type { ScriptFault, Step } from './script.ts';
+
+/** The `workerData` of the thread. */
+export interface ThreadData {
+  readonly wasm: Uint8Array;
+  /** Shared memory with the index of the event that a script is handling. */
+  readonly current: Int32Array;
+}
+
+/** An event for a script. */
+export interface SentEvent {
+  /** Its index in the caller's batch. */
+  readonly index: number;
+  readonly streamId: string;
+  readonly type: string;
+  readonly revision: number;
+  readonly position: number;
+  readonly id: string;
+  readonly createdAt: number;
+  readonly tags: readonly string[];
+  readonly kind: Header[10];
+  /** Null: it is no UTF-8, or too large. */
+  readonly data: string | null;
+  readonly metadata: string;
+  readonly linkMetadata: string;
+  readonly partition: string;
+}
+
+/** What the thread can do with a script, and what each task yields. */
+export interface Yields {
+  /** The script as JavaScript, and the calls of its top level as JSON. */
+  readonly load: { readonly code: string; readonly calls: string };
+  readonly partition: string;
+  /** Null: a deleted stream had no state. */
+  readonly fold: Step | null;
+}
+
+export interface Request<Task extends keyof Yields = keyof Yields> {
+  readonly task: Task;
+  readonly scriptId: number;
+  /** Each request has it, because the thread may be a new one. */
+  readonly code: string;
+  readonly events: readonly SentEvent[];
+  readonly states: Map<string, string | null>;
+}
+
+export interface Answer<Task extends keyof Yields = keyof Yields> {
+  /** One for each of the first events. */
+  readonly values: readonly Yields[Task][];
+  /** What happened at the next event. */
+  readonly fault: ScriptFault | null;
+  /** The thread holds too much memory, and must be replaced. */
+  readonly isSpent: boolean;
+}
+
+/** Returns about how many bytes the step holds. */
+export function stepBytes({ state, result, emitted, logs }: Step): number {
+  let bytes = state.length + (result?.length ?? 0) + 1000 * logs.length;
+  for (const { streamId, type, data, metadata } of emitted) {
+    bytes += 200 + streamId.length + type.length + data.length + metadata.length;
+  }
+  return bytes;
+}

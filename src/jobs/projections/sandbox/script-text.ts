@@ -1,0 +1,46 @@
+/**
+ * Prepares the text of a script: removes its types, and finds what is not supported.
+ */
+import nodeModule from 'node:module';
+import { errorMessage } from '../../../lib/error-message.ts';
+import type { ScriptFault } from './script.ts';
+
+/** Comments, strings, and regular expressions where they cannot be divisions. */
+const NO_CODE =
+  /\/\/.*|\/\*[^]*?\*\/|"(?:[^"\\\n]|\\[^])*"|'(?:[^'\\\n]|\\[^])*'|`(?:[^`\\]|\\[^])*`|(?<=[(,=:!&|] ?)\/(?:[^/\\\n]|\\.)+\//g;
+const UNSUPPORTED =
+  /(?<![\w$.])(?:(?:linkStreamTo|copyTo|require|fetch|setTimeout|setInterval|Promise|WeakRef|Intl)(?=[(.])|(?:async|import|export)(?= +[\w${*]| *\())/g;
+
+function codeOf(text: string): string {
+  return text.replace(NO_CODE, (token) => token.replace(/./g, ' '));
+}
+
+/**
+ * Finds the first use of a well-known name that scripts lack. In a handler, it would otherwise
+ * fail only when a matching event arrives.
+ */
+export function findUnsupported(text: string): ScriptFault | null {
+  const code = codeOf(text);
+  for (const { 0: name, index } of code.matchAll(UNSUPPORTED)) {
+    const declaration = new RegExp(`\\b(?:function|class|var|let|const) +${name}\\b|\\b${name}\\([^()]*\\)\\s*[{:]`);
+    if (declaration.test(code)) continue;
+    return { message: `"${name}" is not supported in a script`, line: code.slice(0, index).split('\n').length };
+  }
+  return null;
+}
+
+/** Whether the text may have a call like `f<T>(x)`, which JavaScript reads as two comparisons. */
+export function hasTypeArguments(text: string): boolean {
+  return /\w<[^()]{1,200}(?<![= ])>\(/.test(codeOf(text));
+}
+
+/** Replaces types with spaces, so that lines stay. Null: this version of Node cannot do it. */
+export function withoutTypes(text: string): string | ScriptFault | null {
+  if (!Object.hasOwn(nodeModule, 'stripTypeScriptTypes')) return null;
+  try {
+    return nodeModule.stripTypeScriptTypes(text);
+  } catch (error) {
+    const place = /^.*:(\d+)\n/.exec((error as Error).stack ?? '');
+    return { message: `SyntaxError: ${errorMessage(error)}`, line: place === null ? null : Number(place[1]) };
+  }
+}

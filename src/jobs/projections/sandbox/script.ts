@@ -1,0 +1,126 @@
+/**
+ * What a caller sees of a script: its definition, its limits, and what it does with an event. Pure.
+ *
+ * Invariant: a step depends only on the script, the event and the state before the event. So a
+ * caller may keep any prefix of the steps, and fold the other events again later.
+ */
+import type { RecordedEvent } from '../../../domain/event.ts';
+import type { Filter } from '../../../domain/query/filter.ts';
+import { KiB, MiB } from '../../../lib/sizes.ts';
+
+export const scriptLimits = {
+  /** The text of a script. */
+  scriptBytes: 256 * KiB,
+  /** Branches and calls for one event. */
+  steps: 10_000_000,
+  /** The time for one event. It stops a script that repeats slow built-in functions. */
+  seconds: 10,
+  /** The memory of a script while it handles one event. */
+  memoryBytes: 32 * MiB,
+  /** The data of an event that a script may read. */
+  dataBytes: 4 * MiB,
+  /** A state or a result, as JSON. */
+  stateBytes: 1 * MiB,
+  /** The events and links that one event causes. */
+  emittedEvents: 1000,
+  /** Their streams. A transaction also needs room for the state, results and checkpoint. */
+  emittedStreams: 90,
+  /** Their stream ids, types, data and metadata. */
+  emittedBytes: 4 * MiB,
+} as const;
+
+/** What the top level of a script declares. */
+export interface ScriptDefinition {
+  /** The script reads these streams, and what any of these filters matches. Null: `fromAll()`. */
+  readonly source: { readonly streams: readonly string[]; readonly filters: readonly Filter[] } | null;
+  /** The event types that have a handler. Null: there is `$any`. */
+  readonly types: readonly string[] | null;
+  readonly includesLinks: boolean;
+  readonly handlesDeleted: boolean;
+  /** Without partitions, the only state has the partition "". */
+  readonly partitioning: 'none' | 'stream' | 'custom';
+  /** Whether `transformBy` or `filterBy` make the result differ from the state. */
+  readonly transforms: boolean;
+  /** Whether the script calls `outputState` or `outputTo`. */
+  readonly outputsResults: boolean;
+  /** From `outputTo` or the option `resultStreamName`. Null: the default. */
+  readonly resultStream: string | null;
+  /** The second argument of `outputTo`, in which `{0}` stands for the partition. */
+  readonly partitionResultStream: string | null;
+}
+
+/** An event of the store. With `isDeletion`, it says instead that `streamId` was deleted. */
+export type ScriptInput = RecordedEvent & { readonly isDeletion?: boolean };
+
+/** An event of `emit`, or a link of `linkTo`. It is valid, but its stream may begin with `$`. */
+export interface Emitted {
+  readonly streamId: string;
+  /** `$>` for a link. */
+  readonly type: string;
+  /** JSON, or `revision@stream` for a link. */
+  readonly data: string;
+  /** A JSON object, or "". */
+  readonly metadata: string;
+}
+
+/** What a handler did with one event. */
+export interface Step {
+  /** The event's index in the batch. */
+  readonly index: number;
+  readonly partition: string;
+  /** The state after the event, as JSON. */
+  readonly state: string;
+  /** Whether it differs from the state before. A partition's first state always does. */
+  readonly isChanged: boolean;
+  /** The state after `transformBy`, as JSON. Null: `filterBy` has refused it. */
+  readonly result: string | null;
+  readonly emitted: readonly Emitted[];
+  /** The first ten messages of `log`, cut to 1,000 characters. */
+  readonly logs: readonly string[];
+}
+
+/** Why a script failed. */
+export interface ScriptFault {
+  readonly message: string;
+  /** Counted from 1. Null: no line of the script was running. */
+  readonly line: number | null;
+}
+
+/** The outcome of a batch. */
+export interface Folded {
+  /** How many of the first events are done. Unless there is a fault, at least one is. */
+  readonly consumed: number;
+  /** In order, one for each of those events that reached a handler. */
+  readonly steps: readonly Step[];
+  /** The event at the index `consumed` failed, and had no effect. */
+  readonly fault: ScriptFault | null;
+}
+
+/** What a fold needs from its caller. */
+export interface FoldHost {
+  /**
+   * Returns the states of these partitions before the batch, with null for a new partition. To save
+   * memory, it may return only those of the first partitions, but at least one.
+   */
+  states(partitions: readonly string[]): Promise<readonly (string | null)[]>;
+  /** Returns the event that a link points to, or null if that event is gone. */
+  linked(streamId: string, revision: number): Promise<RecordedEvent | null>;
+}
+
+/** A loaded script. It keeps no state, and survives faults and restarts of the thread. */
+export interface Script {
+  readonly definition: ScriptDefinition;
+  /** A filter for reads that matches at least the events that the script selects. */
+  readonly filter: Filter | null;
+  /** Whether the input can reach a handler. `fold` passes over all others. */
+  selects(input: ScriptInput): boolean;
+  /** Handles the first events. Rejects only if `host` does, or the thread cannot run. */
+  fold(inputs: readonly ScriptInput[], host: FoldHost): Promise<Folded>;
+  /** Frees the script's memory. The thread ends with the last script. */
+  close(): void;
+}
+
+/** Returns the fault as one line of text. */
+export function faultText({ message, line }: ScriptFault): string {
+  return line === null ? message : `line ${line}: ${message}`;
+}

@@ -1,0 +1,37 @@
+/**
+ * The scripts of KurrentDB's system projections that are no filters here.
+ */
+
+/** By the name of the projection. */
+export const SYSTEM_SCRIPTS: ReadonlyMap<string, string> = new Map([
+  [
+    '$by_correlation_id',
+    String.raw`fromAll().when({
+  $any(state, event) {
+    const id = event.metadata?.$correlationId;
+    // An id that no stream can be named after must not stop the projection.
+    if (typeof id === 'string' && /^[^\p{Cc}\p{Cs}]{1,255}$/u.test(id)) linkTo('$bc-' + id, event);
+  },
+});
+`,
+  ],
+  [
+    '$streams',
+    `fromAll().when({
+  $any(state, event) {
+    if (event.sequenceNumber === 0) linkTo('$streams', event);
+  },
+});
+`,
+  ],
+  [
+    '$stream_by_category',
+    `fromAll().when({
+  $any(state, event) {
+    const end = event.streamId.indexOf('-');
+    if (event.sequenceNumber === 0 && end > 0 && end <= 255) linkTo('$category-' + event.streamId.slice(0, end), event);
+  },
+});
+`,
+  ],
+]);

@@ -1,0 +1,102 @@
+/**
+ * The entry point of the thread that runs all scripts. It answers each request within about one
+ * time slice, so that scripts take turns.
+ */
+import { parentPort, workerData } from 'node:worker_threads';
+import { defined } from '../../../lib/assert.ts';
+import { systemClock } from '../../../lib/clock.ts';
+import { MiB } from '../../../lib/sizes.ts';
+import { Machine } from './machine.ts';
+import { stepBytes } from './messages.ts';
+import type { Answer, Request, ThreadData, Yields } from './messages.ts';
+import type { ScriptFault } from './script.ts';
+import { findUnsupported, hasTypeArguments, withoutTypes } from './script-text.ts';
+
+/** Node's types lack it. */
+declare const WebAssembly: { readonly Module: new (bytes: Uint8Array) => object };
+
+const SLICE_MS = 20;
+const SLICE_BYTES = 2 * MiB;
+/** The memory of an instance whose script needs little. Less than half of it is resident. */
+const INSTANCE_BYTES = 2 * MiB;
+/** Only the end of the thread surely frees what instances have grown by, or have left behind. */
+const MOST_EXTRA_BYTES = 32 * MiB;
+
+type Outcome = Omit<Answer, 'isSpent'>;
+
+const port = defined(parentPort, 'a parent thread');
+const { wasm, current } = workerData as ThreadData;
+const engine = new WebAssembly.Module(wasm);
+const machines = new Map<number, Machine>();
+let droppedBytes = 0;
+
+function drop(scriptId: number): void {
+  droppedBytes += machines.get(scriptId)?.memoryBytes ?? 0;
+  machines.delete(scriptId);
+}
+
+function isSpent(): boolean {
+  let bytes = droppedBytes;
+  for (const { memoryBytes } of machines.values()) bytes += Math.max(0, memoryBytes - INSTANCE_BYTES);
+  return bytes > MOST_EXTRA_BYTES;
+}
+
+async function run({ task, scriptId, code, events, states }: Request): Promise<Outcome> {
+  const values: Yields[keyof Yields][] = [];
+  const machine = machines.get(scriptId) ?? new Machine();
+  try {
+    if (!machines.has(scriptId)) {
+      machines.set(scriptId, machine);
+      const calls = await machine.load(engine, code);
+      if (task === 'load') values.push({ code, calls });
+    }
+    const end = systemClock.monotonicMillis() + SLICE_MS;
+    let bytes = 0;
+    for (const event of events) {
+      Atomics.store(current, 0, values.length);
+      const state = states.get(event.partition) ?? null;
+      if (task === 'partition') values.push(machine.partition(event));
+      else if (event.kind === 'deletion' && state === null) values.push(null);
+      else {
+        const step = machine.handle(event, state);
+        states.set(event.partition, step.state);
+        values.push(step);
+        bytes += stepBytes(step);
+      }
+      if (bytes > SLICE_BYTES || systemClock.monotonicMillis() > end) break;
+    }
+    return { values, fault: null };
+  } catch (error) {
+    drop(scriptId);
+    return { values, fault: machine.faultOf(error) };
+  }
+}
+
+/** Tries the text as JavaScript first, because Node's parser of TypeScript is large. */
+async function load(request: Request): Promise<Outcome> {
+  const refuse = (fault: ScriptFault): Outcome => ({ values: [], fault });
+  const unsupported = findUnsupported(request.code);
+  if (unsupported !== null) return refuse(unsupported);
+  const plain = await run(request);
+  if (plain.fault?.message.startsWith('SyntaxError') !== true && !hasTypeArguments(request.code)) return plain;
+  const code = withoutTypes(request.code);
+  if (code === null) {
+    const advice = 'a script in TypeScript needs Node 22.13 or later';
+    return plain.fault === null ? plain : refuse({ ...plain.fault, message: `${plain.fault.message}; ${advice}` });
+  }
+  if (typeof code !== 'string') return plain.fault === null ? plain : refuse(code);
+  drop(request.scriptId);
+  return run({ ...request, code });
+}
+
+// A number is the id of a script that was closed. A rejection ends the thread with its error.
+port.on('message', (request: Request | number) => {
+  if (typeof request === 'number') {
+    drop(request);
+    return;
+  }
+  void (request.task === 'load' ? load(request) : run(request)).then((outcome) => {
+    port.postMessage({ ...outcome, isSpent: isSpent() } satisfies Answer);
+  });
+});
+port.postMessage('ready');

@@ -40,6 +40,17 @@ export class StatusLine {
     }
   }
 
+  /** Removes the line from a terminal until it is drawn again. */
+  clear(): void {
+    if (this.#drawn && this.#options.stream.isTTY === true) unguarded(this.#options.stream).write('\r\u001b[2K');
+  }
+
+  /** Stops without showing the final state. */
+  dismiss(): void {
+    this.#cancel();
+    this.clear();
+  }
+
   #schedule(): void {
     const { clock, stream } = this.#options;
     this.#cancel = clock.setTimer(stream.isTTY === true ? DRAW_MILLIS : LINE_MILLIS, () => {

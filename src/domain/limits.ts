@@ -66,6 +66,16 @@ export const limits = {
   regexBytes: 1024,
   /** Instructions of a compiled regular expression: the cost of a match for each character. */
   regexInstructions: 500,
+  /** The conditions of one search. */
+  searchConditions: 16,
+  /** The length of a text or metadata value in a search. */
+  searchTextBytes: 1024,
+  /** The alternative metadata keys in one condition of a search. */
+  searchKeys: 16,
+  /** The length of a metadata key in a search. */
+  searchKeyBytes: 256,
+  /** The reads with a search that one member runs at once, and likewise the subscriptions. */
+  searches: 128,
   /** The entries in one page of a listing. */
   pageSize: 1000 as number,
   /** The entries in one page of a listing, if the request names no page size. */

@@ -4,6 +4,7 @@
  */
 import type { Append, AppendResult } from '../domain/append.ts';
 import type { Filter } from '../domain/query/filter.ts';
+import type { Search } from '../domain/query/search.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store-reads.ts';
 
@@ -51,7 +52,7 @@ export interface AllRead {
     | { readonly kind: 'time'; readonly micros: number }
     | null;
   readonly limit: number | null;
-  readonly filter: Filter | null;
+  readonly filter: Filter | Search | null;
   /** Whether to include events of system streams. Default: false. */
   readonly includeSystem?: boolean;
   /** Whether to include removal notices (`read/removal-notices.ts`). Default: false. */
@@ -72,11 +73,17 @@ export interface AllRead {
  */
 export interface EventBatch {
   readonly wire: Uint8Array;
-  /** The number of events, at least 1. */
+  /** The number of events. It is at least 1, unless the batch has `progress`. */
   readonly count: number;
   /** Revision and position of the batch's last event. */
   readonly lastRevision: number;
   readonly lastPosition: number;
+  /** Each batch of a read with a search has it. See the message SearchProgress. */
+  readonly progress?: {
+    readonly nextPosition: number | undefined;
+    readonly examined: number;
+    readonly remaining: number;
+  };
 }
 
 /** The whole answer to a short read. */
@@ -103,7 +110,7 @@ export type SubscriptionTarget = (
     }
   | {
       readonly kind: 'all';
-      readonly filter: Filter | null;
+      readonly filter: Filter | Search | null;
       readonly start: SubscriptionStart;
       /** As in {@link AllRead}. */
       readonly includeSystem?: boolean;

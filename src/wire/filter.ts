@@ -4,7 +4,7 @@
 import type { Filter } from '../domain/query/filter.ts';
 import type { Filter as FilterMessage } from './gen/graveyar/v1/event_store.ts';
 
-/** The filter, not validated; null: no field is set, or one that this version does not know. */
+/** Returns the filter, not validated. Returns null for a search, and if no known field is set. */
 export function filterOf({ kind }: FilterMessage): Filter | null {
   switch (kind?.$case) {
     case 'streamPrefix':
@@ -17,6 +17,7 @@ export function filterOf({ kind }: FilterMessage): Filter | null {
       return { kind: 'type-regex', pattern: kind.typeRegex };
     case 'query':
       return { kind: 'query', query: kind.query };
+    case 'search':
     case undefined:
       return null;
   }

@@ -197,4 +197,8 @@ it.each(RELEASES)('imports, transactions and reads of this version work with a s
   await Promise.all(streams.map((streamId) => client.transaction([{ streamId, events: ABC }])));
   const read = await Promise.all(streams.map(async (stream) => types(await client.readStream(stream).toArray())));
   expect(read).toEqual(streams.map(() => 'abc'));
+  const filter = { kind: 'search', streamPrefix: 's-', text: 'a' } as const;
+  for (const events of [client.readAll({ filter }), client.subscribe({ filter })]) {
+    await expect(take(events, 1)).rejects.toThrow('filter: is a search, which this server does not know');
+  }
 });

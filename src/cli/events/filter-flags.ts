@@ -1,5 +1,6 @@
 /**
- * The flags that filter events of the whole store. All commands that read or follow it share them.
+ * The flags that filter events of the whole store. A filter that is stored has only one kind of
+ * them. Commands that read or follow the store add those of `search-flags.ts`.
  */
 import type { Command } from 'commander';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
@@ -21,7 +22,8 @@ export interface FilterFlags {
   readonly system?: boolean;
 }
 
-const TEXT_FLAGS = [
+/** The flags with a prefix or pattern, and their kinds of filter. */
+export const TEXT_FLAGS = [
   ['streamPrefix', 'stream-prefix'],
   ['streamRegex', 'stream-regex'],
   ['typePrefix', 'type-prefix'],

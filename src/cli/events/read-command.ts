@@ -2,21 +2,23 @@
  * `graveyar read`: prints events of a stream or of the whole store.
  */
 import type { Command } from 'commander';
-import type { Consistency, ReadTime } from '../../client/index.ts';
+import type { Consistency, GraveyarClient, ReadTime } from '../../client/index.ts';
 import { eventTimeOf } from './event-time.ts';
 import { createEventPrinter } from './event-printer.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addFilterFlags, selectionOf } from './filter-flags.ts';
-import type { FilterFlags } from './filter-flags.ts';
+import { addSearchFlags, searchOf } from './search-flags.ts';
+import type { SearchFlags } from './search-flags.ts';
+import { SearchStatus, storeOf } from './search-status.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
 
-interface ReadFlags extends ServerFlags, FilterFlags {
+interface ReadFlags extends ServerFlags, SearchFlags {
   readonly all?: boolean;
   readonly from?: number;
   readonly fromTime?: string;
+  readonly store?: string;
   readonly limit?: number;
   readonly backwards?: boolean;
   readonly local?: boolean;
@@ -31,6 +33,8 @@ Examples:
   graveyar read --all --from 1000 --limit 10
   graveyar read orders-1 --at-least 41     # from any member that has position 41, which append printed
   graveyar read --all --from-time 2026-01-01T00:00:00Z --type order-placed --tag vip
+  graveyar read --all --backwards --text 4711 --since 2026-01-01
+  graveyar read --all --metadata correlationId,correlation_id=checkout-17
   graveyar read --all --stream-prefix orders- --json | jq .data`;
 
 /** Adds the command. */
@@ -42,6 +46,7 @@ export function addReadCommand(program: Command, terminal: Terminal): void {
     .option('--all', 'read the whole store')
     .option('--from <number>', 'first revision (of a stream) or position (of the whole store) to read', countArgument)
     .option('--from-time <time>', 'with --all: start at this time (ISO 8601)')
+    .option('--store <cluster:lineage>', 'fail unless --from belongs to this store; an interrupted search prints it')
     .option('--limit <count>', 'maximum number of events', countArgument)
     .option('--backwards', 'read from newest to oldest')
     .option('--local', 'read the local state of this server, which may be stale')
@@ -52,7 +57,7 @@ export function addReadCommand(program: Command, terminal: Terminal): void {
     )
     .option('--json', 'print one JSON object per line, in the format of import')
     .addHelpText('after', HELP);
-  addServerFlags(addFilterFlags(command)).action((stream: string | undefined, flags: ReadFlags) =>
+  addServerFlags(addSearchFlags(command)).action((stream: string | undefined, flags: ReadFlags) =>
     read(stream, flags, terminal),
   );
 }
@@ -64,19 +69,20 @@ async function read(stream: string | undefined, flags: ReadFlags, terminal: Term
   if (stream !== undefined && flags.fromTime !== undefined) {
     throw new CommandFailure('--from-time cannot be combined with a stream', EXIT.usage);
   }
-  const { filter, matches } = await selectionOf(flags, stream, terminal);
+  const { filter, matches } = await searchOf(flags, stream, terminal);
   let left = flags.limit ?? Infinity;
   if (left === 0) return;
   const shared = {
     direction: flags.backwards === true ? ('backwards' as const) : ('forwards' as const),
     consistency: consistencyOf(flags),
     signal: terminal.interrupted,
+    store: flags.store === undefined ? null : storeOf(flags.store),
     ...(flags.limit === undefined || matches !== undefined ? {} : { limit: flags.limit }),
     // --timeout limits the time without data, not the whole read.
     ...(flags.timeout === undefined ? {} : { silenceMillis: flags.timeout }),
   };
   const printer = createEventPrinter(terminal, flags.json === true);
-  await withClient(flags, terminal, async (client) => {
+  const print = async (client: GraveyarClient, status: SearchStatus | null): Promise<void> => {
     const events =
       stream === undefined
         ? client.readAll({
@@ -84,13 +90,25 @@ async function read(stream: string | undefined, flags: ReadFlags, terminal: Term
             ...startOf(flags),
             ...(filter === null ? {} : { filter }),
             includeSystem: flags.system === true,
+            onProgress: status?.update,
           })
         : client.readStream(stream, { ...shared, ...(flags.from === undefined ? {} : { from: flags.from }) });
     for await (const event of events) {
       if (matches?.(event) === false) continue;
+      status?.clear();
       await printer.print(event);
       if (matches !== undefined && --left === 0) return;
     }
+  };
+  await withClient(flags, terminal, async (client) => {
+    const status = filter?.kind === 'search' ? new SearchStatus(terminal) : null;
+    try {
+      await print(client, status);
+    } catch (error) {
+      status?.end(false);
+      throw error;
+    }
+    status?.end(true);
   });
 }
 

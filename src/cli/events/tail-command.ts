@@ -2,17 +2,17 @@
  * `graveyar tail`: follows a stream or the whole store and prints new events.
  */
 import type { Command } from 'commander';
-import type { Filter, SubscriptionTarget } from '../../client/index.ts';
+import type { ReadFilter, SubscriptionTarget } from '../../client/index.ts';
 import { createEventPrinter } from './event-printer.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addFilterFlags, selectionOf } from './filter-flags.ts';
-import type { FilterFlags } from './filter-flags.ts';
+import { addSearchFlags, searchOf } from './search-flags.ts';
+import type { SearchFlags } from './search-flags.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
 
-interface TailFlags extends ServerFlags, FilterFlags {
+interface TailFlags extends ServerFlags, SearchFlags {
   readonly after?: number;
   readonly fromStart?: boolean;
   readonly limit?: number;
@@ -21,12 +21,14 @@ interface TailFlags extends ServerFlags, FilterFlags {
 
 const HELP = `
 Without a stream, it follows the whole store. It reconnects after an outage and continues where it was. Ctrl-C ends it.
+With --since, it starts at that time.
 
 Examples:
   graveyar tail
   graveyar tail orders-1 --from-start
   graveyar tail --after 1000 --type order-placed --json
-  graveyar tail --stream-prefix orders- --limit 10`;
+  graveyar tail --stream-prefix orders- --limit 10
+  graveyar tail --stream-prefix payments- --text declined`;
 
 /** Adds the command. */
 export function addTailCommand(program: Command, terminal: Terminal): void {
@@ -43,13 +45,13 @@ export function addTailCommand(program: Command, terminal: Terminal): void {
     .option('--limit <count>', 'stop after this many events', countArgument)
     .option('--json', 'print one JSON object per line, in the format of import')
     .addHelpText('after', HELP);
-  addServerFlags(addFilterFlags(command)).action((stream: string | undefined, flags: TailFlags) =>
+  addServerFlags(addSearchFlags(command)).action((stream: string | undefined, flags: TailFlags) =>
     tail(stream, flags, terminal),
   );
 }
 
 async function tail(stream: string | undefined, flags: TailFlags, terminal: Terminal): Promise<void> {
-  const { filter, matches } = await selectionOf(flags, stream, terminal);
+  const { filter, matches } = await searchOf(flags, stream, terminal);
   const target = targetOf(stream, filter, flags);
   const printer = createEventPrinter(terminal, flags.json === true);
   const { interrupted } = terminal;
@@ -68,11 +70,12 @@ async function tail(stream: string | undefined, flags: TailFlags, terminal: Term
   });
 }
 
-function targetOf(stream: string | undefined, filter: Filter | null, flags: TailFlags): SubscriptionTarget {
+function targetOf(stream: string | undefined, filter: ReadFilter | null, flags: TailFlags): SubscriptionTarget {
   if (flags.fromStart === true && flags.after !== undefined) {
     throw new CommandFailure('--from-start and --after cannot be combined', EXIT.usage);
   }
-  const start = flags.fromStart === true ? {} : { after: flags.after ?? ('end' as const) };
+  const isFromStart = flags.fromStart === true || (flags.since !== undefined && flags.after === undefined);
+  const start = isFromStart ? {} : { after: flags.after ?? ('end' as const) };
   if (stream !== undefined) return { stream, ...start };
   const includeSystem = flags.system === true;
   return filter === null ? { includeSystem, ...start } : { filter, includeSystem, ...start };

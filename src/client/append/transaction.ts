@@ -8,7 +8,8 @@ import { asNumber, checkList, checkOptions, checkOptionalWhole } from '../argume
 import type { CallOptions } from '../client-options.ts';
 import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
-import { checkStore, queryMessage } from '../read/read-requests.ts';
+import { checkStore } from '../read/read-requests.ts';
+import { queryMessage } from '../read/request-fields.ts';
 import { deletionMessage } from '../stream-metadata.ts';
 import type { StreamDeletion } from '../stream-metadata.ts';
 

@@ -8,7 +8,7 @@ import type { Query } from '../../domain/query/query.ts';
 import { defined } from '../../lib/assert.ts';
 import { checkKeys, checkText } from '../arguments.ts';
 import { StoreChangedError } from '../errors.ts';
-import { queryMessage } from '../read/read-requests.ts';
+import { queryMessage } from '../read/request-fields.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
 import type { Boundary, Folded, NextCall } from './boundary.ts';

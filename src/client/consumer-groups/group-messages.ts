@@ -15,8 +15,9 @@ import type { Filter as FilterMessage } from '../../wire/gen/graveyar/v1/event_s
 import { filterOf } from '../../wire/filter.ts';
 import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../wire/consumer-group-words.ts';
 import { checkKeys, checkOptionalWhole, checkText, checkWord, invalid } from '../arguments.ts';
-import { checkStore, filterMessage, timeMessage } from '../read/read-requests.ts';
-import type { ReadTime } from '../read/read-requests.ts';
+import { checkStore, filterMessage } from '../read/read-requests.ts';
+import { timeMessage } from '../read/request-fields.ts';
+import type { ReadTime } from '../read/request-fields.ts';
 import { checkSource } from '../read/subscription-requests.ts';
 
 /** What a consumer group delivers: one stream, or the whole store with an optional filter. */

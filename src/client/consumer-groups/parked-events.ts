@@ -8,8 +8,8 @@ import type {
 import { RecordedEvent as RecordedMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { RequestReader } from '../../wire/request-reader.ts';
 import { checkKeys, checkList, checkWhole, invalid } from '../arguments.ts';
-import { timeMessage } from '../read/read-requests.ts';
-import type { ReadTime } from '../read/read-requests.ts';
+import { timeMessage } from '../read/request-fields.ts';
+import type { ReadTime } from '../read/request-fields.ts';
 import { readEvent } from '../read/recorded-event.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 

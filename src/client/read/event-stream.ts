@@ -4,20 +4,25 @@
  */
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
+import type { SearchProgress as ProgressMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkMillis, checkOptions } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
-import { decodeEvents, decodeStore } from './recorded-event.ts';
+import { decodeEvents, decodeProgress, decodeStore } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
 import { ReadTimer } from './read-limits.ts';
 import type { ReadLimits } from './read-limits.ts';
 import { pause } from '../connection/pause.ts';
+import { explainOldServer } from './search.ts';
+import type { SearchProgress } from './search.ts';
 
 /** Progress of a read. */
 export interface ReadProgress {
   /** The last event that was read; null before the first. */
   readonly last: RecordedEvent | null;
   readonly count: number;
+  /** Where a search goes on, or -1 if it is complete. It is null until a search has said so. */
+  readonly next: number | null;
   /** The store that the events came from, or null if that is unknown. */
   readonly store: StoreIdentity | null;
 }
@@ -34,6 +39,7 @@ export interface ReadMethod {
    * be short, and so shares no call.
    */
   readonly tag: () => number | null;
+  readonly onProgress?: (progress: SearchProgress) => unknown;
 }
 
 /** The events of a read. Iterate it once; ending the iteration ends the read. */
@@ -79,17 +85,16 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     const time = new ReadTimer(settings, this.#limits);
     const signal = time.isLimited ? time.signal : undefined;
     const backoff = new Backoff(settings.backoff);
-    let last: RecordedEvent | null = null;
-    let count = 0;
+    const progress = { last: null as RecordedEvent | null, count: 0, next: null as number | null, examined: 0 };
     this.#store = null;
     try {
       for (;;) {
-        const request = this.#method.request({ last, count, store: this.#store });
+        const request = this.#method.request({ ...progress, store: this.#store });
         if (request === null) return;
         try {
           signal?.throwIfAborted();
           const reader = this.#caller.reader();
-          const tag = count === 0 ? this.#method.tag() : null;
+          const tag = progress.count === 0 ? this.#method.tag() : null;
           const loaded = tag === null ? null : await this.#caller.load(reader, { request, tag, signal });
           if (loaded !== null) {
             time.answered();
@@ -98,30 +103,44 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
             return;
           }
           const options = signal === undefined ? {} : { signal };
+          const { examined } = progress;
           let isFirst = true;
           for await (const message of this.#caller.stream(this.#method.path, request, options, reader)) {
             time.answered();
+            backoff.reset();
             const events = decodeEvents(message);
-            // The newest event counts: a backwards read may resume in a store that has lost it.
-            const isNewer = (events[0]?.position ?? -1) > (last?.position ?? -1);
+            // Only a search has progress, in each of its messages.
+            const searched = isFirst || progress.next !== null ? decodeProgress(message) : null;
+            // The newest position counts: a backwards read may resume in a store that has lost it.
+            const place = searched?.nextPosition ?? events[0]?.position ?? -1;
+            const isNewer = place > (progress.next ?? progress.last?.position ?? -Infinity);
             if (isFirst && isNewer) this.#store = decodeStore(message) ?? this.#store;
             isFirst = false;
-            last = events.at(-1) ?? last;
-            count += events.length;
-            backoff.reset();
-            yield events;
+            progress.last = events.at(-1) ?? progress.last;
+            progress.count += events.length;
+            if (events.length > 0) yield events;
+            if (searched !== null)
+              await this.#report(progress, { ...searched, examined: examined + searched.examined });
             time.waitsAgain();
           }
           return;
         } catch (error) {
           const millis = Math.max(requestedPause(error), backoff.next());
-          if (!this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis)) throw error;
+          if (!this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis))
+            throw explainOldServer(error);
           await pause(settings.clock, millis, signal);
         }
       }
     } finally {
       time.end();
     }
+  }
+
+  async #report(progress: { next: number | null; examined: number }, message: ProgressMessage): Promise<void> {
+    const { nextPosition: next = null, examined, remaining } = message;
+    progress.next = next ?? -1;
+    progress.examined = examined;
+    await this.#method.onProgress?.({ next, store: this.#store, examined, remaining });
   }
 
   /** Collects all events in memory. Only for small reads. */

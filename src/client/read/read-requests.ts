@@ -1,7 +1,6 @@
 /**
  * The options of reads, and their request messages. A request can continue an interrupted read.
  */
-import { isDate } from 'node:util/types';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { LIST } from '../../wire/lists/requests.ts';
@@ -16,20 +15,24 @@ import type {
   ReadConsistency as ConsistencyMessage,
 } from '../../wire/gen/graveyar/v1/event_store.ts';
 import {
-  asArray,
   asNumber,
   checkBoolean,
-  checkList,
+  checkFunction,
   checkObject,
   checkOptionalWhole,
-  checkSpelling,
   checkText,
   checkWhole,
   checkWord,
-  invalid,
 } from '../arguments.ts';
 import type { ReadMethod, ReadProgress, ReadRequest } from './event-stream.ts';
 import type { ReadLimits } from './read-limits.ts';
+import { checkTime, queryMessage, timeMessage } from './request-fields.ts';
+import type { ReadTime } from './request-fields.ts';
+import { conditionMessages } from './search.ts';
+import type { Search, SearchProgress } from './search.ts';
+
+/** What a read or subscription can select. Consumer groups and projections take only a `Filter`. */
+export type ReadFilter = Filter | Search;
 
 /**
  * How fresh a read must be. `linearizable` (default): it sees everything that was acknowledged
@@ -62,9 +65,6 @@ export interface ReadStreamOptions extends ReadOptions {
   readonly from?: number | null | undefined;
 }
 
-/** A point in time. `createdAt` has the precision of events: microseconds since the epoch. */
-export type ReadTime = Date | { readonly createdAt: number };
-
 /** Options of reading the whole store. */
 export interface ReadAllOptions extends ReadOptions {
   /**
@@ -73,7 +73,12 @@ export interface ReadAllOptions extends ReadOptions {
    */
   readonly from?: number | ReadTime | null | undefined;
   /** Default: every event. */
-  readonly filter?: Filter;
+  readonly filter?: ReadFilter;
+  /**
+   * Gets the progress of a search, also while nothing matches. It is called, and awaited, after the
+   * loop has taken all events that the progress includes.
+   */
+  readonly onProgress?: ((progress: SearchProgress) => unknown) | undefined;
   /** Also returns events of system streams, such as `$users`. Default: false. */
   readonly includeSystem?: boolean;
   /** Also returns a `$removal` notice for each deletion, truncation and erasure. */
@@ -89,7 +94,8 @@ export function streamRead(streamId: string, options: ReadStreamOptions): ReadMe
 /** A read of the whole store. Only those with a query are often short. */
 export function allRead(options: ReadAllOptions): ReadMethod {
   const tag = (): number | null => (options.filter?.kind === 'query' ? LIST.otherRequest : null);
-  return { path: EventStoreService.readAll.path, request: readAllRequests(options), tag };
+  const onProgress = (progress: SearchProgress): unknown => options.onProgress?.(progress);
+  return { path: EventStoreService.readAll.path, request: readAllRequests(options), tag, onProgress };
 }
 
 /** Builds the ReadStreamRequest messages of a read. */
@@ -116,17 +122,19 @@ function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadR
 function readAllRequests(options: ReadAllOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
+    if (options.filter?.kind === 'search' && options.onProgress !== undefined)
+      checkFunction(options.onProgress, 'onProgress');
     const first = options.from ?? undefined;
     if (typeof first === 'object') checkTime(first, 'from');
     else checkFrom(first, options);
     const limit = remaining(options, progress);
-    const from = continued(options, progress.last?.position) ?? first;
+    const from = progress.next ?? continued(options, progress.last?.position) ?? first;
     if (limit === null || isDone(from)) return null;
     return ReadAllRequest.encode({
       direction: directionOf(options),
       from: fromMessage(from),
       limit,
-      filter: filterMessage(options.filter),
+      filter: readFilterMessage(options.filter),
       consistency: consistencyMessage(options.consistency),
       store: progress.store ?? options.store ?? undefined,
       includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
@@ -149,23 +157,6 @@ function checkReadOptions({ direction, limit, store }: ReadOptions): void {
 /** Backwards, the page after the first event begins at -1. */
 function checkFrom(from: number | undefined, { direction }: ReadOptions): void {
   if (direction !== 'backwards' || !isDone(from)) checkOptionalWhole(from, 'from');
-}
-
-function checkTime(time: ReadTime, field: string): void {
-  if (!isDate(time)) {
-    checkObject(time, field);
-    checkWhole(time.createdAt, `${field}.createdAt`);
-  } else if (Number.isNaN(time.getTime())) {
-    throw invalid(field, 'is an invalid date', 'a position from 0 or a time');
-  }
-}
-
-/** Converts a time to its message. Throws InvalidArgumentError. */
-export function timeMessage(time: ReadTime, field: string): { seconds: number; nanos: number } {
-  checkTime(time, field);
-  const micros = isDate(time) ? time.getTime() * 1000 : time.createdAt;
-  const seconds = Math.floor(micros / 1_000_000);
-  return { seconds, nanos: (micros - seconds * 1_000_000) * 1000 };
 }
 
 /** Validates a store identity, if there is one. Throws InvalidArgumentError. */
@@ -226,24 +217,14 @@ export function filterMessage(filter: Filter | null | undefined): FilterMessage 
   }
 }
 
-function textOf(filter: object, key: 'prefix' | 'pattern'): string {
-  return checkText((filter as Partial<Record<typeof key, unknown>>)[key], `filter.${key}`);
+/** Like {@link filterMessage}, but accepts a search too. */
+export function readFilterMessage(filter: ReadFilter | null | undefined): FilterMessage | undefined {
+  if (filter?.kind !== 'search') return filterMessage(filter);
+  return { kind: { $case: 'search', search: { conditions: conditionMessages(filter) } } };
 }
 
-/** Converts a query to its message. `field` is its path in errors. Throws InvalidArgumentError. */
-export function queryMessage(query: unknown, field: string): { items: { types: string[]; tags: string[] }[] } {
-  checkObject(query, field);
-  const { items } = query as { items?: unknown };
-  return {
-    items: checkList(items, `${field}.items`, (item, path) => {
-      checkSpelling(item, { types: /type/iu, tags: /tag/iu }, path);
-      const { types = [], tags = [] } = item as { types?: unknown; tags?: unknown };
-      return {
-        types: checkList(asArray(types), `${path}.types`, checkText),
-        tags: checkList(asArray(tags), `${path}.tags`, checkText),
-      };
-    }),
-  };
+function textOf(filter: object, key: 'prefix' | 'pattern'): string {
+  return checkText((filter as Partial<Record<typeof key, unknown>>)[key], `filter.${key}`);
 }
 
 /** Converts a consistency to its message. Throws InvalidArgumentError. */

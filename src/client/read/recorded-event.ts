@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { RecordedEvent as RecordedEventFields } from '../../domain/event.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { StoreIdentity as StoreMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { SearchProgress, StoreIdentity as StoreMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
 
 const noBytes = new Uint8Array(0);
@@ -98,10 +98,22 @@ export function decodeEvents(message: Uint8Array): RecordedEvent[] {
 
 /** Returns the store that a serialized ReadResponse names (field 2), or null if it names none. */
 export function decodeStore(message: Uint8Array): StoreIdentity | null {
+  const field = findField(message, 18);
+  return field === null ? null : StoreMessage.decode(field, field.uint32());
+}
+
+/** Returns the progress in a serialized ReadResponse (field 3), or null if it has none. */
+export function decodeProgress(message: Uint8Array): SearchProgress | null {
+  const field = findField(message, 26);
+  return field === null ? null : SearchProgress.decode(field, field.uint32());
+}
+
+/** Returns a reader that stands after the tag. */
+function findField(message: Uint8Array, wanted: number): RequestReader | null {
   const reader = new RequestReader(message);
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag === 18) return StoreMessage.decode(reader, reader.uint32());
+    if (tag === wanted) return reader;
     skip(reader, tag);
   }
   return null;

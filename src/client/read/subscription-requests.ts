@@ -2,11 +2,11 @@
  * The messages of subscriptions. A request can resume a subscription.
  */
 import { RequestReader } from '../../wire/request-reader.ts';
-import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkBoolean, checkKeys, checkOptionalWhole, checkSpelling, checkText, invalid } from '../arguments.ts';
-import { filterMessage, removalsField } from './read-requests.ts';
+import { readFilterMessage, removalsField } from './read-requests.ts';
+import type { ReadFilter } from './read-requests.ts';
 import { readEvents } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 
@@ -23,7 +23,7 @@ export type SubscriptionTarget =
       readonly after?: number | 'end' | null | undefined;
     }
   | {
-      readonly filter?: Filter;
+      readonly filter?: ReadFilter;
       /** Also returns events of system streams, such as `$users`. Default: false. */
       readonly includeSystem?: boolean;
       /** Also returns a `$removal` notice for each deletion, truncation and erasure. */
@@ -111,7 +111,7 @@ function targetMessage(target: SubscriptionTarget): SubscribeRequest['target'] {
   return {
     $case: 'all',
     all: {
-      filter: filterMessage(target.filter),
+      filter: readFilterMessage(target.filter),
       includeSystem: target.includeSystem ?? false,
       includeRemovals: removalsField(target),
       start,

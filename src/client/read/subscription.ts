@@ -15,6 +15,7 @@ import { pause } from '../connection/pause.ts';
 import { checkStore } from './read-requests.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
+import { explainOldServer } from './search.ts';
 import { decodeSubscriptionMessage, encodeSubscribe } from './subscription-requests.ts';
 import type { SubscriptionMessage, SubscriptionTarget } from './subscription-requests.ts';
 
@@ -121,7 +122,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
           if (message.kind !== 'confirmed') failures = 1;
         }
       } catch (error) {
-        if (!this.#caller.mayTryAgain(error)) throw error;
+        if (!this.#caller.mayTryAgain(error)) throw explainOldServer(error);
         failure = error;
       }
       const millis = backoffMillis(failure instanceof OverloadedError ? overloaded : usual, failures, randomFraction());

@@ -4,6 +4,7 @@
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { Filter } from '../../domain/query/filter.ts';
+import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import type { CallContext } from './call-context.ts';
 import { ServerCall } from './server-call.ts';
 import type { ServedCall } from './identified-call.ts';
@@ -22,7 +23,7 @@ export interface StreamingMethod<Request, Message> {
    */
   readonly run: (request: Request, signal: AbortSignal, call: ServedCall) => AsyncIterable<Message>;
   /** The filter of a request, which the call keeps. Omit it if requests have no filter. */
-  readonly filter?: (request: Request) => Filter | null;
+  readonly filter?: (request: Request) => Filter | Search | null;
   readonly encode: (message: Message) => Uint8Array;
   /** Whether `encode` adds the gRPC prefix, which saves a copy. Default: false. */
   readonly framed?: boolean;
@@ -61,7 +62,8 @@ export class StreamingCall<Request, Message> extends ServerCall {
     this.fail(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
   }
 
-  #count(filter: Filter | null): void {
+  #count(filter: Search | SearchCondition | null): void {
+    if (filter?.kind === 'search') for (const condition of filter.conditions) this.#count(condition);
     if (filter?.kind !== 'query') return;
     const words = filter.query.items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0);
     this.requests.collectDecoded(words * QUERY_WORD_BYTES);

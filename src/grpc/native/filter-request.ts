@@ -1,7 +1,7 @@
 /**
- * Decodes filters, queries and consistency from their messages. Rejects a `oneof` in which no field
- * is set. Apart from filters, the caller validates text and numbers, because it has the whole
- * request.
+ * Decodes filters, queries, times and consistency from their messages. Rejects a `oneof` in which
+ * no field is set. Apart from filters, the caller validates text and numbers, because it has the
+ * whole request.
  */
 import type { Filter } from '../../domain/query/filter.ts';
 import type { Query } from '../../domain/query/query.ts';
@@ -15,6 +15,7 @@ import type {
   ReadConsistency as ConsistencyMessage,
 } from '../../wire/gen/graveyar/v1/event_store.ts';
 
+const KINDS = 'stream_prefix, type_prefix, type_regex, stream_regex or query';
 const linearizable: ReadConsistency = { kind: 'linearizable' };
 
 /** The query, not validated. */
@@ -24,14 +25,15 @@ export function toQuery(message: QueryMessage): Query {
 
 /**
  * The filter, validated; null when the message is not set. Throws INVALID_ARGUMENT with a field
- * path that begins with `path`.
+ * path that begins with `path`, also for a search.
  */
 export function toFilter(message: FilterMessage | undefined, path: string): Filter | null {
   if (message === undefined) return null;
-  const filter = filterOf(message);
-  if (filter === null) {
-    throw invalidArgument(path, 'has no field set', 'stream_prefix, type_prefix, type_regex, stream_regex or query');
+  if (message.kind?.$case === 'search') {
+    throw invalidArgument(`${path}.search`, 'is possible only in reads and subscriptions', KINDS);
   }
+  const filter = filterOf(message);
+  if (filter === null) throw invalidArgument(path, 'has no field set', `${KINDS}; in reads also search`);
   validateFilter(filter, path);
   return filter;
 }
@@ -49,4 +51,22 @@ export function toConsistency(message: ConsistencyMessage | undefined): ReadCons
     case undefined:
       throw invalidArgument('consistency', 'has no field set', 'linearizable, at_least_position or local');
   }
+}
+
+/**
+ * Converts a google.protobuf.Timestamp, which covers the years 1 to 9999, to microseconds since
+ * 1970. Earlier times become 0.
+ */
+export function toMicros(seconds: number, nanos: number, path = 'from_time'): number {
+  if (nanos < 0 || nanos > 999_999_999) {
+    throw invalidArgument(`${path}.nanos`, `is ${nanos}`, '0 to 999,999,999');
+  }
+  if (seconds < -62_135_596_800 || seconds > 253_402_300_799) {
+    throw invalidArgument(`${path}.seconds`, `is ${seconds}`, 'years 1 to 9999');
+  }
+  const micros = seconds * 1_000_000 + Math.floor(nanos / 1000);
+  if (!Number.isSafeInteger(micros)) {
+    throw invalidArgument(path, 'is too far away', 'times until the year 2255');
+  }
+  return Math.max(0, micros);
 }

@@ -4,7 +4,8 @@
  */
 import { invalidArgument, validateCount, validateStreamId } from '../../domain/validate/validate-text.ts';
 import type { AllRead, StreamRead } from '../../pipeline/event-pipeline.ts';
-import { toConsistency, toFilter } from './filter-request.ts';
+import { toConsistency, toMicros } from './filter-request.ts';
+import { toReadFilter } from './search-request.ts';
 import { toStoreIdentity } from './store-identity.ts';
 import { Direction, ReadAllRequest, ReadStreamRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { LIST, LIST_ITEMS_MAX } from '../../wire/lists/requests.ts';
@@ -78,7 +79,7 @@ export function readAllRequest(message: Uint8Array): AllRead {
     direction: toDirection(request.direction),
     from: toFrom(request),
     limit: toLimit(request.limit),
-    filter: toFilter(request.filter, 'filter'),
+    filter: toReadFilter(request.filter, 'filter'),
     includeSystem: request.includeSystem,
     includeRemovals: request.includeRemovals,
     consistency: toConsistency(request.consistency),
@@ -106,22 +107,4 @@ function toFrom({ from }: ReadAllRequest): AllRead['from'] {
   if (from === undefined) return null;
   if (from.$case === 'fromPosition') return { kind: 'position', position: from.fromPosition };
   return { kind: 'time', micros: toMicros(from.fromTime.seconds, from.fromTime.nanos) };
-}
-
-/**
- * Converts a google.protobuf.Timestamp, which covers the years 1 to 9999, to microseconds since
- * 1970. Earlier times become 0.
- */
-export function toMicros(seconds: number, nanos: number): number {
-  if (nanos < 0 || nanos > 999_999_999) {
-    throw invalidArgument('from_time.nanos', `is ${nanos}`, '0 to 999,999,999');
-  }
-  if (seconds < -62_135_596_800 || seconds > 253_402_300_799) {
-    throw invalidArgument('from_time.seconds', `is ${seconds}`, 'years 1 to 9999');
-  }
-  const micros = seconds * 1_000_000 + Math.floor(nanos / 1000);
-  if (!Number.isSafeInteger(micros)) {
-    throw invalidArgument('from_time', 'is too far away', 'times until the year 2255');
-  }
-  return Math.max(0, micros);
 }

@@ -43,8 +43,10 @@ export async function* readResponses(
   pipeline: Pick<CallerPipeline, 'identity'>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let isFirst = true;
-  for await (const { wire } of batches) {
-    yield isFirst ? withStore(wire, pipeline.identity) : wire;
+  for await (const { wire, progress } of batches) {
+    const response =
+      progress === undefined ? wire : Buffer.concat([wire, ReadResponse.encode({ events: [], progress }).finish()]);
+    yield isFirst ? withStore(response, pipeline.identity) : response;
     isFirst = false;
   }
 }

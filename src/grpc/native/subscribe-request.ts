@@ -8,7 +8,7 @@ import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { TurnMemo } from '../../lib/collections/turn-memo.ts';
 import { varintLength, writeVarint } from '../../lib/varint.ts';
 import type { SubscriptionMessage, SubscriptionStart, SubscriptionTarget } from '../../pipeline/event-pipeline.ts';
-import { toFilter } from './filter-request.ts';
+import { toReadFilter } from './search-request.ts';
 import { toStoreIdentity } from './store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
@@ -37,7 +37,7 @@ export function readSubscribeRequest(message: Uint8Array): SubscriptionTarget {
       const { filter, start, includeSystem, includeRemovals } = target.all;
       return {
         kind: 'all',
-        filter: toFilter(filter, 'all.filter'),
+        filter: toReadFilter(filter, 'all.filter'),
         includeSystem,
         includeRemovals,
         start: start?.$case === 'afterPosition' ? after(start.afterPosition) : startOf(start),

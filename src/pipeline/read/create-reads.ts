@@ -15,13 +15,15 @@ import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';
 import type { AllRead, EventBatch, EventPipeline, Loaded, ReadConsistency, StreamPage } from '../event-pipeline.ts';
 import { QueryGaps } from '../query-gaps.ts';
+import { searchRead } from '../search/search-read.ts';
+import type { SearchParts } from '../search/search-read.ts';
+import { Searches } from '../search/searches.ts';
 import { awaitCatchUp, awaitConsistency } from './consistency.ts';
-import type { ConsistencyParts } from './consistency.ts';
 import { Loads } from './loads.ts';
 import { Operations } from './operation.ts';
 import { planAllRead, planStreamRead } from './read-plan.ts';
 import { scan } from './scan.ts';
-import type { ScanPlan } from './scan.ts';
+import type { ScanPlan, ScanStep } from './scan.ts';
 
 export interface ReadSettings {
   /**
@@ -66,13 +68,14 @@ export function createReads(
   const { readsMax, consistencyWaitMillis } = { ...defaultReadSettings, ...settings };
   const operations = new Operations('reads', readsMax);
   const parts = { store, clock, contact, waitMillis: consistencyWaitMillis };
+  const searches = new Searches(store, clock, slices);
   const loads = new Loads(parts, operations, gaps);
   const consistent = (consistency: ReadConsistency, signal: AbortSignal): Promise<void> =>
     awaitConsistency(parts, consistency, signal);
 
   async function* batches(
     read: AllRead | null,
-    makePlan: (signal: AbortSignal) => Promise<ScanPlan | null>,
+    open: (signal: AbortSignal) => AsyncIterable<EventBatch>,
     signal: AbortSignal,
   ): AsyncGenerator<EventBatch, void, undefined> {
     const operation = operations.begin(signal);
@@ -82,9 +85,7 @@ export function createReads(
         if (read.store !== undefined) await checkOrigin(parts, read.store, seenByRead(read), operation.signal);
         await consistent(read.consistency, operation.signal);
       }
-      const plan = await makePlan(operation.signal);
-      operation.signal.throwIfAborted();
-      if (plan !== null) yield* scanned(plan, slices, operation.signal);
+      yield* open(operation.signal);
     } finally {
       operation.end();
     }
@@ -95,7 +96,7 @@ export function createReads(
       return operations.active;
     },
     catchUp: (signal) => (store.caughtUp ? null : awaitCatchUp(parts, signal)),
-    ...eventReads(parts, loads, batches),
+    ...eventReads({ ...parts, searches, scan: (plan, signal) => scanned(plan, slices, signal) }, loads, batches),
     async listStreams(query, signal) {
       checkPageSize(query.limit);
       const operation = operations.begin(signal);
@@ -122,35 +123,44 @@ export function createReads(
 }
 
 /**
- * Streams a plan. `read` is null if a load has already checked the store and waited for the
+ * Streams a read. `read` is null if a load has already checked the store and waited for the
  * consistency.
  */
 type Batches = (
   read: AllRead | null,
-  makePlan: (signal: AbortSignal) => Promise<ScanPlan | null>,
+  open: (signal: AbortSignal) => AsyncIterable<EventBatch>,
   signal: AbortSignal,
 ) => AsyncIterable<EventBatch>;
 
 /** Reads of a stream or by a query try a load first. */
 function eventReads(
-  parts: ConsistencyParts,
+  parts: SearchParts,
   loads: Loads,
   batches: Batches,
 ): Pick<Reads, 'loadStream' | 'loadAll' | 'readStream' | 'readAll'> {
+  async function* planned(planning: Promise<ScanPlan | null>, signal: AbortSignal): AsyncGenerator<EventBatch> {
+    const plan = await planning;
+    signal.throwIfAborted();
+    if (plan === null) return;
+    for await (const { batch } of parts.scan(plan, signal)) if (batch !== null) yield batch;
+  }
+
   return {
     loadStream: (read, signal) => loads.stream(read, signal),
     loadAll: (read, signal) => loads.all(read, signal),
     readStream: (read, signal) =>
       loadedOr(
         () => loads.stream(read, signal),
-        () => batches(null, (own) => planStreamRead(parts, read, own), signal),
+        () => batches(null, (own) => planned(planStreamRead(parts, read, own), own), signal),
       ),
     readAll(read, signal) {
-      const plan = (own: AbortSignal): Promise<ScanPlan | null> => planAllRead(parts, read, own);
-      if (read.filter?.kind !== 'query') return batches(read, plan, signal);
+      const { filter } = read;
+      if (filter?.kind === 'search') return batches(read, (own) => searchRead(parts, read, filter, own), signal);
+      const open = (own: AbortSignal): AsyncIterable<EventBatch> => planned(planAllRead(parts, read, filter, own), own);
+      if (filter?.kind !== 'query') return batches(read, open, signal);
       return loadedOr(
         () => loads.all(read, signal),
-        () => batches(null, plan, signal),
+        () => batches(null, open, signal),
       );
     },
   };
@@ -168,12 +178,12 @@ async function* loadedOr(
   else if (loaded.batch !== null) yield loaded.batch;
 }
 
-/** The batches of a scan. Throws the signal's reason when it is aborted. */
+/** The steps of a scan. Throws the signal's reason when it is aborted. */
 async function* scanned(
   plan: ScanPlan,
   slices: WorkSlices,
   signal: AbortSignal,
-): AsyncGenerator<EventBatch, void, undefined> {
+): AsyncGenerator<ScanStep, void, undefined> {
   const steps = scan(plan, slices);
   const release = (): void => {
     // This caller is gone, and the store itself reports a failed read, which is final.
@@ -181,9 +191,9 @@ async function* scanned(
   };
   signal.addEventListener('abort', release, { once: true });
   try {
-    for await (const { batch } of steps) {
+    for await (const step of steps) {
       signal.throwIfAborted();
-      if (batch !== null) yield batch;
+      yield step;
     }
     signal.throwIfAborted();
   } finally {

@@ -7,6 +7,7 @@
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import type { Filter } from '../../domain/query/filter.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
@@ -78,12 +79,13 @@ async function lastRevisionOf(store: StoreReads, streamId: string): Promise<numb
  */
 export async function planAllRead(
   parts: ConsistencyParts,
-  read: AllRead,
+  read: Omit<AllRead, 'filter'>,
+  wanted: Filter | null,
   signal: AbortSignal,
 ): Promise<ScanPlan | null> {
   const { store } = parts;
   const { direction, limit } = read;
-  const filter = read.filter === null ? null : compileFilter(read.filter);
+  const filter = wanted === null ? null : compileFilter(wanted);
   if (direction === 'forwards' && read.from?.kind === 'position') {
     await awaitPositions(parts, read.from.position, read.from.position, signal);
   }
@@ -137,7 +139,7 @@ export function openAll(
 }
 
 /** The first position to read. Below 0, or at least `end`, when there is none. */
-async function startPosition(store: StoreReads, read: AllRead, end: number): Promise<number> {
+async function startPosition(store: StoreReads, read: Omit<AllRead, 'filter'>, end: number): Promise<number> {
   const backwards = read.direction === 'backwards';
   if (read.from === null) return backwards ? end - 1 : 0;
   if (read.from.kind === 'position') return backwards ? Math.min(read.from.position, end - 1) : read.from.position;

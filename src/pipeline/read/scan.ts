@@ -218,7 +218,8 @@ class ChunkScan {
    */
   #takeWhole(append: StoredAppend): boolean {
     const { filter, direction, includeSystem } = this.#plan;
-    if (filter !== null || direction === 'backwards' || append.count >= this.#remaining) return false;
+    const needsReversing = direction === 'backwards' && append.count > 1;
+    if (filter !== null || needsReversing || append.count >= this.#remaining) return false;
     if (append.isSystem && !includeSystem) return true;
     const [from, to] = this.#bounds(append);
     if (from > 0 || to < append.count || !this.#builder.addWhole(append)) return false;

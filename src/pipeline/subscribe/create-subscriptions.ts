@@ -4,6 +4,7 @@
  * this member loses contact with its cluster, all resources are released at once.
  */
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import { indexedFilter } from '../../domain/query/search.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { systemClock } from '../../lib/clock.ts';
@@ -19,6 +20,9 @@ import type { EventPipeline, SubscriptionMessage, SubscriptionTarget } from '../
 import { awaitCatchUp, awaitLinearizable, awaitPositions, awaitRevisions } from '../read/consistency.ts';
 import type { ConsistencyParts } from '../read/consistency.ts';
 import { Operations } from '../read/operation.ts';
+import { skipOlder } from '../search/search-span.ts';
+import { Searches } from '../search/searches.ts';
+import type { RunningSearch } from '../search/searches.ts';
 import { FilterRegistry } from './filter-registry.ts';
 import { sharedBatches } from '../read/batch-builder.ts';
 import { DeliveryTurns } from './delivery-turns.ts';
@@ -67,6 +71,7 @@ export interface SubscriptionOptions {
 /** An open subscription: its filter, and how it ends. */
 interface Begun {
   readonly filter: CompiledFilter | null;
+  readonly search: RunningSearch | null;
   /**
    * Aborted when the caller goes away, the server stops, or this member loses contact with its
    * cluster.
@@ -91,6 +96,7 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
   const parts = { store, clock, contact, waitMillis: settings.endWaitMillis };
   const operations = new Operations('subscriptions', settings.subscriptionsMax);
   const filters = new FilterRegistry(settings.regexInstructionsMax);
+  const searches = new Searches(store, clock, slices);
   let begun = 0;
   const stopLooking = contact.onChange(() => {
     if (contact.state === 'lost') operations.endAll(cutOff());
@@ -103,9 +109,14 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
   function begin(target: SubscriptionTarget, signal: AbortSignal): Begun {
     const operation = operations.begin(signal);
     let filter: CompiledFilter | null = null;
+    let search: RunningSearch | null = null;
     try {
-      if (target.kind === 'all' && target.filter !== null) filter = filters.acquire(target.filter);
+      const wanted = target.kind === 'all' ? target.filter : null;
+      if (wanted?.kind === 'search') search = searches.begin(wanted, operation.signal);
+      const routed = wanted?.kind === 'search' ? indexedFilter(wanted) : wanted;
+      if (routed !== null) filter = filters.acquire(routed);
     } catch (error) {
+      search?.end();
       operation.end();
       throw error;
     }
@@ -114,12 +125,13 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
       if (!open) return;
       open = false;
       if (filter !== null) filters.release(filter);
+      search?.end();
       operation.end();
       observer.subscribers(operations.active);
     };
     operation.signal.addEventListener('abort', close, { once: true });
     observer.subscribers(operations.active);
-    return { filter, signal: operation.signal, close };
+    return { filter, search, signal: operation.signal, close };
   }
 
   async function* subscribe(
@@ -127,15 +139,16 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
     caller: AbortSignal,
   ): AsyncGenerator<SubscriptionMessage, never, undefined> {
     if (contact.state === 'lost') throw cutOff();
-    const { filter, signal, close } = begin(target, caller);
+    const { filter, search, signal, close } = begin(target, caller);
     let end: (() => void) | null = null;
     try {
       // Thousands of subscriptions may begin at once.
       if (slices.over) await slices.next();
       if (target.store !== undefined) await checkOrigin(parts, target.store, seenBySubscriber(target), signal);
       await awaitStart(parts, target, signal);
+      const narrowed = search === null ? target : await skipOlder(store, target);
       signal.throwIfAborted();
-      const subscription = new Subscription(context, `subscription-${++begun}`, target, filter);
+      const subscription = new Subscription(context, `subscription-${++begun}`, narrowed, filter, search);
       end = endWith(subscription, signal);
       for (;;) yield await subscription.next();
     } finally {

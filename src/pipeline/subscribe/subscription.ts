@@ -19,6 +19,7 @@ import { BatchBuilder } from '../read/batch-builder.ts';
 import type { SharedBatches } from '../read/batch-builder.ts';
 import { withNotices } from '../read/removal-notices.ts';
 import { selectRanges } from '../read/selection.ts';
+import type { RunningSearch } from '../search/searches.ts';
 import { CatchUpPass } from './catch-up-pass.ts';
 import type { DeliveryTurns } from './delivery-turns.ts';
 import type { LiveConsumer, LiveEvents } from './live-consumer.ts';
@@ -54,6 +55,9 @@ export class Subscription implements LiveConsumer {
   readonly #id: string;
   readonly #target: SubscriptionTarget;
   readonly #filter: CompiledFilter | null;
+  readonly #search: RunningSearch | null;
+  /** The end of the events that were stored when the subscription began. */
+  readonly #historyEnd: number;
   readonly #progress: Progress;
   readonly #queue: LiveQueue;
   readonly #builder: BatchBuilder;
@@ -77,8 +81,17 @@ export class Subscription implements LiveConsumer {
   /** Whether a checkpoint is due, whatever the number of unreported positions. */
   #checkpointDue = false;
 
-  /** A start from the end begins at the current end of the hub. */
-  constructor(context: SubscriptionContext, id: string, target: SubscriptionTarget, filter: CompiledFilter | null) {
+  /**
+   * A start from the end begins at the current end of the hub. A `search` tests what `filter` has
+   * selected, when the consumer asks for it, and so never while an append is applied.
+   */
+  constructor(
+    context: SubscriptionContext,
+    id: string,
+    target: SubscriptionTarget,
+    filter: CompiledFilter | null,
+    search: RunningSearch | null,
+  ) {
     const { hub, settings } = context;
     this.#context = context;
     this.#id = id;
@@ -87,6 +100,8 @@ export class Subscription implements LiveConsumer {
     this.#wantsRemovals = target.kind === 'all' && target.includeRemovals === true;
     this.#visibility = (target.kind === 'all' ? target.visibility : undefined) ?? null;
     this.#filter = filter;
+    this.#search = search;
+    this.#historyEnd = hub.end;
     this.#progress = new Progress(target, hub.end);
     this.#queue = new LiveQueue({ appends: settings.queueAppendsMax, bytes: settings.queueBytesMax });
     this.#builder = new BatchBuilder(settings.batchBytesMax, context.batches);
@@ -103,7 +118,7 @@ export class Subscription implements LiveConsumer {
     try {
       for (;;) {
         if (this.#ended !== null) throw this.#ended;
-        const step = this.#step();
+        const step = this.#search === null ? this.#step() : this.#searchStep(this.#search);
         const message = step instanceof Promise ? await step : step;
         // A message that was read before the subscription ended is dropped.
         if (!this.#isOpen()) continue;
@@ -192,6 +207,23 @@ export class Subscription implements LiveConsumer {
     if (this.#phase === 'catching-up') return this.#catchUp();
     const turn = this.#phase === 'live' && this.#queue.length > 0 ? this.#context.deliveries.take() : null;
     return turn === null ? this.#takeWithinMemory() : turn.then(() => this.#takeWithinMemory());
+  }
+
+  #searchStep(search: RunningSearch): Promise<SubscriptionMessage | null> {
+    const step = async (): Promise<SubscriptionMessage | null> => {
+      if (!this.#isOpen()) return null;
+      const { reported } = this.#progress;
+      const message = await this.#step();
+      if (message?.kind !== 'events') return message;
+      const batch = await search.filter.matching(message.batch);
+      if (batch !== null) return this.#events(batch);
+      // The consumer does not get these events, so a checkpoint must report their positions.
+      this.#progress.reported = reported;
+      this.#lent = null;
+      return this.#checkpoint(this.#context.settings.checkpointPositions);
+    };
+    // A search that also rested among newer events might never catch up.
+    return this.#progress.position < this.#historyEnd ? search.paced(step) : step();
   }
 
   #takeWithinMemory(): SubscriptionMessage | null | Promise<SubscriptionMessage | null> {

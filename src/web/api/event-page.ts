@@ -1,57 +1,129 @@
 /**
- * Answers reads with one page of events, which is bounded in number and in bytes. Events are sent
- * as they are read, at the pace of the client. A read that fails after its first event ends its
+ * Answers reads with one page of events, which is bounded in number and in bytes. The page of a
+ * search is also bounded in time. Events are sent as they are read, at the pace of the client.
+ *
+ * Invariant: a page that has `next` has advanced. A read that fails after it has advanced ends its
  * page early, so the client meets the error when it asks for the next one.
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import type { Message } from '@bufbuild/protobuf';
+import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { messageType, methodAt } from '../json/descriptors.ts';
 import { readMessage } from '../json/read-message.ts';
 import { readInteger } from '../json/scalars.ts';
 import { writeMessage } from '../json/write-message.ts';
 import { JSON_HEADERS, sendJson } from '../refusal.ts';
-import { PAGE_EVENTS, withParameters } from './parameters.ts';
+import { PAGE_EVENTS, TIMEOUT, withParameters } from './parameters.ts';
+import { joinConditions } from './search-parameters.ts';
 import type { ServedRequest } from './served-request.ts';
 
 /** A RecordedEvent. */
 export type StoredEvent = Message & Readonly<Record<'revision' | 'position', bigint>>;
 
+interface ReadResponse extends Message {
+  readonly events: readonly StoredEvent[];
+  readonly store?: Message;
+  readonly progress?: { readonly nextPosition?: bigint; readonly examined: bigint; readonly remaining: bigint };
+}
+
 /** A page ends with the event that takes its text beyond this length. */
 const PAGE_LENGTH_MAX = 8 * MiB;
 const READ_RESPONSE = messageType('ReadResponse');
 const EVENT = messageType('RecordedEvent');
+const STORE = messageType('StoreIdentity');
 
-/** Answers with `{"events":[…],"next":…}`. Rejects if the read fails before its first event. */
-export async function answerPage(served: ServedRequest): Promise<void> {
-  const { route, parameters, response } = served;
+/** Answers with `{"events":[…],"next":…}`. Rejects if the read fails before it has advanced. */
+export async function answerPage(served: ServedRequest, clock: Clock): Promise<void> {
+  const { route, parameters } = served;
   const { minimum, maximum } = PAGE_EVENTS;
   const limit = readInteger(parameters.get('limit') ?? PAGE_EVENTS.default, 'limit', minimum, maximum);
-  const step = parameters.get('direction')?.values[0] === 'backwards' ? -1 : 1;
-  const place = parameters.has('streamId') ? 'revision' : 'position';
-  const page = { count: 0, length: 0, next: -1, hasMore: false };
-  // One more event tells whether there is another page.
-  const input = withParameters(route, parameters).set('limit', limit + 1);
-  const receive = (message: Uint8Array, flushed: () => void): void => {
+  const searchMillis = searchMillisOf(served);
+  const input = withParameters(route, parameters);
+  const isSearch = joinConditions(input, parameters.has('searchMillis'));
+  // One more event tells whether there is another page, but a search may take long to find it.
+  input.set('limit', isSearch ? limit : limit + 1);
+  const page = new Page(served, limit);
+  const cancel = isSearch ? clock.setTimer(searchMillis, () => page.expire()) : null;
+  try {
+    await served.call(route.method, {
+      send: () => readMessage(methodAt(route.method).input, input).bytes,
+      receive: (message, flushed) => page.add(fromBinary(READ_RESPONSE, message) as ReadResponse, flushed),
+    });
+  } catch (error) {
+    if (page.next === null) throw error;
+    page.isCut = true;
+  } finally {
+    cancel?.();
+  }
+  page.end();
+}
+
+function searchMillisOf({ parameters }: ServedRequest): number {
+  const timeout = readInteger(parameters.get('timeoutMillis') ?? TIMEOUT.default, 'timeoutMillis');
+  const given = parameters.get('searchMillis') ?? Math.ceil(timeout / 2);
+  return readInteger(given, 'searchMillis', TIMEOUT.minimum, TIMEOUT.maximum);
+}
+
+class Page {
+  readonly #served: ServedRequest;
+  readonly #limit: number;
+  #count = 0;
+  #length = 0;
+  #isExpired = false;
+  #store: Message | undefined;
+  #progress: ReadResponse['progress'];
+  /** Where the read goes on. It is -1 if nothing is left, and null until the read has advanced. */
+  next: number | null = null;
+  /** Whether the page ends before its read does. */
+  isCut = false;
+
+  constructor(served: ServedRequest, limit: number) {
+    this.#served = served;
+    this.#limit = limit;
+  }
+
+  /** Sends the events that fit. */
+  add({ events, store, progress }: ReadResponse, flushed: () => void): void {
+    const { parameters, response } = this.#served;
+    const step = parameters.get('direction')?.values[0] === 'backwards' ? -1 : 1;
+    const place = parameters.has('streamId') ? 'revision' : 'position';
     let text = '';
-    for (const event of (fromBinary(READ_RESPONSE, message) as Message & { events: StoredEvent[] }).events) {
-      page.hasMore = page.count === limit || page.length + text.length > PAGE_LENGTH_MAX;
-      if (page.hasMore) break;
-      text += (page.count++ === 0 ? '{"events":[\n' : ',\n') + writeMessage(EVENT, event, served);
-      page.next = Number(event[place]) + step;
+    for (const event of events) {
+      this.isCut = this.#count === this.#limit || this.#length + text.length > PAGE_LENGTH_MAX;
+      if (this.isCut) break;
+      text += (this.#count++ === 0 ? '{"events":[\n' : ',\n') + writeMessage(EVENT, event, this.#served);
+      this.next = Number(event[place]) + step;
     }
-    page.length += text.length;
-    if (page.count > 0 && !response.headersSent) response.writeHead(200, JSON_HEADERS);
+    this.#length += text.length;
+    this.#store ??= store;
+    if (progress !== undefined && !this.isCut) {
+      this.#progress = progress;
+      this.next = Number(progress.nextPosition ?? -1);
+    }
+    if (progress !== undefined) this.#progress ??= { examined: 0n, remaining: progress.examined + progress.remaining };
+    if (this.#count > 0 && !response.headersSent) response.writeHead(200, JSON_HEADERS);
     if (text === '') flushed();
     else response.write(text, flushed);
-    if (page.hasMore && page.count < limit) served.finish();
-  };
-  try {
-    await served.call(route.method, { send: () => readMessage(methodAt(route.method).input, input).bytes, receive });
-  } catch (error) {
-    if (page.count === 0) throw error;
-    page.hasMore = true;
+    if (this.#isExpired || (this.isCut && this.#count < this.#limit)) this.#served.finish();
   }
-  if (page.count === 0) sendJson(response, '{"events":[]}');
-  else response.end(page.hasMore && page.next >= 0 ? `\n],"next":${page.next}}\n` : '\n]}\n');
+
+  /** Ends the read as soon as it has advanced. */
+  expire(): void {
+    this.#isExpired = true;
+    if (this.next !== null) this.#served.finish();
+  }
+
+  /** Sends what follows the events. */
+  end(): void {
+    const progress = this.#progress;
+    const next = this.isCut || progress !== undefined ? (this.next ?? -1) : -1;
+    let rest = next >= 0 ? `,"next":${next}` : '';
+    if (progress !== undefined) {
+      rest += `,"examined":${progress.examined},"remaining":${progress.remaining}`;
+      if (this.#store !== undefined) rest += `,"store":${writeMessage(STORE, this.#store, this.#served)}`;
+    }
+    if (this.#count === 0) sendJson(this.#served.response, `{"events":[]${rest}}`);
+    else this.#served.response.end(`\n]${rest}}\n`);
+  }
 }

@@ -79,7 +79,7 @@ export class HttpApi {
     }
     switch (route.answer) {
       case 'page':
-        return answerPage(served);
+        return answerPage(served, this.#handlers.context.clock);
       case 'live':
         return answerLive(served, this.#handlers.context.clock);
       case 'revision':

@@ -21,6 +21,7 @@ import { LIVE_HEADERS } from '../refusal.ts';
 import type { StoredEvent } from './event-page.ts';
 import { lastRevision } from './find-revision.ts';
 import { withParameters } from './parameters.ts';
+import { joinConditions } from './search-parameters.ts';
 import type { ServedRequest } from './served-request.ts';
 
 /** What is used of the kinds of SubscribeResponse. */
@@ -96,6 +97,7 @@ function eventLines(event: StoredEvent, served: ServedRequest): string {
 async function subscription(served: ServedRequest): Promise<{ request: SubscribeRequest; after: number | undefined }> {
   const input = withParameters(served.route, served.parameters);
   if (!input.has('stream') && !input.has('all')) input.set('all', new Map());
+  joinConditions(input.get('all'));
   const request = SubscribeRequest.decode(readMessage(messageType('SubscribeRequest'), input).bytes);
   const target = defined(request.target, 'a target');
   let after = resumption(served, request);

@@ -122,9 +122,16 @@ function responseSchema({ answer, method }: Route, components: Components): Sche
   if (answer === 'message') return reference(methodAt(method).output, true, components);
   const items = reference(messageType('RecordedEvent'), true, components);
   const next = { ...COUNT, description: 'The fromRevision or fromPosition of the next page. Not set: there is none.' };
-  return object({ events: { type: 'array', items, description: 'The events, in the order of the read.' }, next }, [
-    'events',
-  ]);
+  const events = { type: 'array', items, description: 'The events, in the order of the read.' };
+  const ofSearch = {
+    examined: { ...COUNT, description: 'For a search: the number of positions that this page has passed.' },
+    remaining: { ...COUNT, description: 'For a search: at most this many positions are left.' },
+    store: {
+      ...reference(messageType('StoreIdentity'), true, components),
+      description: 'For a search: the store that next belongs to.',
+    },
+  };
+  return object({ events, next, ...(method.endsWith('/ReadAll') && ofSearch) }, ['events']);
 }
 
 /** Requests and responses require different fields, so a message has a schema for each. */
@@ -140,7 +147,10 @@ function messageSchema(
   components: Components,
   without: string[],
 ): ObjectSchema {
-  const fields = type.fields.filter(({ jsonName }) => !without.includes(jsonName));
+  // The filter in a body is a stored one, which cannot be a search.
+  const fields = type.fields.filter(
+    ({ jsonName, message }) => !without.includes(jsonName) && message?.name !== 'Search',
+  );
   const properties = (field: DescField): [string, Schema][] => {
     const description = descriptionOf(field);
     if (isPayload(field)) return payloadProperties(field.jsonName, description, isResponse);

@@ -99,6 +99,8 @@ function fieldParameters(route: Route): [string, Accepted][] {
   return leaves(methodAt(route.method).input).flatMap((leaf): [string, Accepted][] => {
     const path = leaf.fields.map(({ jsonName }) => jsonName).join('.');
     const name = shortNames.get(path) ?? path;
+    // The conditions that are filters by themselves have their parameters already.
+    if (name.startsWith('filter.search.')) return [];
     // A subscription has two targets, and its route stands for one of them.
     const isOtherTarget = route.answer === 'live' && name === path && !name.startsWith('store.');
     return isOtherTarget || (onlyPath && !pathNames(route).includes(name)) ? [] : [[name, leaf]];
@@ -121,6 +123,15 @@ function ownParameters({ answer, method }: Route): [string, Accepted][] {
   const hasEvents = answer === 'page' || answer === 'live' || method.endsWith('/ListParked');
   const schemas: Record<string, Schema> = {
     ...(answer === 'page' && { limit: { ...count, ...PAGE_EVENTS, description: 'Maximum number of events.' } }),
+    ...(method.endsWith('/ReadAll') && {
+      searchMillis: {
+        ...count,
+        minimum: TIMEOUT.minimum,
+        maximum: TIMEOUT.maximum,
+        description:
+          'Makes any filter a search, whose page ends after about this time. Default: half of timeoutMillis.',
+      },
+    }),
     ...(answer === 'revision' && {
       time: { type: 'string', format: 'date-time', description: 'Finds the first event at or after this time.' },
     }),

@@ -40,7 +40,16 @@ function within(parent: string, ...names: readonly string[]): Route['short'] {
 
 function filterAt(path: string): Route['short'] {
   const kinds = within(path, 'streamPrefix', 'typePrefix', 'streamRegex', 'typeRegex');
-  return { ...kinds, type: `${path}.query.items.types`, tag: `${path}.query.items.tags` };
+  const condition = `${path}.search.conditions`;
+  return {
+    ...kinds,
+    type: `${path}.query.items.types`,
+    tag: `${path}.query.items.tags`,
+    ...within(condition, 'since', 'before', 'eventId', 'text'),
+    stream: `${condition}.streamId`,
+    metadataKey: `${condition}.metadata.keys`,
+    metadataValue: `${condition}.metadata.value`,
+  };
 }
 
 const liveStream = within('stream', 'streamId', 'afterRevision', 'end');

@@ -47,7 +47,7 @@ const INVALID: readonly (readonly [line: string, body: string | Buffer | undefin
   ['GET /events?direction=up', undefined, 'direction: is "up"; allowed: "forwards", "backwards"'],
   ['GET /events?fromPosition=1.5', undefined, 'fromPosition: is not a whole number'],
   ['GET /events?fromTime=2026-02-30T00:00:00Z', undefined, 'fromTime: is not a time'],
-  ['GET /events?streamPrefix=a&tag=b', undefined, 'filter.query: cannot be combined with streamPrefix'],
+  ['GET /events?metadataKey=a', undefined, 'filter.search.conditions[0].metadata.value: must be set'],
   ['GET /events?timeoutMillis=60001', undefined, 'timeoutMillis: is out of range; allowed: 1 to 60,000'],
 ];
 

@@ -57,7 +57,9 @@ export class Subscriber {
     this.target = target;
     this.#log = log;
     this.#endAt = endAt;
-    this.#filter = target.kind === 'all' && target.filter !== null ? compileFilter(target.filter) : null;
+    const filter = target.kind === 'all' ? target.filter : null;
+    if (filter?.kind === 'search') throw new Error('this subscriber cannot check a search');
+    this.#filter = filter === null ? null : compileFilter(filter);
     this.#messages = pipeline.subscribe(target, this.abort.signal)[Symbol.asyncIterator]();
   }
 

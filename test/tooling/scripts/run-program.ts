@@ -11,6 +11,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
   bench: {
     peers: ['bench/peers/run-peers.ts', 'appends and loads, compared with etcd, NATS, UmaDB and PostgreSQL'],
     reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],
+    search: ['bench/search/run-search.ts', 'searches compared with a read, and appends during a search'],
     failover: ['bench/failover.ts', 'time from killing the leader to the next append'],
     recovery: ['bench/recovery.ts', 'time to recover from network partitions'],
     growth: ['bench/growth.ts', 'a large store, compared with an empty one'],

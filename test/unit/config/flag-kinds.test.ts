@@ -14,11 +14,13 @@ const LISTS = names(`
   acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client column cql-contact-points exclude grant id
   initial-members join jwt-roles lineage member namespaces prefix revisions roles stream-prefix stream-regex tag trust
   type type-prefix type-regex web-hosts workload
+  export:metadata query:metadata read:metadata tail:metadata text
 `);
 const ONE_VALUE = names(`
   append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
   archive-to as at at-least at-position audit audit-retention authentication await-import
+  event-id since store
   before buffer call-timeout change-timeout
   checkpoint-events checkpoint-interval cluster-id concurrency config connection-directory consumers content-type
   cql-accept-unsynced cql-consistency cql-datacenter cql-keyspace cql-password-file cql-timeout cql-tls-authority

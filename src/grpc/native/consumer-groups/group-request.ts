@@ -28,9 +28,8 @@ import type {
 import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../../wire/consumer-group-words.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import type { MessageDecoder } from '../../../wire/request-reader.ts';
-import { toFilter } from '../filter-request.ts';
+import { toFilter, toMicros } from '../filter-request.ts';
 import { toPageSize } from '../list-streams-request.ts';
-import { toMicros } from '../read-request.ts';
 import { toStoreIdentity } from '../store-identity.ts';
 
 /** A page of consumer groups to list. */

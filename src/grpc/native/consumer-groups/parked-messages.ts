@@ -15,7 +15,7 @@ import {
 import { RecordedEvent } from '../../../wire/gen/graveyar/v1/event_store.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { toPageSize } from '../list-streams-request.ts';
-import { toMicros } from '../read-request.ts';
+import { toMicros } from '../filter-request.ts';
 
 /** One request can name all parked events. */
 export const SELECTED_IDS_MAX = PARKED_MAX;

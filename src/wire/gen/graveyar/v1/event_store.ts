@@ -365,7 +365,79 @@ export interface Filter {
     | //
     /** Events that match this query. */
     { $case: "query"; query: Query }
+    | //
+    /**
+     * Events that meet several conditions. Only for reads and subscriptions. Servers before 0.3.0
+     * refuse it as a filter that has no field set.
+     */
+    { $case: "search"; search: Search }
     | undefined;
+}
+
+/** Matches an event that meets all conditions. A read with a search reports its progress. */
+export interface Search {
+  /** 1 to 16 conditions. Only text and metadata may occur more than once. */
+  conditions: SearchCondition[];
+}
+
+/**
+ * One condition of a search. Exactly one kind must be set, so a server refuses a kind that it does
+ * not know. Field numbers are shared with Filter.
+ */
+export interface SearchCondition {
+  /** The condition. */
+  kind:
+    | //
+    /** See Filter. */
+    { $case: "streamPrefix"; streamPrefix: string }
+    | //
+    /** See Filter. */
+    { $case: "typePrefix"; typePrefix: string }
+    | //
+    /** See Filter. */
+    { $case: "typeRegex"; typeRegex: string }
+    | //
+    /** See Filter. */
+    { $case: "streamRegex"; streamRegex: string }
+    | //
+    /** See Filter. */
+    { $case: "query"; query: Query }
+    | //
+    /** Events of exactly this stream. */
+    { $case: "streamId"; streamId: string }
+    | //
+    /** Events created at or after this time. */
+    { $case: "since"; since: Timestamp }
+    | //
+    /** Events created before this time. */
+    { $case: "before"; before: Timestamp }
+    | //
+    /** Events with this UUID as their id. */
+    { $case: "eventId"; eventId: string }
+    | //
+    /** Events with this value in their metadata. */
+    { $case: "metadata"; metadata: MetadataValue }
+    | //
+    /**
+     * Events with this text in their data, metadata, stream id, type or a tag, or as their whole
+     * id. Ignores case, and also finds text that is written with JSON escapes. 1 to 1,024 bytes.
+     */
+    { $case: "text"; text: string }
+    | undefined;
+}
+
+/** Matches metadata that is a JSON object, and has the value under one of the keys. */
+export interface MetadataValue {
+  /**
+   * 1 to 16 alternative keys of the metadata, each of 1 to 256 bytes. A dot is part of a name, or
+   * leads into a nested object.
+   */
+  keys: string[];
+  /**
+   * The whole value of the key, or of an item of its array: a string without its quotes, or a
+   * number, true, false or null as it is written. Up to 1,024 bytes. Must be set with the keys.
+   */
+  value?: string | undefined;
 }
 
 /**
@@ -476,15 +548,34 @@ export interface ReadAllRequest {
   includeRemovals?: boolean | undefined;
 }
 
-/** Some of the events, in order. A read without matching events ends without a message. */
+/**
+ * Some of the events, in order. A read without matching events ends without a message, unless it is
+ * a search.
+ */
 export interface ReadResponse {
-  /** At least one event. */
+  /** At least one event, unless progress is set. */
   events: RecordedEvent[];
   /**
    * The store that answers. Only the first message of a read names it. Servers before 0.3.0 do not
    * set it.
    */
-  store?: StoreIdentity | undefined;
+  store?:
+    | StoreIdentity
+    | undefined;
+  /** Set in each message of a ReadAll with a search. It includes the events of the message. */
+  progress?: SearchProgress | undefined;
+}
+
+/** How far a search has come. */
+export interface SearchProgress {
+  /** The from_position that resumes the search. Not set: the search is complete. */
+  nextPosition?:
+    | number
+    | undefined;
+  /** The number of positions that this request of a search has passed. */
+  examined: number;
+  /** The search has at most this many positions left. */
+  remaining: number;
 }
 
 /** Reads that begin together. */
@@ -2290,6 +2381,9 @@ export const Filter: MessageFns<Filter> = {
       case "query":
         Query.encode(message.kind.query, writer.uint32(42).fork()).join();
         break;
+      case "search":
+        Search.encode(message.kind.search, writer.uint32(50).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2345,6 +2439,275 @@ export const Filter: MessageFns<Filter> = {
             }
 
             message.kind = { $case: "query", query: Query.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.kind = { $case: "search", search: Search.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSearch(): Search {
+  return { conditions: [] };
+}
+
+export const Search: MessageFns<Search> = {
+  encode(message: Search, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.conditions) {
+      SearchCondition.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Search {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSearch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.conditions.push(SearchCondition.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSearchCondition(): SearchCondition {
+  return { kind: undefined };
+}
+
+export const SearchCondition: MessageFns<SearchCondition> = {
+  encode(message: SearchCondition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    switch (message.kind?.$case) {
+      case "streamPrefix":
+        writer.uint32(10).string(message.kind.streamPrefix);
+        break;
+      case "typePrefix":
+        writer.uint32(18).string(message.kind.typePrefix);
+        break;
+      case "typeRegex":
+        writer.uint32(26).string(message.kind.typeRegex);
+        break;
+      case "streamRegex":
+        writer.uint32(34).string(message.kind.streamRegex);
+        break;
+      case "query":
+        Query.encode(message.kind.query, writer.uint32(42).fork()).join();
+        break;
+      case "streamId":
+        writer.uint32(58).string(message.kind.streamId);
+        break;
+      case "since":
+        Timestamp.encode(message.kind.since, writer.uint32(66).fork()).join();
+        break;
+      case "before":
+        Timestamp.encode(message.kind.before, writer.uint32(74).fork()).join();
+        break;
+      case "eventId":
+        writer.uint32(82).string(message.kind.eventId);
+        break;
+      case "metadata":
+        MetadataValue.encode(message.kind.metadata, writer.uint32(90).fork()).join();
+        break;
+      case "text":
+        writer.uint32(98).string(message.kind.text);
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SearchCondition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSearchCondition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = { $case: "streamPrefix", streamPrefix: reader.string() };
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = { $case: "typePrefix", typePrefix: reader.string() };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.kind = { $case: "typeRegex", typeRegex: reader.string() };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.kind = { $case: "streamRegex", streamRegex: reader.string() };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.kind = { $case: "query", query: Query.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.kind = { $case: "streamId", streamId: reader.string() };
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.kind = { $case: "since", since: Timestamp.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.kind = { $case: "before", before: Timestamp.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.kind = { $case: "eventId", eventId: reader.string() };
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.kind = { $case: "metadata", metadata: MetadataValue.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.kind = { $case: "text", text: reader.string() };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMetadataValue(): MetadataValue {
+  return { keys: [], value: undefined };
+}
+
+export const MetadataValue: MessageFns<MetadataValue> = {
+  encode(message: MetadataValue, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.keys) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.value !== undefined) {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MetadataValue {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMetadataValue();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.keys.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
             continue;
           }
         }
@@ -2807,7 +3170,7 @@ export const ReadAllRequest: MessageFns<ReadAllRequest> = {
 };
 
 function createBaseReadResponse(): ReadResponse {
-  return { events: [], store: undefined };
+  return { events: [], store: undefined, progress: undefined };
 }
 
 export const ReadResponse: MessageFns<ReadResponse> = {
@@ -2817,6 +3180,9 @@ export const ReadResponse: MessageFns<ReadResponse> = {
     }
     if (message.store !== undefined) {
       StoreIdentity.encode(message.store, writer.uint32(18).fork()).join();
+    }
+    if (message.progress !== undefined) {
+      SearchProgress.encode(message.progress, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -2848,6 +3214,82 @@ export const ReadResponse: MessageFns<ReadResponse> = {
             }
 
             message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.progress = SearchProgress.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSearchProgress(): SearchProgress {
+  return { nextPosition: undefined, examined: 0, remaining: 0 };
+}
+
+export const SearchProgress: MessageFns<SearchProgress> = {
+  encode(message: SearchProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.nextPosition !== undefined) {
+      writer.uint32(8).uint64(message.nextPosition);
+    }
+    if (message.examined !== 0) {
+      writer.uint32(16).uint64(message.examined);
+    }
+    if (message.remaining !== 0) {
+      writer.uint32(24).uint64(message.remaining);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SearchProgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSearchProgress();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.nextPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.examined = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.remaining = longToNumber(reader.uint64());
             continue;
           }
         }

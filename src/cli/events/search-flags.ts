@@ -1,0 +1,102 @@
+/**
+ * The flags of commands that read events and do not store their filter. They can be combined.
+ *
+ * Invariant: flags of one kind that older servers know are not sent as a search.
+ */
+import type { Command } from 'commander';
+import type { MetadataMatch, ReadFilter, ReadTime, Search } from '../../client/index.ts';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import type { Terminal } from '../terminal.ts';
+import type { Selection } from './combine-filters.ts';
+import { eventTimeOf } from './event-time.ts';
+import { addFilterFlags, selectionOf, TEXT_FLAGS } from './filter-flags.ts';
+import type { FilterFlags } from './filter-flags.ts';
+
+/** The flags, as commander passes them. */
+export interface SearchFlags extends FilterFlags {
+  readonly stream?: string;
+  readonly since?: string;
+  readonly before?: string;
+  readonly eventId?: string;
+  readonly metadata?: readonly string[];
+  readonly text?: readonly string[];
+}
+
+/** The events that the flags select. */
+export interface SearchSelection extends Omit<Selection, 'filter'> {
+  readonly filter: ReadFilter | null;
+}
+
+type Test = NonNullable<Selection['matches']>;
+
+/** Adds the flags, including those of {@link addFilterFlags}. */
+export function addSearchFlags(command: Command): Command {
+  return addFilterFlags(command)
+    .option('--stream <id>', 'only events of this stream')
+    .option('--since <time>', 'only events created at or after this time (ISO 8601)')
+    .option('--before <time>', 'only events created before this time (ISO 8601)')
+    .option('--event-id <uuid>', 'only events with this id')
+    .option(
+      '--metadata <key=value>',
+      'only events with this value in their JSON metadata; separate alternative keys with commas; repeat to require all',
+      listArgument,
+    )
+    .option(
+      '--text <text>',
+      'only events with this text in data, metadata, stream id, type or tags, ignoring case; repeat to require all',
+      listArgument,
+    );
+}
+
+/** Returns what the flags select. `stream` is the command's argument. Throws a CommandFailure. */
+export async function searchOf(
+  flags: SearchFlags,
+  stream: string | undefined,
+  terminal: Terminal,
+): Promise<SearchSelection> {
+  const own = {
+    stream: flags.stream,
+    since: timeOf('--since', flags.since),
+    before: timeOf('--before', flags.before),
+    eventId: flags.eventId,
+    metadata: flags.metadata?.map(metadataOf),
+    text: flags.text,
+  };
+  const hasOwn = Object.values(own).some((value) => value !== undefined);
+  const textKeys = TEXT_FLAGS.map(([key]) => key).filter((key) => flags[key] !== undefined);
+  const kinds = textKeys.length + ((flags.type ?? flags.tag) === undefined ? 0 : 1);
+  if (stream !== undefined && (hasOwn || kinds > 0)) {
+    const advice = 'read the whole store, and name the stream with --stream';
+    throw new CommandFailure(`filters cannot be combined with a stream as the argument: ${advice}`, EXIT.usage);
+  }
+  if (!hasOwn && kinds <= 1) return selectionOf(flags, stream, terminal);
+  let search: Search = { kind: 'search', ...own, types: flags.type, tags: flags.tag };
+  const tests: Test[] = [];
+  for (const key of textKeys) {
+    const { filter, matches } = await selectionOf({ [key]: flags[key] }, undefined, terminal);
+    if (matches !== undefined) tests.push(matches);
+    if (filter === null || filter.kind === 'query') continue;
+    const field = TEXT_FLAGS.find(([, kind]) => kind === filter.kind)?.[0] ?? key;
+    // Repeated prefixes have become a pattern, but a search has room for only one.
+    if (field !== key && textKeys.includes(field)) tests.push(hasPrefix(key, flags[key] ?? []));
+    else search = { ...search, [field]: 'prefix' in filter ? filter.prefix : filter.pattern };
+  }
+  return { filter: search, ...(tests.length > 0 && { matches: (event) => tests.every((test) => test(event)) }) };
+}
+
+function hasPrefix(key: keyof FilterFlags, prefixes: readonly string[]): Test {
+  return ({ streamId, type }) =>
+    prefixes.some((prefix) => (key === 'streamPrefix' ? streamId : type).startsWith(prefix));
+}
+
+function timeOf(flag: string, text: string | undefined): ReadTime | undefined {
+  return text === undefined ? undefined : { createdAt: eventTimeOf(flag, text) };
+}
+
+function metadataOf(text: string): MetadataMatch {
+  const equals = text.indexOf('=');
+  if (equals < 1) throw new CommandFailure(`--metadata: "${text}" is not like correlationId=4711`, EXIT.usage);
+  return { key: text.slice(0, equals).split(/, */u), value: text.slice(equals + 1) };
+}

@@ -1,0 +1,62 @@
+/**
+ * Shows the progress of a search on standard error, and how to resume one that has ended early.
+ */
+import { unescape } from 'node:querystring';
+import type { SearchProgress, StoreIdentity } from '../../client/index.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { progressBar } from '../progress.ts';
+import { StatusLine } from '../status-line.ts';
+import { grouped } from '../table.ts';
+import type { Terminal } from '../terminal.ts';
+
+/** Displays its line until {@link end}. */
+export class SearchStatus {
+  readonly #terminal: Terminal;
+  readonly #line: StatusLine;
+  #progress: SearchProgress | null = null;
+
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal;
+    this.#line = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => this.#text());
+  }
+
+  /** Takes the progress, whose events must have been printed. */
+  readonly update = (progress: SearchProgress): void => {
+    this.#progress = progress;
+  };
+
+  /** Makes room for an event on the same terminal. */
+  clear(): void {
+    if (this.#terminal.stdout.isTTY === true) this.#line.clear();
+  }
+
+  /** Removes the line. If the search was interrupted or has failed, says how to resume it. */
+  end(hasSucceeded: boolean): void {
+    this.#line.dismiss();
+    const { next = null, store = null } = this.#progress ?? {};
+    if (hasSucceeded || next === null || store === null) return;
+    const flags = `--from ${next} --store ${shellWord(store.clusterId)}:${shellWord(store.lineage)}`;
+    this.#terminal.stderr.write(`the search is incomplete; resume it with ${flags}\n`);
+  }
+
+  #text(): string {
+    const { examined = 0, remaining = 0 } = this.#progress ?? {};
+    if (examined === 0) return 'searching';
+    const total = examined + remaining;
+    return `${progressBar(examined / total)} searched ${grouped(examined)} of ${grouped(total)} events`;
+  }
+}
+
+/** Reads the value of `--store`. Throws a CommandFailure. */
+export function storeOf(text: string): StoreIdentity {
+  const [, clusterId, lineage = ''] = /^(.+):([^:]+)$/u.exec(text) ?? [];
+  if (clusterId === undefined)
+    throw new CommandFailure(`--store: "${text}" is not like cluster-id:lineage`, EXIT.usage);
+  return { clusterId: unescape(clusterId), lineage: unescape(lineage) };
+}
+
+/** A cluster id may be any text, so all that a shell would interpret is percent-encoded. */
+function shellWord(text: string): string {
+  return encodeURIComponent(text).replace(/[!'()*~]/gu, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
+}

@@ -1,0 +1,124 @@
+/**
+ * Searches as applications write them, and their messages.
+ *
+ * Invariant: a misspelt key or an empty list is refused. Ignoring it would widen the search.
+ */
+import type { Query } from '../../domain/query/query.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
+import type { MetadataValue, SearchCondition } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { asArray, checkKeys, checkList, checkText, invalid } from '../arguments.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { queryMessage, timeMessage } from './request-fields.ts';
+import type { ReadTime } from './request-fields.ts';
+
+/** A value in the JSON metadata of an event. */
+export interface MetadataMatch {
+  /** The key, or its alternative spellings. A dot may lead into a nested object. */
+  readonly key: string | readonly string[];
+  /** The whole value. It is compared as text, so 42 equals '42'. */
+  readonly value: string | number | bigint | boolean;
+}
+
+/** A filter for reads and subscriptions. An event must meet all of its conditions. */
+export interface Search {
+  readonly kind: 'search';
+  /** The whole id of the stream. */
+  readonly stream?: string | undefined;
+  readonly streamPrefix?: string | undefined;
+  readonly streamRegex?: string | undefined;
+  readonly typePrefix?: string | undefined;
+  readonly typeRegex?: string | undefined;
+  /** The event has one of these types. */
+  readonly types?: readonly string[] | undefined;
+  /** The event has all of these tags. */
+  readonly tags?: readonly string[] | undefined;
+  /** Alternatives of types and tags, instead of `types` and `tags`. */
+  readonly query?: Query | undefined;
+  /** The event was created at or after this time. */
+  readonly since?: ReadTime | undefined;
+  /** The event was created before this time. */
+  readonly before?: ReadTime | undefined;
+  readonly eventId?: string | undefined;
+  /** The metadata has this value, or all of these. */
+  readonly metadata?: MetadataMatch | readonly MetadataMatch[] | undefined;
+  /**
+   * This text, or each of these, is part of the data, metadata, stream id, type or a tag, or is the
+   * event's id. Case and JSON escapes do not matter.
+   */
+  readonly text?: string | readonly string[] | undefined;
+}
+
+/** How far a read with a search has come. */
+export interface SearchProgress {
+  /** Pass it as `from`, with `store`, to resume the search. It is null when nothing is left. */
+  readonly next: number | null;
+  readonly store: StoreIdentity | null;
+  /** The number of positions that the read has passed. */
+  readonly examined: number;
+  /** At most this many positions are left. */
+  readonly remaining: number;
+}
+
+type Kind = NonNullable<SearchCondition['kind']>;
+
+/** The server tests conditions in their order, so the cheap ones come first. */
+const CONDITIONS: Readonly<
+  Record<Exclude<keyof Search, 'kind' | 'types' | 'tags'>, (value: never, field: string) => Kind | Kind[]>
+> = {
+  eventId: (value, field) => ({ $case: 'eventId', eventId: checkText(value, field) }),
+  stream: (value, field) => ({ $case: 'streamId', streamId: checkText(value, field) }),
+  streamPrefix: (value, field) => ({ $case: 'streamPrefix', streamPrefix: checkText(value, field) }),
+  typePrefix: (value, field) => ({ $case: 'typePrefix', typePrefix: checkText(value, field) }),
+  query: (value, field) => ({ $case: 'query', query: queryMessage(value, field) }),
+  since: (value, field) => ({ $case: 'since', since: timeMessage(value, field) }),
+  before: (value, field) => ({ $case: 'before', before: timeMessage(value, field) }),
+  typeRegex: (value, field) => ({ $case: 'typeRegex', typeRegex: checkText(value, field) }),
+  streamRegex: (value, field) => ({ $case: 'streamRegex', streamRegex: checkText(value, field) }),
+  metadata: (value, field) =>
+    oneOrMore(value, field, metadataMessage).map((metadata) => ({ $case: 'metadata', metadata })),
+  text: (value, field) => oneOrMore(value, field, checkText).map((text) => ({ $case: 'text', text })),
+};
+
+/** Converts a search to its conditions. Throws InvalidArgumentError. */
+export function conditionMessages(search: Search): SearchCondition[] {
+  checkKeys(search, ['kind', 'types', 'tags', ...Object.keys(CONDITIONS)], 'filter');
+  return Object.entries(CONDITIONS)
+    .flatMap(([key, convert]) => {
+      const value = key === 'query' ? queryOf(search) : search[key as keyof Search];
+      return value === undefined ? [] : convert(value as never, `filter.${key}`);
+    })
+    .map((kind) => ({ kind }));
+}
+
+/** Explains how an older server refuses a search. Returns any other error unchanged. */
+export function explainOldServer(error: unknown): unknown {
+  // This client never sends a filter without a field, so the server has dropped an unknown one.
+  if (!(error instanceof InvalidArgumentError) || !/^(all\.)?filter: (has no field|says nothing)/u.test(error.message))
+    return error;
+  return invalid('filter', 'is a search, which this server does not know', 'a server from 0.3.0 on', error);
+}
+
+function queryOf({ query, types, tags }: Search): Query | undefined {
+  if (types === undefined && tags === undefined) return query;
+  if (query !== undefined) throw invalid('filter.query', 'is set together with types or tags', 'one of them');
+  const listOf = (value: unknown, field: string): string[] =>
+    value === undefined ? [] : oneOrMore(value, field, checkText);
+  return { items: [{ types: listOf(types, 'filter.types'), tags: listOf(tags, 'filter.tags') }] };
+}
+
+function metadataMessage(match: unknown, field: string): MetadataValue {
+  checkKeys(match, ['key', 'value'], field);
+  const { key, value } = match as MetadataMatch;
+  if (typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
+    throw invalid(`${field}.value`, `is ${value}, which is not exact`, 'a bigint or text for numbers from 2^53 on');
+  }
+  const text = ['number', 'bigint', 'boolean'].includes(typeof value) ? String(value) : value;
+  return { keys: oneOrMore(key, `${field}.key`, checkText), value: checkText(text, `${field}.value`) };
+}
+
+function oneOrMore<T>(value: unknown, field: string, check: (item: unknown, field: string) => T): T[] {
+  const list = asArray(value);
+  if (!Array.isArray(list)) return [check(value, field)];
+  if (list.length === 0) throw invalid(field, 'is an empty list', 'at least one item');
+  return checkList(list, field, check);
+}

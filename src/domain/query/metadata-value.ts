@@ -1,0 +1,32 @@
+/**
+ * Tests the JSON metadata of an event for a value. Pure.
+ *
+ * Invariant: numbers are compared as they are written, so ids beyond 2^53 stay distinct.
+ */
+import { parseObject } from '../../lib/text/raw-members.ts';
+
+/** It drops a byte order mark, which serializers on Windows write. */
+const decoder = new TextDecoder();
+/** Finds the strings and, in its group, the other scalars of valid JSON. */
+const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|([\w.+-]+)/g;
+
+/**
+ * Returns whether the metadata is a JSON object in which one of the keys has the value, or has an
+ * array with the value. A dot in a key is part of a name, or leads into a nested object.
+ */
+export function hasMetadataValue(metadata: Uint8Array, keys: readonly string[], value: string): boolean {
+  const text = decoder.decode(metadata);
+  if (parseObject(text) === null) return false;
+  const quoted = text.replace(SCALARS, (token, bare?: string) => (bare === undefined ? token : `"${bare}"`));
+  return holds(JSON.parse(quoted), keys, value);
+}
+
+function holds(object: unknown, keys: readonly string[], value: string): boolean {
+  if (keys.length === 0 || typeof object !== 'object' || object === null || Array.isArray(object)) return false;
+  return Object.entries(object).some(([name, member]: [string, unknown]) => {
+    if (typeof member === 'string') return member === value && keys.includes(name);
+    if (Array.isArray(member)) return keys.includes(name) && member.includes(value);
+    const inner = keys.filter((key) => key.startsWith(`${name}.`)).map((key) => key.slice(name.length + 1));
+    return holds(member, inner, value);
+  });
+}

@@ -1,0 +1,42 @@
+/**
+ * A search is a filter of several conditions, which may look into the content of events. Pure.
+ *
+ * Invariant: a search is never stored. Only reads and subscriptions accept it, so no member of an
+ * older release can meet one that it has not refused itself.
+ */
+import type { Filter } from './filter.ts';
+
+/** One condition of a search. Times are in microseconds since the epoch. */
+export type SearchCondition =
+  | Filter
+  | { readonly kind: 'stream-id'; readonly streamId: string }
+  | { readonly kind: 'since' | 'before'; readonly micros: number }
+  | { readonly kind: 'event-id'; readonly id: string }
+  | { readonly kind: 'metadata'; readonly keys: readonly string[]; readonly value: string }
+  | { readonly kind: 'text'; readonly text: string };
+
+/** Matches the events that meet all conditions. Only `metadata` and `text` may occur repeatedly. */
+export interface Search {
+  readonly kind: 'search';
+  readonly conditions: readonly SearchCondition[];
+}
+
+/** Returns the first condition of this kind. */
+export function conditionOf<Kind extends SearchCondition['kind']>(
+  { conditions }: Search,
+  kind: Kind,
+): (SearchCondition & { readonly kind: Kind }) | undefined {
+  return conditions.find((one): one is SearchCondition & { readonly kind: Kind } => one.kind === kind);
+}
+
+/**
+ * Returns a filter that has an index and matches at least what the search matches, or null if there
+ * is none. There are no statistics, so tags count as rarest, then one stream, types, and a prefix.
+ */
+export function indexedFilter(search: Search): Filter | null {
+  const byQuery = conditionOf(search, 'query');
+  if (byQuery?.query.items.every(({ tags }) => tags.length > 0) === true) return byQuery;
+  const byStream = conditionOf(search, 'stream-id');
+  if (byStream !== undefined) return { kind: 'stream-prefix', prefix: byStream.streamId };
+  return byQuery ?? conditionOf(search, 'stream-prefix') ?? null;
+}

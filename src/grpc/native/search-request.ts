@@ -1,0 +1,70 @@
+/**
+ * Decodes and validates the filter of a read or subscription, which may be a search.
+ *
+ * Invariant: a condition that this release does not know is refused, never left out.
+ */
+import { limits } from '../../domain/limits.ts';
+import type { Filter } from '../../domain/query/filter.ts';
+import type { Search, SearchCondition } from '../../domain/query/search.ts';
+import {
+  invalidArgument,
+  validateCount,
+  validateEventId,
+  validateStreamId,
+  validateText,
+} from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
+import type {
+  Filter as FilterMessage,
+  MetadataValue,
+  SearchCondition as ConditionMessage,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
+import { toFilter, toMicros } from './filter-request.ts';
+
+const CONDITIONS =
+  'stream_prefix, type_prefix, type_regex, stream_regex, query, stream_id, since, before, event_id, metadata or text';
+
+/** Like {@link toFilter}, but accepts a search too. */
+export function toReadFilter(message: FilterMessage | undefined, path: string): Filter | Search | null {
+  if (message?.kind?.$case !== 'search') return toFilter(message, path);
+  const given = message.kind.search.conditions;
+  const field = `${path}.search.conditions`;
+  validateCount(given.length, 1, limits.searchConditions, 'conditions', () => field);
+  const conditions = given.map((condition, at) => toCondition(condition, `${field}[${at}]`));
+  for (const [at, { kind }] of conditions.entries()) {
+    if (kind === 'text' || kind === 'metadata' || conditions.findIndex((one) => one.kind === kind) === at) continue;
+    throw invalidArgument(`${field}[${at}]`, 'repeats a kind of condition', 'only text and metadata more than once');
+  }
+  return { kind: 'search', conditions };
+}
+
+function toCondition({ kind }: ConditionMessage, path: string): SearchCondition {
+  switch (kind?.$case) {
+    case undefined:
+      throw invalidArgument(path, 'has no field set that this server knows', CONDITIONS);
+    case 'streamId':
+      validateStreamId(kind.streamId, () => `${path}.stream_id`);
+      return { kind: 'stream-id', streamId: kind.streamId };
+    case 'since':
+      return { kind: 'since', micros: toMicros(kind.since.seconds, kind.since.nanos, `${path}.since`) };
+    case 'before':
+      return { kind: 'before', micros: toMicros(kind.before.seconds, kind.before.nanos, `${path}.before`) };
+    case 'eventId':
+      return { kind: 'event-id', id: validateEventId(kind.eventId, () => `${path}.event_id`) };
+    case 'metadata':
+      return toMetadata(kind.metadata, `${path}.metadata`);
+    case 'text':
+      validateText(kind.text, 1, limits.searchTextBytes, () => `${path}.text`);
+      return { kind: 'text', text: kind.text };
+    default:
+      return defined(toFilter({ kind }, path), 'the filter of a condition');
+  }
+}
+
+function toMetadata({ keys, value }: MetadataValue, path: string): SearchCondition {
+  validateCount(keys.length, 1, limits.searchKeys, 'keys', () => `${path}.keys`);
+  for (const [at, key] of keys.entries()) validateText(key, 1, limits.searchKeyBytes, () => `${path}.keys[${at}]`);
+  if (value === undefined) throw invalidArgument(`${path}.value`, 'must be set');
+  validateText(value, 0, limits.searchTextBytes, () => `${path}.value`);
+  return { kind: 'metadata', keys, value };
+}

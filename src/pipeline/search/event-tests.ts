@@ -1,0 +1,127 @@
+/**
+ * Turns the conditions of a search into tests of an encoded event. A test decodes only the fields
+ * that it needs.
+ */
+import { compileFilter } from '../../domain/query/compiled-filter.ts';
+import type { Filter } from '../../domain/query/filter.ts';
+import { hasMetadataValue } from '../../domain/query/metadata-value.ts';
+import type { SearchCondition } from '../../domain/query/search.ts';
+import { TextFinder } from '../../domain/query/text-finder.ts';
+import { FieldCursor } from '../../lib/field-cursor.ts';
+import { KiB } from '../../lib/sizes.ts';
+import { CREATED_AT, DATA, ID, METADATA, STREAM_ID, TAGS, TYPE } from '../../record/event-fields.ts';
+import { readFacts } from '../../record/read-event.ts';
+import { readUtf8 } from '../../record/utf8.ts';
+
+/** A search examines this many bytes between two chances to pause. */
+export const BYTES_AT_ONCE = 64 * KiB;
+
+/** Resolves when the search may go on. Rejects when it was cancelled. */
+export type Pause = () => Promise<void>;
+
+/** One condition, ready for many events. It tests one event at a time. */
+export interface EventTest {
+  /** Tests the RecordedEvent message in the range. Only a large event needs the promise. */
+  readonly matches: (wire: Uint8Array, start: number, end: number) => boolean | Promise<boolean>;
+  /** Whether the test looks only at the stream id, and so applies to removal notices too. */
+  readonly isOfStream?: boolean;
+  /** The most work for each byte of an event, relative to that of finding a text. */
+  readonly cost: number;
+}
+
+/** Parsing JSON takes this much longer than finding a text in it. */
+const JSON_COST = 8;
+
+/** Throws INVALID_ARGUMENT, with `field` as its path, for an invalid regular expression. */
+export function testOf(condition: SearchCondition, field: string, pause: Pause): EventTest {
+  switch (condition.kind) {
+    case 'stream-id':
+      return { matches: fieldEquals(STREAM_ID, condition.streamId), isOfStream: true, cost: 1 };
+    case 'event-id':
+      return { matches: fieldEquals(ID, condition.id), cost: 1 };
+    case 'since':
+      return { matches: (wire, start, end) => numberOf(CREATED_AT, wire, start, end) >= condition.micros, cost: 1 };
+    case 'before':
+      return { matches: (wire, start, end) => numberOf(CREATED_AT, wire, start, end) < condition.micros, cost: 1 };
+    case 'metadata':
+      return { matches: hasMetadata(condition.keys, condition.value), cost: JSON_COST };
+    case 'text':
+      return { matches: hasText(condition.text, pause), cost: 1 };
+    default:
+      return filterTest(condition, field);
+  }
+}
+
+/** Returns the number in the field with this tag. A field with the value 0 is not encoded. */
+export function numberOf(tag: number, wire: Uint8Array, start: number, end: number): number {
+  return fieldOf(tag, wire, start, end)?.number ?? 0;
+}
+
+function fieldOf(tag: number, wire: Uint8Array, start: number, end: number): FieldCursor | null {
+  const field = new FieldCursor(wire, start, end);
+  while (field.step()) if (field.tag === tag) return field;
+  return null;
+}
+
+function fieldEquals(tag: number, text: string): EventTest['matches'] {
+  const wanted = Buffer.from(text);
+  return (wire, start, end) => {
+    const field = fieldOf(tag, wire, start, end);
+    return field !== null && equals(wire, field, wanted);
+  };
+}
+
+function equals(wire: Uint8Array, { start, end }: FieldCursor, wanted: Uint8Array): boolean {
+  if (end - start !== wanted.length) return false;
+  for (let at = start; at < end; at += 1) if (wire[at] !== wanted[at - start]) return false;
+  return true;
+}
+
+function filterTest(condition: Filter, path: string): EventTest {
+  const filter = compileFilter(condition, path);
+  const isOfStream = filter.scope === 'stream';
+  const matches: EventTest['matches'] = (wire, start, end) => {
+    if (filter.scope === 'query') return filter.test(readFacts(wire, start, end, ''));
+    const field = fieldOf(isOfStream ? STREAM_ID : TYPE, wire, start, end);
+    return field !== null && filter.test(readUtf8(wire, field.start, field.end));
+  };
+  return { matches, isOfStream, cost: 1 + filter.cost };
+}
+
+function hasMetadata(keys: readonly string[], value: string): EventTest['matches'] {
+  // Metadata is parsed only if it has the value somewhere.
+  const finder = new TextFinder(value === '' ? '""' : value);
+  return (wire, start, end) => {
+    const field = fieldOf(METADATA, wire, start, end);
+    if (field === null) return false;
+    finder.begin(field.start, field.end);
+    if (finder.proceed(wire, BYTES_AT_ONCE) === false) return false;
+    return hasMetadataValue(wire.subarray(field.start, field.end), keys, value);
+  };
+}
+
+function hasText(text: string, pause: Pause): EventTest['matches'] {
+  const finder = new TextFinder(text);
+  // Only a whole id matches, because a short number is part of many random ids.
+  const id = Buffer.from(text.toLowerCase());
+  const matches: EventTest['matches'] = (wire, start, end) => {
+    const field = new FieldCursor(wire, start, end);
+    while (field.step()) {
+      const { tag } = field;
+      if (tag === ID && equals(wire, field, id)) return true;
+      if (tag !== DATA && tag !== METADATA && tag !== STREAM_ID && tag !== TYPE && tag !== TAGS) continue;
+      finder.begin(field.start, field.end);
+      const isFound = finder.proceed(wire, BYTES_AT_ONCE);
+      if (isFound !== false) return isFound ?? finishLargeField(wire, field.end, end);
+    }
+    return false;
+  };
+  const finishLargeField = async (wire: Uint8Array, nextField: number, end: number): Promise<boolean> => {
+    for (;;) {
+      await pause();
+      const isFound = finder.proceed(wire, BYTES_AT_ONCE);
+      if (isFound !== null) return isFound || matches(wire, nextField, end);
+    }
+  };
+  return matches;
+}

@@ -1,0 +1,75 @@
+/**
+ * Limits how many searches run at once, and makes them give way to appends. An ordinary read waits
+ * for its client after each batch. A search that finds nothing never does, so it would take its
+ * whole time slice in every turn of the event loop.
+ *
+ * Invariant: searches rest only while events are appended, and each gets a step in every second.
+ */
+import { limits } from '../../domain/limits.ts';
+import type { Search } from '../../domain/query/search.ts';
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { WorkSlices } from '../../lib/flow/work-slices.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import { Operations } from '../read/operation.ts';
+import { BatchFilter } from './batch-filter.ts';
+
+/** Under a full load of appends, searches rest this many times as long as their steps take. */
+const REST_FACTOR = 6;
+/** Each appended event justifies this much rest, so a few appends hardly slow a search. */
+const REST_MILLIS_PER_EVENT = 2;
+const REST_MILLIS_MAX = 1000;
+
+/** One search in progress. */
+export interface RunningSearch {
+  readonly filter: BatchFilter;
+  /** Runs a step over stored events, after the rest that is due. */
+  paced<T>(step: () => Promise<T>): Promise<T>;
+  /** Frees the place of the search, as the abort of its signal does. */
+  end(): void;
+}
+
+/** The searches of all reads, or those of all subscriptions. */
+export class Searches {
+  readonly #store: Pick<StoreReads, 'appliedEnd'>;
+  readonly #clock: Clock;
+  readonly #slices: WorkSlices;
+  readonly #operations = new Operations('searches', limits.searches);
+  /** The appends below this position have been added to the rest that is justified. */
+  #countedEnd = 0;
+  #justifiedMillis = 0;
+  #restUntil = 0;
+
+  constructor(store: Pick<StoreReads, 'appliedEnd'>, clock: Clock, slices: WorkSlices) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#slices = slices;
+  }
+
+  /** Throws OVERLOADED beyond the limit, and INVALID_ARGUMENT for an invalid regular expression. */
+  begin(search: Search, signal: AbortSignal): RunningSearch {
+    const filter = new BatchFilter(search, async () => {
+      if (this.#slices.over) await this.#slices.next();
+      signal.throwIfAborted();
+    });
+    const operation = this.#operations.begin(signal);
+    this.#countedEnd = this.#store.appliedEnd;
+    return { filter, paced: (step) => this.#paced(step, signal), end: () => operation.end() };
+  }
+
+  async #paced<T>(step: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    const due = this.#restUntil - this.#clock.monotonicMillis();
+    if (due >= 1) await delay(this.#clock, due, signal);
+    const began = this.#clock.monotonicMillis();
+    const result = await step();
+    const now = this.#clock.monotonicMillis();
+    const { appliedEnd } = this.#store;
+    const earned = (appliedEnd - this.#countedEnd) * REST_MILLIS_PER_EVENT;
+    const justified = Math.min(this.#justifiedMillis + earned, REST_MILLIS_MAX);
+    const rest = Math.min(justified, (now - began) * REST_FACTOR);
+    this.#countedEnd = appliedEnd;
+    this.#justifiedMillis = justified - rest;
+    this.#restUntil = Math.min(Math.max(this.#restUntil, now) + rest, now + REST_MILLIS_MAX);
+    return result;
+  }
+}

@@ -15,6 +15,7 @@ const LONG = ['test/cql/**', 'test/kurrent/**'];
 const EXTENDED = [
   'test/abuse/abuse',
   'test/operator/{life.api-server,security.api-server,members-label}',
+  'test/releases/sign-in',
   'test/simulation/{reach,operator/plan-mistakes}',
 ];
 /** These need more than Node: root, Java, Kubernetes, openssl, or outside data and packages. */

@@ -154,6 +154,10 @@ export const settings = {
   webHosts: hostListSetting(
     'more host names under which browsers may open the web page, as name,name,…; needed behind a proxy or without authentication; repeatable',
   ),
+  storeName: optionalTextSetting(
+    'name that the web page shows for this store, also before the sign-in, for example "shop production"; without it, the page shows --owner, or else its own address',
+    '<text>',
+  ),
   logLevel: wordSetting('lowest level to log; audit lines are always logged', LOG_LEVELS, 'info'),
   logFormat: wordSetting(
     'format of the log: json, pretty or auto; auto means pretty on a terminal, and json elsewhere',

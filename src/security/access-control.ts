@@ -87,6 +87,8 @@ export interface CallInfo {
   readonly client: string | null;
   /** Whether the method's end is in the audit, so that its appends need not be. */
   readonly audited: boolean;
+  /** Whether the client says that it keeps repeating its reads. */
+  readonly polls?: boolean | undefined;
   /** Whether a refusal of the call is in the log already. */
   isLogged: boolean;
 }
@@ -325,7 +327,7 @@ export class AccessControl {
     const { method, forwarded, client } = call;
     const { address } = caller;
     return new AuditedPipeline(guarded, this.audit.coversUse, (use, target, outcome) => {
-      this.audit.used(use, { caller, address, method, target, outcome, forwarded, client });
+      this.audit.used(use, { caller, address, method, target, outcome, forwarded, client }, call.polls);
     });
   }
 

@@ -29,6 +29,8 @@ export interface Token {
   readonly hash: string;
   /** Microseconds since the epoch. */
   readonly expiresAt: number;
+  /** Marks a sign-in token: the salt of the password, or the id of the token, behind it. */
+  readonly parent?: string;
 }
 
 /** What one event says. */
@@ -75,9 +77,9 @@ export function decodeChange({ type, data }: Pick<RecordedEvent, 'type' | 'data'
       return { kind: 'role', value: { name, grants: grants.map(readGrant).filter((grant) => grant !== null) } };
     }
     case '$token': {
-      const { user, description, hash, expiresAt } = members;
+      const { user, description, hash, expiresAt, parent } = members;
       if (!isText(id) || !isText(user) || !isText(description) || !isText(hash) || !isCount(expiresAt)) return null;
-      return { kind: 'token', value: { id, user, description, hash, expiresAt } };
+      return { kind: 'token', value: { id, user, description, hash, expiresAt, ...(isText(parent) && { parent }) } };
     }
     case '$user-removed':
       return isText(name) ? { kind: 'user-removed', value: { name } } : null;

@@ -59,7 +59,8 @@ export async function startMonitoring(settings: Settings, parts: MonitoringParts
   build.add({ ...BUILD }).value = 1;
   const notReady = (): string | null => readiness.notReady;
   const startedAt = clock.nowMicros();
-  const web = new WebHandler({ policy: webPolicy(settings), connectionsMax: descriptors.metrics, clock });
+  const storeName = settings.storeName ?? settings.owner;
+  const web = new WebHandler({ policy: webPolicy(settings), connectionsMax: descriptors.metrics, clock, storeName });
   let open: { readonly access: AccessControl; readonly history: History } | null = null;
   const refused = (address: string, target: string): void => {
     open?.access.audit.refused({

@@ -116,6 +116,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     const groups = openGroups(context, { pipeline, node, registry, accounts });
     started.groups = groups;
+    if (settings.web !== 'off') groups.sampleLag();
     started.stopMarking = appendTimeEvents({
       pipeline,
       store: node.store,

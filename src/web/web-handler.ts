@@ -10,6 +10,7 @@ import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import type { ApiParts, HttpApi } from './api/http-api.ts';
 import { pageFile } from './page-files.ts';
+import { STORE_NAME } from './page-headers.ts';
 import { LIVE_URL, refuse } from './refusal.ts';
 import type { Refusal } from './refusal.ts';
 import { guardRequest } from './request-guard.ts';
@@ -20,6 +21,8 @@ export interface WebOptions {
   /** The connections of the port. */
   readonly connectionsMax: number;
   readonly clock: Clock;
+  /** What the page calls the store. By default, the page shows its own address. */
+  readonly storeName?: string | null;
 }
 
 const SECURITY_HEADERS = new Map([
@@ -79,6 +82,8 @@ export class WebHandler {
     }
     const closed = new Promise((resolve) => response.once('close', resolve));
     this.#open.set(response, { isLive, closed: closed.then(() => this.#open.delete(response)) });
+    const { storeName } = this.#options;
+    if (storeName) response.setHeader(STORE_NAME, encodeURIComponent(shortName(storeName)));
     const parts = this.#parts;
     if (!isApi) await answerFile(request, response, path);
     else if (typeof parts === 'string')
@@ -97,6 +102,11 @@ export class WebHandler {
     const details = { queue: 'HTTP requests', limit, retryAfterMillis: 0 };
     return { status: 429, code: 'OVERLOADED', message, retryable: true, details };
   }
+}
+
+/** Proxies refuse large headers, and the page has no room for more than 100 characters. */
+function shortName(name: string): string {
+  return name.toWellFormed().replace(/^(.{99}).{2,}$/su, '$1…');
 }
 
 async function answerFile({ method, headers }: IncomingMessage, response: ServerResponse, path: string): Promise<void> {

@@ -84,6 +84,10 @@ it('serves every route on a follower, and live events go on at another member wh
   expect((await api.send('GET /openapi.json')).text.trim()).toBe(openApiJson());
   await useStreams(api);
   await useAccounts(api);
+  const signedIn = { authorization: `Bearer ${(await api.ok<{ secret: string }>('POST /sign-in')).secret}` };
+  for (const node of cluster.nodes) await (await apiOf(node)).with(signedIn).ok('GET /me');
+  await api.with(signedIn).ok('POST /sign-out');
+  await eventually('the sign-out', async () => (await api.with(signedIn).send('GET /me')).status === 401);
 
   await api.ok('POST /groups', { name: 'g', source: { streamId: 'd' }, settings: { strategy: 'round-robin' } });
   await api.ok('PATCH /groups/g', { settings: { retriesMax: 0 } });

@@ -118,7 +118,7 @@ export class CallGate {
     method: string,
     base: Call,
   ): AdmittedCall | Promise<AdmittedCall> {
-    const call = { method, forwarded, client, audited: rule?.audited ?? false, isLogged: false };
+    const call = { method, forwarded, client, audited: rule?.audited ?? false, polls: base.polls, isLogged: false };
     if (rule === null) throw permissionDenied('', method, 'the server');
     if (rule.needs === 'nothing') return new AdmittedCall(this.#access, null, rule, call);
     const address = this.#addressOf(base);

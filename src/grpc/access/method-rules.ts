@@ -24,6 +24,7 @@ export interface MethodRule {
 
 const open: MethodRule = { needs: 'nothing', audited: false };
 const anyUser: MethodRule = { needs: 'user', audited: false };
+const ownAccount: MethodRule = { needs: 'user', audited: true };
 const onStreams: MethodRule = { needs: 'streams', audited: false };
 const changesStreams: MethodRule = { needs: 'streams', audited: true };
 const readsCluster: MethodRule = { needs: 'cluster-read', audited: false };
@@ -76,7 +77,7 @@ const access: Rules<typeof AccessService> = {
   setUser: managesUsers,
   // A change needs the current password. Changing another user's password also needs the action
   // `users`.
-  changePassword: { needs: 'user', audited: true },
+  changePassword: ownAccount,
   removeUser: managesUsers,
   listUsers: managesUsers,
   setRole: managesUsers,
@@ -85,6 +86,8 @@ const access: Rules<typeof AccessService> = {
   createToken: managesUsers,
   revokeToken: managesUsers,
   listTokens: managesUsers,
+  signIn: ownAccount,
+  signOut: ownAccount,
 };
 
 const groups: Rules<typeof ConsumerGroupsService> = {

@@ -45,6 +45,8 @@ export interface Call {
    * counts it.
    */
   readonly countsRequests?: boolean;
+  /** Whether the client says that it keeps repeating its reads, as the web page does. */
+  readonly polls?: boolean;
   /** The listener gets the headers at once, and each message only after {@link startRead}. */
   start(listener: CallListener): void;
   startRead(): void;

@@ -8,6 +8,7 @@ import { checkTokenId } from '../../security/accounts/accounts.ts';
 import type { Accounts } from '../../security/accounts/accounts.ts';
 import type { Token } from '../../security/access-events.ts';
 import { changePassword } from '../../security/accounts/change-password.ts';
+import type { Caller } from '../../security/caller.ts';
 import { isBuiltIn } from '../../security/directory.ts';
 import {
   AccessService,
@@ -22,6 +23,7 @@ import {
   RevokeTokenRequest,
   SetRoleRequest,
   SetUserRequest,
+  SignInResponse,
 } from '../../wire/gen/graveyar/v1/access.ts';
 import type { Token as TokenMessage } from '../../wire/gen/graveyar/v1/access.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
@@ -62,6 +64,7 @@ export function accessMethods(
     ),
     ...roles(accounts, method),
     ...tokens(accounts, method),
+    ...signIns(accounts, method),
   };
 }
 
@@ -158,6 +161,26 @@ function tokens(accounts: Accounts, method: Define): Some<'createToken' | 'revok
       read: () => null,
       run: (_, signal) => accounts.validTokens(signal),
       encode: (valid) => ListTokensResponse.encode({ tokens: valid.map(tokenMessage) }).finish(),
+    }),
+  };
+}
+
+function signIns(accounts: Accounts, method: Define): Some<'signIn' | 'signOut'> {
+  const callerOf = ({ admitted }: ServedCall): Caller => {
+    if (admitted?.caller) return admitted.caller;
+    throw invalidArgument('authorization', 'is not used, because the server requires no authentication');
+  };
+  return {
+    // A repetition leaves a token behind, but nobody has its secret.
+    signIn: method('signIn', {
+      read: () => null,
+      run: (_, signal, call) => accounts.signIn(callerOf(call), signal),
+      encode: ({ secret, token: { expiresAt } }) => SignInResponse.encode({ secret, expiresAt }).finish(),
+    }),
+    signOut: method('signOut', {
+      read: () => null,
+      run: (_, signal, call) => accounts.signOut(callerOf(call), signal),
+      encode: nothing,
     }),
   };
 }

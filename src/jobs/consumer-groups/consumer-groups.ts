@@ -12,7 +12,7 @@ import type { Leadership } from '../leader-job.ts';
 import { defined } from '../../lib/assert.ts';
 import { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay, systemClock, yieldToEventLoop } from '../../lib/clock.ts';
-import type { Clock } from '../../lib/clock.ts';
+import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -25,6 +25,7 @@ import type { Redefinition } from './group-directory.ts';
 import type { GroupParts } from './group-runner.ts';
 import { groupStatuses } from './group-status.ts';
 import type { GroupStatus, StatusParts } from './group-status.ts';
+import { LAG_STEP_MILLIS, LagHistory } from './lag/lag-history.ts';
 import { parkedPage } from './parked-page.ts';
 import type { ParkedPage } from './parked-page.ts';
 import type { ParkedEvent, Unparking } from './state/parked-events.ts';
@@ -115,6 +116,9 @@ const OUTDATED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ]);
 
 export class ConsumerGroups {
+  /** It is empty unless {@link sampleLag} was called. */
+  readonly history: LagHistory;
+  #cancelSample: CancelTimer | null = null;
   readonly #options: ConsumerGroupsOptions;
   readonly #leadership: Leadership;
   readonly #parts: GroupParts;
@@ -128,6 +132,7 @@ export class ConsumerGroups {
     const memory = options.memory ?? new ByteBudget('consumer groups', MEMORY_BYTES);
     this.#options = options;
     this.#leadership = leadership;
+    this.history = new LagHistory(memory);
     const parkedList = new ParkedList(pipeline, memory);
     this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals: new Removals(store) };
     const start = (signal: AbortSignal): Promise<GroupDirectory> =>
@@ -222,6 +227,22 @@ export class ConsumerGroups {
     return this.#measured;
   }
 
+  /** Adds to {@link history} whenever this member leads, until {@link stop}. */
+  sampleLag(): void {
+    const { clock } = this.#parts;
+    const sample = async (): Promise<void> => {
+      const before = this.#measured;
+      await this.measure();
+      await this.#measuring;
+      if (this.#job.stopped.aborted) return;
+      const measured = this.#leadership.leader().self ? this.#measured : [];
+      // A measurement that has failed leaves the earlier one in place.
+      if (measured !== before) this.history.add(measured, Math.round(clock.nowMicros() / 1e6));
+      this.sampleLag();
+    };
+    this.#cancelSample = clock.setTimer(LAG_STEP_MILLIS, () => void sample());
+  }
+
   /** Rejects with GROUP_NOT_FOUND, and with OVERLOADED when it has too many consumers. */
   async join(name: string, consumer: string): Promise<GroupConsumer> {
     const directory = await this.#job.current();
@@ -279,6 +300,8 @@ export class ConsumerGroups {
    */
   async stop(): Promise<void> {
     await this.#job.stop();
+    this.#cancelSample?.();
+    this.history.add([], 0);
     this.#parts.removals.close();
     this.#parts.parkedList.forget();
   }

@@ -37,7 +37,7 @@ export interface TracedEvent extends RecordedEvent {
 
 const HIDDEN = "the stream's ACL hides it from the creator of the consumer group";
 const DOUBTS = {
-  erasedMatch: 'the consumer group has passed the event, but its filter tests content that was erased',
+  erasedMatch: 'the consumer group has passed the event, but its filter tests tags, which were erased',
   erasedKey: 'the event may still wait behind a slow one: the tag that would tell was erased',
   acl: "the consumer group has passed the event, but the stream's ACL may have been different then",
   start: 'the consumer group has passed the event, but the release that created it did not record its start',
@@ -75,7 +75,7 @@ export async function fateIn(
 ): Promise<Fate> {
   const { source, settings, startsAfter, aclNames } = group.definition;
   const isSelected = selects(source, event);
-  if (!isSelected && !(event.erased && testsContent(source))) return { state: 'not-selected' };
+  if (!isSelected && !(event.erased && testsTags(source))) return { state: 'not-selected' };
   const place = source.kind === 'stream' ? event.revision : event.position;
   if (place <= (startsAfter ?? -1)) return { state: 'before-start' };
 
@@ -112,12 +112,10 @@ function selects(source: GroupSource, event: RecordedEvent): boolean {
   return source.filter === null || matchesFilter(compileFilter(source.filter), event);
 }
 
-/** Returns whether an erasure may change the answer of the filter. It keeps stream and type. */
-function testsContent(source: GroupSource): boolean {
-  if (source.kind === 'stream' || source.filter === null) return false;
-  const { filter } = source;
-  if (filter.kind === 'query') return filter.query.items.some(({ tags }) => tags.length > 0);
-  return !/^(stream|type)-/.test(filter.kind);
+/** Tags are the only part of an event that the filter can test and that an erasure removes. */
+function testsTags(source: GroupSource): boolean {
+  const filter = source.kind === 'all' ? source.filter : null;
+  return filter?.kind === 'query' && filter.query.items.some(({ tags }) => tags.length > 0);
 }
 
 async function findParked(

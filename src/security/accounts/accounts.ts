@@ -16,9 +16,11 @@ import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
 import type { AccessChange, AccessStream, Token, User } from '../access-events.ts';
 import { hashOfToken } from '../authentication/authenticator.ts';
+import type { Caller } from '../caller.ts';
 import { isBuiltIn } from '../directory.ts';
 import type { Directory } from '../directory.ts';
 import { refuseLockout } from './lockout.ts';
+import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import { ACTIONS, ADMINISTRATOR } from '../role.ts';
 import type { Action, Role } from '../role.ts';
@@ -151,43 +153,65 @@ export class Accounts {
   ): Promise<NewToken> {
     const { user, description, validMillis } = request;
     validateText(description, 0, limits.tokenDescriptionBytes, () => 'description');
-    const secret = `${TOKEN_PREFIX}${randomBytes(32).toString('base64url')}`;
-    const token: Token = {
-      id: randomBytes(8).toString('hex'),
-      user,
-      description,
-      hash: hashOfToken(secret),
-      expiresAt: this.#parts.clock.nowMicros() + validMillis * 1000,
-    };
+    const expiresAt = this.#parts.clock.nowMicros() + validMillis * 1000;
+    const created = newToken({ user, description, expiresAt });
     await this.#change(by, signal, (directory) => {
-      const { tokens } = directory;
       if (directory.user(user) === null) throw invalidArgument('user', `there is no user "${user}"`);
-      const now = this.#parts.clock.nowMicros();
-      const expired = tokens.filter(({ expiresAt }) => expiresAt <= now);
-      const valid = tokens.filter((each) => each.user === user && each.expiresAt > now);
-      checkRoom(valid.length, limits.tokensPerUser, `valid tokens of user "${user}"`);
-      // Frees the memory of every member.
-      const forgotten = expired.slice(0, limits.tokensPerUser);
-      return [
-        { kind: 'token', value: token },
-        ...forgotten.map(({ id }): AccessChange => ({ kind: 'token-revoked', value: { id } })),
-      ];
+      const { valid, forgotten } = this.#tokensOf(user, directory);
+      const count = valid.filter(({ parent }) => parent === undefined).length;
+      checkRoom(count, limits.tokensPerUser, `valid tokens of user "${user}"`);
+      return [{ kind: 'token', value: created.token }, ...forgotten.map(revocation)];
     });
-    return { secret, token };
+    return created;
   }
 
-  /** The tokens that have not expired, sorted by user. */
+  /** Creates a sign-in token for a caller who has a password or a token. */
+  async signIn(caller: Caller, signal: AbortSignal): Promise<NewToken> {
+    const { user } = caller;
+    const expiresAt = Math.min(caller.expiresAt, this.#parts.clock.nowMicros() + SIGN_IN_MILLIS * 1000);
+    const created = newToken({ user, description: 'sign-in', expiresAt });
+    await this.#change(user, signal, (directory) => {
+      const value = { ...created.token, parent: parentOf(caller, directory) };
+      const { valid, forgotten } = this.#tokensOf(user, directory);
+      const oldest = valid.filter(({ parent }) => parent !== undefined).slice(0, 1 - SIGN_INS_MAX);
+      return [{ kind: 'token', value }, ...[...forgotten, ...oldest].map(revocation)];
+    });
+    return created;
+  }
+
+  /** Revokes the caller's token if it is a sign-in token. */
+  signOut({ user, by, proof: id }: Caller, signal: AbortSignal): Promise<void> {
+    return this.#change(user, signal, (directory) => {
+      return by === 'token' && directory.token(id)?.parent !== undefined ? [revocation({ id })] : [];
+    });
+  }
+
+  /**
+   * Returns the user's valid tokens, oldest first, and some expired tokens of any user. Revoking
+   * those frees the memory of every member.
+   */
+  #tokensOf(user: string, { tokens }: Directory): Record<'valid' | 'forgotten', readonly Token[]> {
+    const now = this.#parts.clock.nowMicros();
+    return {
+      valid: tokens.filter((token) => token.user === user && token.expiresAt > now),
+      forgotten: tokens.filter(({ expiresAt }) => expiresAt <= now).slice(0, limits.tokensPerUser),
+    };
+  }
+
+  /** The tokens that have not expired, sorted by user, without sign-in tokens. */
   async validTokens(signal: AbortSignal): Promise<readonly Token[]> {
     const { tokens } = await this.current(signal);
     const now = this.#parts.clock.nowMicros();
     const keyOf = ({ user, id }: Token): string => `${user} ${id}`;
-    return tokens.filter(({ expiresAt }) => expiresAt > now).sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+    return tokens
+      .filter(({ expiresAt, parent }) => expiresAt > now && parent === undefined)
+      .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
   }
 
-  /** Revokes a token. */
+  /** Revokes a token, and the sign-in tokens that it was exchanged for. */
   revokeToken(id: string, by: string | null, signal: AbortSignal): Promise<void> {
     return this.#change(by, signal, (directory) => {
-      return directory.token(id) === null ? [] : [{ kind: 'token-revoked', value: { id } }];
+      return directory.tokens.filter((token) => token.id === id || token.parent === id).map(revocation);
     });
   }
 
@@ -245,7 +269,12 @@ function checkRoles(roles: readonly string[], known: User | null, directory: Dir
 }
 
 function userChanges(directory: Directory, value: User): readonly AccessChange[] {
-  if (directory.user(value.name) !== null) return [{ kind: 'user', value }];
+  const known = directory.user(value.name);
+  if (known !== null) {
+    // Members of older releases end a sign-in token only if it is revoked.
+    const replaced = known.password?.salt === value.password?.salt ? null : (known.password?.salt ?? null);
+    return [{ kind: 'user', value }, ...directory.tokens.filter(({ parent }) => parent === replaced).map(revocation)];
+  }
   checkRoom(directory.users.length, limits.users, 'users');
   // A token that was created while an earlier user of this name was removed must not return.
   return [{ kind: 'user', value }, ...revocations(directory, value.name)];
@@ -253,7 +282,16 @@ function userChanges(directory: Directory, value: User): readonly AccessChange[]
 
 /** Revokes all tokens of the user. */
 function revocations({ tokens }: Directory, user: string): readonly AccessChange[] {
-  return tokens.filter((token) => token.user === user).map(({ id }) => ({ kind: 'token-revoked', value: { id } }));
+  return tokens.filter((token) => token.user === user).map(revocation);
+}
+
+function revocation({ id }: Pick<Token, 'id'>): AccessChange {
+  return { kind: 'token-revoked', value: { id } };
+}
+
+function newToken(facts: Pick<Token, 'user' | 'description' | 'expiresAt'>): NewToken {
+  const secret = `${TOKEN_PREFIX}${randomBytes(32).toString('base64url')}`;
+  return { secret, token: { id: randomBytes(8).toString('hex'), hash: hashOfToken(secret), ...facts } };
 }
 
 /**

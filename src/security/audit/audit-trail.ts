@@ -81,14 +81,14 @@ export class AuditTrail {
   }
 
   /** Takes an entry. `isLogged`: its line is in the log already. */
-  record(fields: LogFields, isLogged: boolean): void {
+  record(fields: LogFields, isLogged: boolean, count = 1): void {
     if (isLogged && this.#stream === null) return;
     const key = JSON.stringify(fields);
     const known = this.#entries.get(key);
-    if (known !== undefined) known.count += 1;
+    if (known !== undefined) known.count += count;
     else if (this.#entries.size < (isLogged ? 2 : 1) * DIFFERENT_MAX)
-      this.#entries.set(key, { fields, isLogged, count: 1 });
-    else this.#leftOut += 1;
+      this.#entries.set(key, { fields, isLogged, count });
+    else this.#leftOut += count;
     this.#running ??= this.#run();
   }
 

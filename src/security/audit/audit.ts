@@ -8,6 +8,7 @@ import type { LogFields, Logger } from '../../telemetry/logger.ts';
 import { TOKEN_PREFIX } from '../accounts/accounts.ts';
 import type { AuditTrail } from './audit-trail.ts';
 import type { Caller } from '../caller.ts';
+import { PolledReads } from './polled-reads.ts';
 import { RefusalCounts } from './refusal-counts.ts';
 
 /** What is audited besides refusals and administrative calls. */
@@ -51,6 +52,7 @@ export class Audit {
   readonly #scope: AuditScope;
   readonly #trail: Pick<AuditTrail, 'record'>;
   readonly #counts: RefusalCounts;
+  readonly #polled: PolledReads;
   #second = 0;
   #refusals = { users: 0, strangers: 0 };
 
@@ -59,6 +61,7 @@ export class Audit {
     this.#clock = clock;
     this.#scope = scope;
     this.#trail = trail;
+    this.#polled = new PolledReads(clock, (fields, count) => trail.record(fields, false, count));
     this.#counts = new RefusalCounts(clock, (fields) => {
       this.#write(fields);
     });
@@ -90,6 +93,7 @@ export class Audit {
   /** Writes the counts that are still pending. */
   stop(): void {
     this.#counts.flush();
+    this.#polled.flush();
   }
 
   /** Whether any appends or reads are audited. */
@@ -97,9 +101,10 @@ export class Audit {
     return this.#scope !== 'administration';
   }
 
-  /** Records a use of streams, if it is audited. */
-  used(use: Use, entry: AuditEntry): void {
+  /** Records a use of streams, if it is audited. `polls`: the client keeps repeating its reads. */
+  used(use: Use, entry: AuditEntry, polls = false): void {
     if (use === 'change') this.#write(fieldsOf(entry));
+    else if (this.#scope === 'everything' && use === 'read' && polls) this.#polled.add(fieldsOf(entry));
     else if (this.#scope === 'everything' || use === 'append') this.#trail.record(fieldsOf(entry), false);
   }
 

@@ -7,6 +7,7 @@
 import { hash } from 'node:crypto';
 import { unauthenticated } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { isOrphan } from '../accounts/sign-in.ts';
 import type { Caller, Credentials } from '../caller.ts';
 import type { Directory } from '../directory.ts';
 import type { JwtIdentity, JwtVerifier } from './jwt/jwt-verifier.ts';
@@ -103,7 +104,7 @@ export class Authenticator {
 
   #isValidToken(id: string): boolean {
     const token = this.#directory.token(id);
-    return token !== null && token.expiresAt > this.#clock.nowMicros();
+    return token !== null && token.expiresAt > this.#clock.nowMicros() && !isOrphan(token, this.#directory);
   }
 }
 

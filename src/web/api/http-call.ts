@@ -23,6 +23,7 @@ import { AUTHORIZATION, REQUIRE_LEADER } from '../../wire/headers.ts';
 import { PassedOnFailure, statusOf } from '../../wire/status.ts';
 import type { CallStatus } from '../../wire/status.ts';
 import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
+import { POLLING } from '../page-headers.ts';
 
 /** One HTTP request. */
 export interface Exchange {
@@ -80,6 +81,10 @@ export class HttpCall implements Call, CallStream {
 
   get host(): string {
     return this.#exchange.request.headers.host ?? '';
+  }
+
+  get polls(): boolean {
+    return this.#exchange.request.headers[POLLING] === 'true';
   }
 
   get peer(): string {

@@ -85,6 +85,8 @@ export const ROUTES: readonly Route[] = [
   route('POST /groups/{group}/parked/discard', Groups.discardParked, 'Discard parked events'),
 
   route('GET /me', Member.me, 'Get the caller', { answer: 'member' }),
+  route('POST /sign-in', Access.signIn, 'Exchange the credentials for a sign-in token'),
+  route('POST /sign-out', Access.signOut, 'Revoke the sign-in token'),
   route('POST /password', Access.changePassword, 'Change a password'),
   route('GET /users', Access.listUsers, 'List users'),
   route('PUT /users/{name}', Access.setUser, 'Create or change a user'),

@@ -96,6 +96,8 @@ const ACCESS: Record<keyof typeof AccessService, string> = {
   setUser: 'd d d d d d d a',
   // Their own: see administrators.test.ts.
   changePassword: 'a a a a a a a a',
+  signIn: 'a a a a a a a a',
+  signOut: 'a a a a a a a a',
   removeUser: 'd d d d d d d a',
   listUsers: 'd d d d d d d a',
   setRole: 'd d d d d d d a',

@@ -42,6 +42,8 @@ const BODIES: Readonly<Record<string, object>> = {
   '/groups/{name}': { settings: { retriesMax: 1, acknowledgeMillis: 100, tagPrefix: 'a' } },
   '/groups/{group}/parked/replay': { selection: { ids: [1] } },
   '/groups/{group}/parked/discard': { selection: { ids: [1] } },
+  '/sign-in': {},
+  '/sign-out': {},
   '/password': { currentPassword: ADMIN.password, newPassword: ADMIN.password },
   '/users/{name}': { password: 'long enough' },
   '/roles/{name}': { grants: [{ actions: ['read'], streams: 's' }] },

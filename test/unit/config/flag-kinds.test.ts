@@ -32,7 +32,7 @@ const ONE_VALUE = names(`
   log-format log-level log-size longest-retry max-age max-clock-step max-count member-timeout members memory-limit
   metadata metrics-host metrics-port name operator-token-file owner password-file peer-host peer-port
   peer-tls-authority peer-tls-certificate peer-tls-key port rate reason reclaim-rate relist report resync retries
-  scratch segment-size storage strategy stream successor tag-prefix time-limit time-zone
+  scratch segment-size storage store-name strategy stream successor tag-prefix time-limit time-zone
   timeout tls-authority tls-ca tls-cert
   tls-certificate tls-client-authority tls-directory tls-key tls-optional to to-position to-time user
   user-append-bytes user-append-rate user-calls user-connections username valid wait wait-for-cluster web web-port

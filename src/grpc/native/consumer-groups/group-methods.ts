@@ -95,10 +95,14 @@ function lists(
 ): Record<'getGroup' | 'listGroups' | 'listFates', CallFactory> {
   return {
     getGroup: atLeader('getGroup', {
-      read: (message) => readGroupName(GetGroupRequest, message),
-      run: async (name, signal, call) => {
+      read: (message) => ({
+        name: readGroupName(GetGroupRequest, message),
+        includeHistory: GetGroupRequest.decode(message).includeHistory,
+      }),
+      run: async ({ name, includeHistory }, signal, call) => {
         await check(call, 'group-consume', name);
-        return groups.status(name, signal);
+        const status = await groups.status(name, signal);
+        return { status, history: includeHistory === true ? groups.history.of(status) : undefined };
       },
       encode: encodeGroup,
     }),

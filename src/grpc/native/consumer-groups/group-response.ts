@@ -5,6 +5,7 @@ import { GROUP_NUMBERS } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
+import type { LagSamples } from '../../../jobs/consumer-groups/lag/lag-history.ts';
 import { settingsInEffect } from '../../../jobs/consumer-groups/state/tuning.ts';
 import { GetGroupResponse, ListGroupsResponse } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type {
@@ -16,8 +17,8 @@ import type { Filter as FilterMessage } from '../../../wire/gen/graveyar/v1/even
 import { PARKED_POLICIES, STRATEGIES } from '../../../wire/consumer-group-words.ts';
 
 /** The GetGroupResponse message. */
-export function encodeGroup(status: GroupStatus): Uint8Array {
-  return GetGroupResponse.encode({ group: groupMessage(status) }).finish();
+export function encodeGroup({ status, history }: { status: GroupStatus; history: LagSamples | undefined }): Uint8Array {
+  return GetGroupResponse.encode({ group: groupMessage(status), history }).finish();
 }
 
 /** The ListGroupsResponse message. */

@@ -27,7 +27,8 @@ export const protobufFileName = "graveyar/v1/access.proto";
  * Who may use the store: users, roles and tokens.
  *
  * The leader makes all changes; other members forward them. A change is durable once it is answered,
- * and in effect on every member within a second. All methods but ChangePassword need the action "users".
+ * and in effect on every member within a second. All methods but ChangePassword, SignIn and SignOut
+ * need the action "users".
  * A change that would leave no administrator who can sign in fails with INVALID_ARGUMENT.
  */
 
@@ -204,6 +205,26 @@ export interface ListTokensRequest {
 export interface ListTokensResponse {
   /** The tokens that have not expired. */
   tokens: Token[];
+}
+
+/** Request of SignIn. */
+export interface SignInRequest {
+}
+
+/** Response of SignIn. */
+export interface SignInResponse {
+  /** The sign-in token. The store keeps only a hash of it. */
+  secret: string;
+  /** When it expires, in microseconds since the epoch. */
+  expiresAt: number;
+}
+
+/** Request of SignOut. */
+export interface SignOutRequest {
+}
+
+/** Response of SignOut. */
+export interface SignOutResponse {
 }
 
 function createBaseRoleNames(): RoleNames {
@@ -1433,6 +1454,168 @@ export const ListTokensResponse: MessageFns<ListTokensResponse> = {
   },
 };
 
+function createBaseSignInRequest(): SignInRequest {
+  return {};
+}
+
+export const SignInRequest: MessageFns<SignInRequest> = {
+  encode(_: SignInRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SignInRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSignInRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSignInResponse(): SignInResponse {
+  return { secret: "", expiresAt: 0 };
+}
+
+export const SignInResponse: MessageFns<SignInResponse> = {
+  encode(message: SignInResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.secret !== "") {
+      writer.uint32(10).string(message.secret);
+    }
+    if (message.expiresAt !== 0) {
+      writer.uint32(16).uint64(message.expiresAt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SignInResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSignInResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.secret = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.expiresAt = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSignOutRequest(): SignOutRequest {
+  return {};
+}
+
+export const SignOutRequest: MessageFns<SignOutRequest> = {
+  encode(_: SignOutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SignOutRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSignOutRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSignOutResponse(): SignOutResponse {
+  return {};
+}
+
+export const SignOutResponse: MessageFns<SignOutResponse> = {
+  encode(_: SignOutResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SignOutResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSignOutResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 /** Manages users, roles and tokens. Available whether or not the server requires authentication. */
 export type AccessService = typeof AccessService;
 export const AccessService = {
@@ -1532,7 +1715,7 @@ export const AccessService = {
     responseSerialize: (value: RevokeTokenResponse): Buffer => Buffer.from(RevokeTokenResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RevokeTokenResponse => RevokeTokenResponse.decode(value),
   },
-  /** Lists the tokens that are valid, sorted by user and id. */
+  /** Lists the tokens that are valid, sorted by user and id. Leaves out those of SignIn. */
   listTokens: {
     path: "/graveyar.v1.Access/ListTokens" as const,
     requestStream: false as const,
@@ -1541,6 +1724,29 @@ export const AccessService = {
     requestDeserialize: (value: Buffer): ListTokensRequest => ListTokensRequest.decode(value),
     responseSerialize: (value: ListTokensResponse): Buffer => Buffer.from(ListTokensResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListTokensResponse => ListTokensResponse.decode(value),
+  },
+  /**
+   * Exchanges the caller's password or token for a sign-in token. That token is valid for 12 hours,
+   * and only as long as the password or token is. A user keeps the newest 20 sign-in tokens.
+   */
+  signIn: {
+    path: "/graveyar.v1.Access/SignIn" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SignInRequest): Buffer => Buffer.from(SignInRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SignInRequest => SignInRequest.decode(value),
+    responseSerialize: (value: SignInResponse): Buffer => Buffer.from(SignInResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SignInResponse => SignInResponse.decode(value),
+  },
+  /** Revokes the sign-in token that the call carries. With other credentials, it does nothing. */
+  signOut: {
+    path: "/graveyar.v1.Access/SignOut" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SignOutRequest): Buffer => Buffer.from(SignOutRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SignOutRequest => SignOutRequest.decode(value),
+    responseSerialize: (value: SignOutResponse): Buffer => Buffer.from(SignOutResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SignOutResponse => SignOutResponse.decode(value),
   },
 } as const;
 
@@ -1567,8 +1773,15 @@ export interface AccessServer extends UntypedServiceImplementation {
   createToken: handleUnaryCall<CreateTokenRequest, CreateTokenResponse>;
   /** Revokes a token. Succeeds for an unknown id. */
   revokeToken: handleUnaryCall<RevokeTokenRequest, RevokeTokenResponse>;
-  /** Lists the tokens that are valid, sorted by user and id. */
+  /** Lists the tokens that are valid, sorted by user and id. Leaves out those of SignIn. */
   listTokens: handleUnaryCall<ListTokensRequest, ListTokensResponse>;
+  /**
+   * Exchanges the caller's password or token for a sign-in token. That token is valid for 12 hours,
+   * and only as long as the password or token is. A user keeps the newest 20 sign-in tokens.
+   */
+  signIn: handleUnaryCall<SignInRequest, SignInResponse>;
+  /** Revokes the sign-in token that the call carries. With other credentials, it does nothing. */
+  signOut: handleUnaryCall<SignOutRequest, SignOutResponse>;
 }
 
 export interface AccessClient extends Client {
@@ -1720,7 +1933,7 @@ export interface AccessClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RevokeTokenResponse) => void,
   ): ClientUnaryCall;
-  /** Lists the tokens that are valid, sorted by user and id. */
+  /** Lists the tokens that are valid, sorted by user and id. Leaves out those of SignIn. */
   listTokens(
     request: ListTokensRequest,
     callback: (error: ServiceError | null, response: ListTokensResponse) => void,
@@ -1735,6 +1948,41 @@ export interface AccessClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListTokensResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Exchanges the caller's password or token for a sign-in token. That token is valid for 12 hours,
+   * and only as long as the password or token is. A user keeps the newest 20 sign-in tokens.
+   */
+  signIn(
+    request: SignInRequest,
+    callback: (error: ServiceError | null, response: SignInResponse) => void,
+  ): ClientUnaryCall;
+  signIn(
+    request: SignInRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SignInResponse) => void,
+  ): ClientUnaryCall;
+  signIn(
+    request: SignInRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SignInResponse) => void,
+  ): ClientUnaryCall;
+  /** Revokes the sign-in token that the call carries. With other credentials, it does nothing. */
+  signOut(
+    request: SignOutRequest,
+    callback: (error: ServiceError | null, response: SignOutResponse) => void,
+  ): ClientUnaryCall;
+  signOut(
+    request: SignOutRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SignOutResponse) => void,
+  ): ClientUnaryCall;
+  signOut(
+    request: SignOutRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SignOutResponse) => void,
   ): ClientUnaryCall;
 }
 

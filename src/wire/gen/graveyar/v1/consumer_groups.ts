@@ -265,12 +265,31 @@ export interface DeleteGroupResponse {
 export interface GetGroupRequest {
   /** The consumer group. */
   name: string;
+  /** Whether to return the lag of the last hour too. */
+  includeHistory?: boolean | undefined;
 }
 
 /** A consumer group. */
 export interface GetGroupResponse {
   /** The consumer group. */
-  group: ConsumerGroup | undefined;
+  group:
+    | ConsumerGroup
+    | undefined;
+  /** Its lag, if the request asked for it. Servers before 0.3.0 never send it. */
+  history?: LagHistory | undefined;
+}
+
+/**
+ * The lag of the last hour, as far as the present leader has sampled it. A leader with `--web off`
+ * takes no samples.
+ */
+export interface LagHistory {
+  /** When each sample was taken, in seconds since the epoch, oldest first. */
+  time: number[];
+  /** The number of events that the consumer group still had to handle, or an upper bound of it. */
+  lagEvents: number[];
+  /** The age of the oldest of these events. */
+  lagMillis: number[];
 }
 
 /** A consumer group and its state. */
@@ -1245,13 +1264,16 @@ export const DeleteGroupResponse: MessageFns<DeleteGroupResponse> = {
 };
 
 function createBaseGetGroupRequest(): GetGroupRequest {
-  return { name: "" };
+  return { name: "", includeHistory: undefined };
 }
 
 export const GetGroupRequest: MessageFns<GetGroupRequest> = {
   encode(message: GetGroupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.includeHistory !== undefined) {
+      writer.uint32(16).bool(message.includeHistory);
     }
     return writer;
   },
@@ -1277,6 +1299,14 @@ export const GetGroupRequest: MessageFns<GetGroupRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.includeHistory = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1291,13 +1321,16 @@ export const GetGroupRequest: MessageFns<GetGroupRequest> = {
 };
 
 function createBaseGetGroupResponse(): GetGroupResponse {
-  return { group: undefined };
+  return { group: undefined, history: undefined };
 }
 
 export const GetGroupResponse: MessageFns<GetGroupResponse> = {
   encode(message: GetGroupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.group !== undefined) {
       ConsumerGroup.encode(message.group, writer.uint32(10).fork()).join();
+    }
+    if (message.history !== undefined) {
+      LagHistory.encode(message.history, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1322,6 +1355,124 @@ export const GetGroupResponse: MessageFns<GetGroupResponse> = {
 
             message.group = ConsumerGroup.decode(reader, reader.uint32());
             continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.history = LagHistory.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLagHistory(): LagHistory {
+  return { time: [], lagEvents: [], lagMillis: [] };
+}
+
+export const LagHistory: MessageFns<LagHistory> = {
+  encode(message: LagHistory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.time.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.time) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.lagEvents.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.lagEvents) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.lagMillis.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.lagMillis) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LagHistory {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLagHistory();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.time.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.time.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.lagEvents.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.lagEvents.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.lagMillis.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.lagMillis.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {

@@ -45,15 +45,22 @@ export async function lastRevision(served: ServedRequest): Promise<number> {
   }
 }
 
-/** Reads one event. If `from` is null, it reads the last event. */
-async function readOne(served: ServedRequest, from: number | null): Promise<RecordedEvent | undefined> {
+/**
+ * Reads the first event from a revision on, or the last event if `from` is null. `isCurrent` says
+ * that an earlier read has brought this member up to date, as that of the last event does.
+ */
+export async function readOne(
+  served: ServedRequest,
+  from: number | null,
+  streamId = readText(served.parameters.get('streamId') ?? '', 'streamId'),
+  isCurrent = from !== null,
+): Promise<RecordedEvent | undefined> {
   const request: ReadStreamRequest = {
-    streamId: readText(served.parameters.get('streamId') ?? '', 'streamId'),
+    streamId,
     direction: from === null ? Direction.DIRECTION_BACKWARDS : Direction.DIRECTION_FORWARDS,
     fromRevision: from ?? undefined,
     limit: 1,
-    // The read of the last event has brought this member up to date.
-    consistency: from === null ? undefined : { kind: { $case: 'local', local: {} } },
+    consistency: isCurrent ? { kind: { $case: 'local', local: {} } } : undefined,
     store: undefined,
   };
   let event: RecordedEvent | undefined;

@@ -22,6 +22,7 @@ import { answerRevision } from './find-revision.ts';
 import { findRoute } from './find-route.ts';
 import { HttpCall } from './http-call.ts';
 import { answerLive } from './live-events.ts';
+import { answerLookup } from './look-up-events.ts';
 import { memberMethods } from './member-methods.ts';
 import type { MemberFacts } from './member-methods.ts';
 import { OPENAPI_PATH, openApiJson } from './openapi.ts';
@@ -84,6 +85,8 @@ export class HttpApi {
         return answerLive(served, this.#handlers.context.clock);
       case 'revision':
         return answerRevision(served);
+      case 'lookup':
+        return answerLookup(served);
       case 'member':
         return served.call(route.method, {
           send: () => Buffer.from(String(readInteger(parameters.get('after') ?? 0, 'after'))),

@@ -87,7 +87,7 @@ function operation(route: Route, components: Components): unknown {
       return {
         name,
         in: isInPath ? 'path' : 'query',
-        required: isInPath || name === 'time',
+        required: isInPath || name === 'time' || name === 'event',
         description,
         schema: type,
       };

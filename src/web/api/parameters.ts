@@ -17,6 +17,7 @@ import type { Route } from './routes.ts';
 
 export const TIMEOUT = { minimum: 1, maximum: 60_000, default: 30_000 };
 export const PAGE_EVENTS = { minimum: 1, maximum: 1000, default: 100 };
+export const LOOKUP_EVENTS_MAX = 100;
 /** Stands in a path for a name that is in the query, because clients drop `.` and `..` there. */
 const IN_QUERY = '-';
 
@@ -93,7 +94,7 @@ function decode(text: string, name: string): string {
 }
 
 function fieldParameters(route: Route): [string, Accepted][] {
-  if (route.answer === 'member') return [];
+  if (route.answer === 'member' || route.answer === 'lookup') return [];
   const shortNames = new Map(Object.entries(route.short).map(([name, path]) => [path, name]));
   const onlyPath = hasBody(route) || route.answer === 'revision';
   return leaves(methodAt(route.method).input).flatMap((leaf): [string, Accepted][] => {
@@ -134,6 +135,15 @@ function ownParameters({ answer, method }: Route): [string, Accepted][] {
     }),
     ...(answer === 'revision' && {
       time: { type: 'string', format: 'date-time', description: 'Finds the first event at or after this time.' },
+    }),
+    ...(answer === 'lookup' && {
+      event: {
+        type: 'array',
+        items: { type: 'string' },
+        minItems: 1,
+        maxItems: LOOKUP_EVENTS_MAX,
+        description: 'An event as REVISION@STREAM. The answer has those that exist, without data and metadata.',
+      },
     }),
     ...(method === MEMBER_SERVICE.history.path && {
       after: { ...count, description: 'Only later samples, in seconds since the epoch.' },

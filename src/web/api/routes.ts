@@ -20,9 +20,9 @@ export interface Route {
   readonly summary: string;
   /**
    * The response: the method's own message, a page of events, Server-Sent Events, a revision that
-   * is searched for, or the JSON of `member-methods.ts`.
+   * is searched for, events that are looked up, or the JSON of `member-methods.ts`.
    */
-  readonly answer: 'message' | 'page' | 'live' | 'revision' | 'member';
+  readonly answer: 'message' | 'page' | 'live' | 'revision' | 'lookup' | 'member';
   /** Parameters that stand for nested fields, with the paths of these. */
   readonly short: Readonly<Record<string, string>>;
   /** Parameters that the route sets itself. */
@@ -72,6 +72,7 @@ export const ROUTES: readonly Route[] = [
   route('GET /erasures/{position}', Cluster.getErasure, 'Get the progress of an erasure'),
   route('GET /events', Store.readAll, 'Read all events', { answer: 'page', short: filterAt('filter') }),
   route('GET /events/live', Store.subscribe, 'Follow all events', { answer: 'live', short: liveAll }),
+  route('GET /events/lookup', Store.readStream, 'Look up events', { answer: 'lookup' }),
   route('POST /transactions', Store.appendTransaction, 'Append to several streams'),
 
   route('GET /groups', Groups.listGroups, 'List consumer groups'),

@@ -276,6 +276,7 @@ function httpRequest(route: Route, streamId: string): [string, string | undefine
     'erase-events': { all: true, reason: 'r' },
   };
   const path = route.path.replace('{streamId}', streamId).replace(/\{\w+\}/, '1');
+  if (route.answer === 'lookup') return [`GET ${path}?event=0@${streamId}`, undefined];
   const query = route.answer === 'revision' ? '?time=2020-01-01T00:00:00Z' : '';
   const body = JSON.stringify(bodies[path.split('/').at(-1) ?? ''] ?? {});
   return [`${route.verb} ${path}${query}`, hasBody(route) ? body : undefined];

@@ -66,6 +66,40 @@ export const EVENT_TASKS: Tasks = {
     await visitor.seesColumn('Stream', names.slice(50));
     await visitor.follow('Previous');
     await visitor.seesColumn('Stream', names.slice(0, 50));
+    for (const name of ['users-107', 'users-155']) await visitor.site.client.append(name, events(1));
+    await visitor.press('Recently changed');
+    await expect.poll(async () => (await visitor.column('Stream')).slice(0, 2)).toEqual(['users-155', 'users-107']);
+  },
+
+  'steps through events in both orders, and copies them': async (visitor) => {
+    const { page, site } = visitor;
+    const copied = async (button: string): Promise<string> => {
+      await visitor.press(button);
+      await page.locator('button:focus', { hasText: 'Copied' }).waitFor();
+      return page.evaluate<string>('navigator.clipboard.readText()');
+    };
+    await site.client.append(
+      'notes-1',
+      ['do', 're', 'mi'].map((note) => ({ type: 'sung', data: { note } })),
+    );
+    await visitor.open('stream', { name: 'notes-1' });
+    await visitor.press('Oldest first');
+    await visitor.seesColumn('Revision', [0, 1, 2]);
+    expect((await visitor.column('Time (Asia/Tokyo)'))[0]).toMatch(/:\d\d\.\d{3} +(just now|.* ago)$/);
+    await visitor.follow('0');
+    await visitor.press('Next');
+    await visitor.sees('"re"');
+    await page.keyboard.type('jj');
+    await visitor.sees('"mi"');
+    await page.keyboard.press('ArrowLeft');
+    await visitor.sees('"re"');
+    expect(await copied('Copy data')).toBe('{"note":"re"}');
+    // Without TLS, other machines have no such function.
+    await page.evaluate('navigator.clipboard.writeText = undefined');
+    const id = await copied('Copy id');
+    await page.evaluate('delete navigator.clipboard.writeText');
+    expect(JSON.parse(await copied('Copy event'))).toMatchObject({ id, revision: 1, data: { note: 're' } });
+    await visitor.press('Close');
   },
 
   'pages a stream both ways, and jumps to a revision and a time': async (visitor) => {
@@ -93,7 +127,7 @@ export const EVENT_TASKS: Tasks = {
     await jump(new Date(time.getTime() + 9 * 3_600_000).toISOString().slice(0, -1).replace('T', ' '));
     await visitor.seesColumn('Revision', down(70, 21));
     await jump('2199-01-01');
-    await visitor.sees('no event was appended at or after 2199-01-01');
+    await visitor.sees('no event of this list was appended at or after 2199-01-01');
     await jump('7');
     await visitor.seesColumn('Revision', down(7, 0));
     await page.reload();
@@ -103,7 +137,7 @@ export const EVENT_TASKS: Tasks = {
     await visitor.seesColumn('Revision', down(70, 21));
   },
 
-  'follows a stream live, and pauses': async (visitor) => {
+  'follows a stream live, pauses, and holds still under the pointer': async (visitor) => {
     const { client } = visitor.site;
     await visitor.open('stream', { name: 'live-1' });
     await visitor.sees('This stream has no events');
@@ -116,7 +150,12 @@ export const EVENT_TASKS: Tasks = {
     expect(await visitor.column('Revision')).toEqual(['1', '0']);
     await visitor.press('Go live');
     await visitor.seesColumn('Revision', [2, 1, 0]);
+    await visitor.row('counted').first().hover();
     await client.append('live-1', events(500));
+    await client.eraseEvents('live-1', [1], { reason: 'asked for' });
+    await visitor.seesColumn('Data', ['no data', 'erased', 'no data']);
+    await visitor.sees('Holding still');
+    await visitor.page.mouse.move(0, 0);
     await visitor.seesColumn('Revision', down(502, 453));
     await client.append('live-1', events(1));
     await visitor.seesColumn('Revision', down(503, 454));
@@ -134,6 +173,9 @@ export const EVENT_TASKS: Tasks = {
     await client.append('us-2', [{ type: 'sold' }]);
     await client.append('eu-3', [{ type: 'sold' }]);
     await visitor.seesColumn('Stream', ['eu-3', 'eu-1']);
+    await visitor.fill({ 'Jump to position or time': '2020-01-01' });
+    await visitor.page.keyboard.press('Enter');
+    await visitor.seesColumn('Stream', ['eu-1']);
     await visitor.follow('vip');
     await visitor.seesColumn('Stream', ['eu-2', 'eu-1']);
     expect(await visitor.page.getByLabel('All of these tags').inputValue()).toBe('vip');
@@ -160,6 +202,7 @@ export const EVENT_TASKS: Tasks = {
     await visitor.press('Set retention');
     await visitor.sees('revisions 2 to 4');
     await visitor.seesColumn('Revision', [4, 3, 2]);
+    await visitor.page.mouse.move(0, 0);
     await client.append('sensor-1', events(1));
     await visitor.seesColumn('Revision', [5, 4, 3]);
     await visitor.press('ACL');

@@ -8,6 +8,7 @@ import type { Site } from '../support/page/site.ts';
 import { IS_LONG_TIER } from '../support/runs.ts';
 import { ADMIN_TASKS } from './admin-tasks.ts';
 import { EVENT_TASKS } from './event-tasks.ts';
+import { investigates } from './investigations.ts';
 import { Visitor } from './visitor.ts';
 
 const browser = await launchBrowser();
@@ -209,6 +210,10 @@ describe('three members without login', () => {
 describe('three members with login', () => {
   useSite(3, true);
   doesAllTasks(true);
+
+  describe('an investigation', () => {
+    investigates(() => Visitor.arrive(browser, site, new URL('/', visitor.page.url()).href));
+  });
 
   it('recovers when the leader is killed, also on the page that it served', async () => {
     const leader = await site.cluster.leader();

@@ -22,6 +22,8 @@ import { TOAST } from './parts/dialog.tsx';
 import { Heading } from './parts/heading.tsx';
 import { Empty } from './parts/states.tsx';
 import { Text } from './parts/text.tsx';
+import { SearchBox } from './search/search-box.tsx';
+import { Timeline } from './search/timeline.tsx';
 import { Stream } from './streams/stream.tsx';
 import { Streams } from './streams/streams.tsx';
 
@@ -42,6 +44,7 @@ const VIEWS: readonly [string, string, (session: Session) => boolean, View][] = 
 /** Views that links lead to. An ACL may allow them without any grant, so the server decides. */
 const DETAILS = new Map<string, View>([
   ['stream', Stream],
+  ['timeline', Timeline],
   ['group', GroupView],
   ['append', Append],
 ]);
@@ -76,6 +79,7 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
         </div>
       </header>
       <main class="stack">
+        {session.maySome('read') && <SearchBox {...route} />}
         {gone}
         <Shown key={`${view} ${route.params.get('name') ?? ''}`} {...route} />
         {stream !== null && revision !== null && <EventDrawer stream={stream} revision={revision} />}

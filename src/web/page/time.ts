@@ -1,5 +1,5 @@
 /**
- * The only file of the page that starts timers.
+ * The only file of the page that starts timers and reads clocks.
  */
 
 /** Resolves after `millis`. Rejects with the signal's reason if it is aborted first. */
@@ -16,4 +16,14 @@ export function sleep(millis: number, signal: AbortSignal): Promise<void> {
     }, millis);
     signal.addEventListener('abort', abort, { once: true });
   });
+}
+
+/** Returns the time of day by the browser's clock, in milliseconds since the epoch. */
+export function nowMillis(): number {
+  return Date.now();
+}
+
+/** Returns a time for measuring durations, which nobody can set. */
+export function monotonicMillis(): number {
+  return performance.now();
 }

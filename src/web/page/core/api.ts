@@ -12,8 +12,6 @@ export type Query = Readonly<Record<string, Value | readonly string[]>>;
 const CREDENTIALS = `graveyar-credentials:${location.pathname}`;
 /** The server's own deadline is 30 seconds. */
 const ANSWER_MILLIS = 35_000;
-/** The server sends a comment every 15 seconds. */
-const SILENCE_MILLIS = 40_000;
 const ATTEMPTS_MAX = 10;
 /** The pause before a call is repeated. */
 export const RETRY_MILLIS = 1_000;
@@ -83,32 +81,6 @@ export async function send<T>(method: string, path: string, query: Query, body?:
       if (!isElection || !isRepeatable || attempt === ATTEMPTS_MAX) throw error;
       await sleep(RETRY_MILLIS, new AbortController().signal);
     }
-  }
-}
-
-/**
- * Subscribes, and yields the data of the unnamed Server-Sent Events that have arrived, or nothing
- * for other messages. Ends when the connection does. EventSource cannot send credentials.
- */
-export async function* subscribe(path: string, query: Query, signal: AbortSignal): AsyncGenerator<string[]> {
-  const closed = new AbortController();
-  try {
-    const response = await request(path + queryText(query), { signal: AbortSignal.any([signal, closed.signal]) });
-    const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = ''; reader !== undefined;) {
-      const silence = AbortSignal.timeout(SILENCE_MILLIS);
-      silence.onabort = () => closed.abort();
-      const { done, value } = await reader.read().catch(() => ({ done: true, value: '' }));
-      silence.onabort = null;
-      if (done) return;
-      const messages = (rest + value).split('\n\n');
-      rest = messages.pop() ?? '';
-      yield messages.flatMap((message) =>
-        /(^|\n)event:/.test(message) ? [] : (/(?:^|\n)data:(.*)/s.exec(message)?.[1] ?? []),
-      );
-    }
-  } finally {
-    closed.abort();
   }
 }
 

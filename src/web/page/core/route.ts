@@ -42,7 +42,8 @@ export function useRoute(): Route {
   return route;
 }
 
-function currentRoute(): Route {
+/** Returns the route of this moment, which a view may not have been rendered with yet. */
+export function currentRoute(): Route {
   const [, view = '', query = ''] = /^#\/([^?]*)(.*)/.exec(location.hash) ?? [];
   return { view, params: new URLSearchParams(query) };
 }

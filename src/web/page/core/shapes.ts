@@ -40,6 +40,15 @@ export interface StoredEvent {
 export interface EventPage {
   readonly events: readonly StoredEvent[];
   readonly next?: number;
+  /** A search says how many positions this page has passed, and how many are left. */
+  readonly examined?: number;
+  readonly remaining?: number;
+  readonly store?: { readonly clusterId: string; readonly lineage: string };
+}
+
+export interface StreamPage {
+  readonly streams: readonly { streamId: string; lastRevision: number; lastPosition: number }[];
+  readonly nextPageToken: string;
 }
 
 export interface Metadata {

@@ -1,5 +1,5 @@
 /**
- * The events of the whole store, filtered by stream, type and tags.
+ * The events of the whole store, filtered by stream, type, tags and the text of the search box.
  */
 import type { VNode } from 'preact';
 import { listText, parseList } from '../core/format.ts';
@@ -10,37 +10,38 @@ import { CommandButton } from '../parts/copy.tsx';
 import { Check, Field, valuesOf } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Empty } from '../parts/states.tsx';
+import { Shortcuts } from '../search/shortcuts.tsx';
 import { FirstAppend } from './append.tsx';
 import { eventColumns, PREVIEW_BYTES } from './event-cells.tsx';
 import { EventList, listCommand } from './event-list.tsx';
-import { hasQuery } from './read-events.ts';
+import { isFiltered } from './read-events.ts';
+
+/** A row can show the match of a search if it lies within this many bytes. */
+const SEARCHED_BYTES = 16 * 1024;
 
 /** Shows the events of the whole store, with the filter that the URL names. */
 export function AllEvents({ params }: Route): VNode {
   const { administrator } = useSession();
+  const text = params.get('text') ?? '';
   const source = {
+    text: text === '' ? [] : [text],
     streamPrefix: params.get('prefix') ?? '',
     type: params.getAll('type'),
     tag: params.getAll('tag'),
     includeSystem: params.has('system'),
-    payloadBytesMax: PREVIEW_BYTES,
+    payloadBytesMax: text === '' ? PREVIEW_BYTES : SEARCHED_BYTES,
   };
-  const isFiltered = hasQuery(source) || source.streamPrefix !== '';
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
     const values = valuesOf(new FormData(event.target as HTMLFormElement));
     const type = parseList(values('type'));
     const tag = parseList(values('tag'));
-    go(link('events', { prefix: values('prefix'), type, tag, system: values('system') !== '' }));
+    go(link('events', { text, prefix: values('prefix'), type, tag, system: values('system') !== '' }));
   };
   return (
     <>
-      <Heading title="All events">
-        <CommandButton command={listCommand(source, params)}>
-          {hasQuery(source) && source.streamPrefix !== '' && (
-            <p>The CLI cannot combine a stream prefix with types and tags, so it shows those of all streams.</p>
-          )}
-        </CommandButton>
+      <Heading title={text === '' ? 'All events' : `Search for “${text}”`}>
+        <CommandButton command={listCommand(source, params)} />
       </Heading>
       <form class="filters" role="search" onSubmit={onSubmit}>
         <Field label="Stream begins with" name="prefix" value={source.streamPrefix} />
@@ -53,11 +54,18 @@ export function AllEvents({ params }: Route): VNode {
         )}
         <button>Filter</button>
       </form>
-      <EventList source={source} params={params} columns={eventColumns('position')}>
-        {isFiltered ? (
+      <EventList
+        source={source}
+        params={params}
+        columns={eventColumns('position', text)}
+        summary={(events) => text !== '' && <Shortcuts text={text} events={events} />}
+      >
+        {isFiltered(source) ? (
           <Empty title="No event matches">
             <p>
-              Types and tags must match exactly; separate several by commas.{' '}
+              {text === ''
+                ? 'Types and tags must match exactly; separate several by commas.'
+                : 'The search covers the stream, type, tags, data, metadata and whole id of the events that you may read.'}{' '}
               <a href={link('events')}>Show all events</a>
             </p>
           </Empty>

@@ -2,86 +2,113 @@
  * The parts of an event in a table. A stream, type or tag is a link to its other events.
  */
 import type { VNode } from 'preact';
+import { printable } from '../../../lib/text/printable.ts';
 import { grouped, size } from '../core/format.ts';
 import { here, link } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import type { Column } from '../parts/table.tsx';
-import { Badge, Text, Time } from '../parts/text.tsx';
+import { Badge } from '../parts/text.tsx';
+import { nowMillis } from '../time.ts';
+import { contains, exactTime, excerpt, relativeTime, splitAt } from './event-text.ts';
 
 /** How much of an event's data a row shows. */
-export const PREVIEW_BYTES = 160;
+export const PREVIEW_BYTES = 240;
+export const TIME_ZONE = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+export const TIME_TITLE = `Time (${TIME_ZONE})`;
 const TAGS_MAX = 3;
+
+/** The text of the search, which is marked wherever it occurs. */
+interface Sought {
+  sought?: string;
+}
 
 /** Returns the address that opens an event over the current view. */
 export function eventLink({ streamId, revision }: StoredEvent): string {
   return here({ stream: streamId, revision });
 }
 
+/** Like `Text`, but with the matches of a search marked. */
+export function Marked({ text, sought = '' }: { text: string } & Sought): VNode {
+  const parts = splitAt(text, sought).map(printable);
+  return <bdi>{parts.map((part, at) => (at % 2 === 0 ? part : <mark>{part}</mark>))}</bdi>;
+}
+
 /** A link to a stream. */
-export function StreamLink({ name }: { name: string }): VNode {
+export function StreamLink({ name, sought = '' }: { name: string } & Sought): VNode {
   return (
-    <a href={link('stream', { name })}>
-      <Text of={name} />
+    <a href={link('stream', { name })} title={printable(name)}>
+      <Marked text={name} sought={sought} />
     </a>
   );
 }
 
 /** A link to all events of this event's type. */
-export function TypeLink({ event: { type, streamId } }: { event: StoredEvent }): VNode {
+export function TypeLink({ event: { type, streamId }, sought = '' }: { event: StoredEvent } & Sought): VNode {
   return (
-    <a class="type" href={link('events', { type, system: streamId.startsWith('$') })}>
-      <Text of={type} />
+    <a class="type" href={link('events', { type, system: streamId.startsWith('$') })} title={printable(type)}>
+      <Marked text={type} sought={sought} />
     </a>
   );
 }
 
 /** A link for each tag, to all events that have it. */
-export function TagLinks({ tags }: { tags: readonly string[] }): VNode {
+export function TagLinks({
+  tags,
+  sought = '',
+  max = Infinity,
+}: { tags: readonly string[]; max?: number } & Sought): VNode {
   return (
     <span class="chips">
-      {tags.map((tag) => (
-        <a class="chip" href={link('events', { tag })}>
-          <Text of={tag} />
+      {tags.slice(0, max).map((tag) => (
+        <a class="chip" href={link('events', { tag })} title={printable(tag)}>
+          <Marked text={tag} sought={sought} />
         </a>
       ))}
+      {tags.length > max && <span class="note">+{tags.length - max}</span>}
     </span>
   );
 }
 
+/** A time with its milliseconds, and how long ago it was. */
+export function EventTime({ of, zone }: { of: string; zone?: string }): VNode {
+  return (
+    <>
+      <time dateTime={of} title={of}>
+        {exactTime(of)} {zone}
+      </time>{' '}
+      <span class="note">{relativeTime(of, nowMillis())}</span>
+    </>
+  );
+}
+
 /** Returns the columns for the events of a stream, or for those of the whole store. */
-export function eventColumns(place: 'revision' | 'position'): Column<StoredEvent>[] {
+export function eventColumns(place: 'revision' | 'position', sought = ''): Column<StoredEvent>[] {
   return [
     [
       place === 'revision' ? 'Revision' : 'Position',
       (event) => <a href={eventLink(event)}>{grouped(event[place])}</a>,
       'place',
     ],
-    ['Time', ({ createdAt }) => <Time of={createdAt} />, 'time'],
-    place === 'position' && ['Stream', ({ streamId }) => <StreamLink name={streamId} />, 'name'],
-    ['Type', (event) => <TypeLink event={event} />, 'name'],
-    [
-      'Tags',
-      ({ tags }) => [
-        <TagLinks tags={tags.slice(0, TAGS_MAX)} />,
-        tags.length > TAGS_MAX && ` +${tags.length - TAGS_MAX}`,
-      ],
-      'tags',
-    ],
-    ['Data', (event) => <Preview event={event} />, 'preview'],
+    ['Type', (event) => <TypeLink event={event} sought={sought} />, 'name'],
+    place === 'position' && ['Stream', ({ streamId }) => <StreamLink name={streamId} sought={sought} />, 'name stream'],
+    ['Tags', ({ tags }) => <TagLinks tags={tags} sought={sought} max={TAGS_MAX} />, 'tags'],
+    ['Data', (event) => <Preview event={event} sought={sought} />, 'preview'],
+    [TIME_TITLE, ({ createdAt }) => <EventTime of={createdAt} />, 'when'],
   ];
 }
 
-function Preview({ event }: { event: StoredEvent }): VNode {
-  const { erased, dataText, dataBase64, dataBytes } = event;
+/** One line of the data, or of the id or the metadata if only that explains a match. */
+export function Preview({ event, sought = '' }: { event: StoredEvent } & Sought): VNode {
+  const { erased, dataText = '', dataBase64, dataBytes, metadataText = '' } = event;
   if (erased) return <Badge>erased</Badge>;
-  const text =
-    dataBase64 === undefined
-      ? (dataText ?? '').replace(/\s+/g, ' ')
-      : `binary, ${size(dataBytes ?? atob(dataBase64).length)}`;
-  if (text.trim() === '') return <span class="note">{dataText === undefined ? 'no data' : 'blank'}</span>;
+  const isExplained = [dataText, event.streamId, event.type, ...event.tags].some((part) => contains(part, sought));
+  let text = excerpt(dataText, sought, dataBytes !== undefined).trim() || (dataText === '' ? 'no data' : 'blank');
+  if (dataBase64 !== undefined) text = `binary, ${size(dataBytes ?? atob(dataBase64).length)}`;
+  if (event.id === sought.toLowerCase()) text = `id: ${event.id} ${text}`;
+  else if (!isExplained && contains(metadataText, sought)) text = `metadata: ${excerpt(metadataText, sought, false)}`;
   return (
-    <a href={eventLink(event)} tabIndex={-1}>
-      <Text of={dataText !== undefined && dataBytes !== undefined ? `${text}…` : text} />
-    </a>
+    <div class="excerpt">
+      <Marked text={text} sought={sought} />
+    </div>
   );
 }

@@ -2,34 +2,49 @@
  * One event in full, over the view that it was opened from.
  */
 import type { VNode } from 'preact';
-import { get, unless } from '../core/api.ts';
 import { grouped, parseCount } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
-import { go, here } from '../core/route.ts';
-import type { EventPage, StoredEvent } from '../core/shapes.ts';
-import { useLoad } from '../core/use-load.ts';
-import { CommandButton } from '../parts/copy.tsx';
+import { go, here, link } from '../core/route.ts';
+import type { StoredEvent } from '../core/shapes.ts';
+import { useFeed } from '../core/use-load.ts';
+import { EventFate } from '../groups/event-fate.tsx';
+import { CommandButton, CopyButton } from '../parts/copy.tsx';
 import { Dialog } from '../parts/dialog.tsx';
 import { Await, Empty } from '../parts/states.tsx';
-import { Facts, Text, Time } from '../parts/text.tsx';
+import { Facts, Text } from '../parts/text.tsx';
+import { causationId, correlationIds } from '../search/correlation.ts';
 import { EraseEvent } from '../streams/removal.tsx';
-import { StreamLink, TagLinks, TypeLink } from './event-cells.tsx';
+import { sleep } from '../time.ts';
+import { EventTime, StreamLink, TagLinks, TIME_ZONE, TypeLink } from './event-cells.tsx';
+import { Steps } from './event-table.tsx';
+import { eventJson } from './event-text.ts';
+import { CHECK_MILLIS } from './event-window.ts';
 import { Payload } from './payload.tsx';
+import { lookUp, readPage } from './read-events.ts';
+import type { EventName } from './read-events.ts';
+
+type FactList = Parameters<typeof Facts>[0]['of'];
 
 /** Shows one event in a drawer. Both values come from the URL. */
 export function EventDrawer({ stream, revision }: { stream: string; revision: string }): VNode {
-  const loaded = useLoad(
-    async (signal) => {
-      const fromRevision = parseCount(revision, 'the revision');
-      const query = { streamId: stream, fromRevision, limit: 1, payloads: 'text' };
-      const page = await get<EventPage>('streams/-/events', query, signal).catch(unless('STREAM_NOT_FOUND'));
-      return page?.events.find((event) => event.revision === fromRevision) ?? null;
-    },
+  const loaded = useFeed<StoredEvent | null>(
+    (signal, show) =>
+      followEvent({ streamId: stream, revision: parseCount(revision, 'the revision') ?? 0 }, signal, show),
     [stream, revision],
   );
+  const shown = loaded.value;
   const title = [<Text of={stream} />, ', revision ', <Text of={revision} />];
   return (
     <Dialog drawer title={title} onClose={() => go(here({ stream: null, revision: null }))}>
+      <div class="toolbar">
+        <Steps />
+        {shown && (
+          <div class="buttons" key={shown.position}>
+            <CopyButton label="Copy id" text={() => shown.id} />
+            <CopyButton label="Copy event" text={() => eventJson(shown)} />
+          </div>
+        )}
+      </div>
       <Await on={loaded}>
         {(event) =>
           event === null ? (
@@ -45,8 +60,27 @@ export function EventDrawer({ stream, revision }: { stream: string; revision: st
   );
 }
 
+/** Shows the event, or null if there is none. It loads the payloads again only after a change. */
+async function followEvent(
+  name: EventName,
+  signal: AbortSignal,
+  show: (event: StoredEvent | null) => void,
+): Promise<void> {
+  const source = { streamId: name.streamId, payloadBytesMax: Number.MAX_SAFE_INTEGER };
+  for (;;) {
+    const { events } = await readPage(source, name.revision, { limit: 1 }, signal);
+    const event = events.find(({ revision }) => revision === name.revision);
+    let now = event;
+    while (now?.id === event?.id && now?.erased === event?.erased) {
+      show(event ?? null);
+      await sleep(CHECK_MILLIS, signal);
+      [now] = await lookUp([name], signal);
+    }
+  }
+}
+
 function Details({ event }: { event: StoredEvent }): VNode {
-  const { mayOn } = useSession();
+  const { mayOn, maySome } = useSession();
   const { streamId, revision, tags, erased } = event;
   const file = `event-${event.position}`;
   return (
@@ -56,14 +90,12 @@ function Details({ event }: { event: StoredEvent }): VNode {
         of={[
           ['Type', <TypeLink event={event} />],
           ['Stream', <StreamLink name={streamId} />],
-          ['Position', grouped(event.position)],
-          ['Time', <Time of={event.createdAt} />],
-          ['Time in UTC', event.createdAt],
-          ['Id', <code>{event.id}</code>],
+          ['Time', <EventTime of={event.createdAt} zone={TIME_ZONE} />],
+          ...(maySome('read') && !streamId.startsWith('$') ? processFacts(event) : []),
           ['Tags', tags.length === 0 ? 'none' : <TagLinks tags={tags} />],
-          ['Content type', <Text of={event.contentType || 'none'} />],
         ]}
       />
+      <EventFate event={event} />
       {erased ? (
         <Empty title="This event was erased">
           <p>Its data, metadata and tags are gone for good.</p>
@@ -74,10 +106,34 @@ function Details({ event }: { event: StoredEvent }): VNode {
           <Payload title="Metadata" file={`${file}-metadata`} text={event.metadataText} base64={event.metadataBase64} />
         </>
       )}
+      <Facts
+        as="list"
+        of={[
+          ['Id', <code>{event.id}</code>],
+          ['Position', grouped(event.position)],
+          ['Time in UTC', event.createdAt],
+          ['Content type', <Text of={event.contentType || 'none'} />],
+        ]}
+      />
       <div class="buttons">
         <CommandButton command={{ verb: 'read', name: streamId, flags: { from: revision, limit: 1, json: true } }} />
         {mayOn('erase', streamId) && <EraseEvent event={event} />}
       </div>
     </>
   );
+}
+
+/** An event without a correlation id may have begun a process, whose events then carry its id. */
+function processFacts(event: StoredEvent): FactList {
+  const idLink = (id: string, address: string): VNode => (
+    <a class="id" href={address}>
+      <Text of={id} />
+    </a>
+  );
+  const timelines = correlationIds(event).map((name) => idLink(name, link('timeline', { name })));
+  const own = ['none · ', <a href={link('timeline', { name: event.id })}>Find events that followed from this one</a>];
+  const facts: FactList = [['Correlation id', timelines.length > 0 ? timelines : own]];
+  const cause = causationId(event);
+  if (cause !== undefined) facts.push(['Causation id', idLink(cause, link('events', { text: cause }))]);
+  return facts;
 }

@@ -3,26 +3,28 @@
  * pausing puts the newest place there.
  */
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Command } from '../core/command.ts';
 import { parseCount } from '../core/format.ts';
 import { go, here } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
-import { useFeed } from '../core/use-load.ts';
 import { valuesOf } from '../parts/form.tsx';
 import { Await, Empty, Notice } from '../parts/states.tsx';
-import { Pager, Table } from '../parts/table.tsx';
+import { Choice, Pager } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
-import { follow, hasQuery, PAGE_EVENTS, placeAt, placeOf, readSince, readUpTo } from './read-events.ts';
-import type { Shown, Source } from './read-events.ts';
+import { EventTable } from './event-table.tsx';
+import { useEventWindow } from './event-window.ts';
+import { PAGE_EVENTS, placeAt, placeOf } from './read-events.ts';
+import type { Source } from './read-events.ts';
+import { SearchProgress } from './search-progress.tsx';
 
 interface EventListProps {
   source: Source;
   params: URLSearchParams;
   columns: readonly Column<StoredEvent>[];
-  /** Events below this place have been removed, perhaps since they were shown. */
-  firstKept?: number | undefined;
+  /** What to show above the controls, given the events. */
+  summary?: (events: readonly StoredEvent[]) => ComponentChildren;
   /** What to show while the source has no events. */
   children: ComponentChildren;
 }
@@ -30,51 +32,55 @@ interface EventListProps {
 const at = (place: { to?: number; since?: number }): string => here({ to: null, since: null, ...place });
 
 /** Shows a page of events with its controls. */
-export function EventList({ source, params, columns, firstKept = 0, children }: EventListProps): VNode {
+export function EventList({ source, params, columns, summary, children }: EventListProps): VNode {
   const to = params.get('to') ?? '';
   const since = params.get('since') ?? '';
   const isLive = to === '' && since === '';
-  const loaded = useFeed<Shown>(
-    async (signal, show) => {
-      const first = parseCount(since, 'since');
-      if (isLive) await follow(source, signal, show);
-      else
-        show(
-          await (first === undefined
-            ? readUpTo(source, parseCount(to, 'to'), signal)
-            : readSince(source, first, signal)),
-        );
-    },
-    [source, to, since],
-  );
-  const { events: all = [], hasOlder = false, skips = false } = loaded.value ?? {};
-  const events = all.filter((event) => placeOf(source, event) >= firstKept);
+  const isAscending = params.get('order') === 'oldest';
+  const loaded = useEventWindow({ source, size: PAGE_EVENTS, to, since });
+  const { events = [], hasMore = false, skips = false, isHeld = false } = loaded.value ?? {};
   const [newest, oldest] = [events[0], events.at(-1)].map((event) => event && placeOf(source, event));
+  const [hasOlder, hasNewer] = since === '' ? [hasMore, !isLive] : [since !== '0', hasMore];
   const pages = {
-    Newer: !isLive && newest !== undefined && at({ since: newest + 1 }),
+    Newer: hasNewer && newest !== undefined && at({ since: newest + 1 }),
     Older: hasOlder && oldest !== undefined && at({ to: oldest - 1 }),
     Oldest: hasOlder && at({ since: 0 }),
   };
-  const state = !isLive ? 'Paused' : loaded.error ? 'Interrupted' : 'Live';
+  // At one end of the list, the other order begins at the other end. Elsewhere the page stays.
+  const orders = {
+    'Newest first': here({ order: null, since: since !== '0' && since }),
+    'Oldest first': here({ order: 'oldest', since: isLive ? 0 : since }),
+  };
+  const state = !isLive ? 'Paused' : loaded.error ? 'Interrupted' : isHeld ? 'Holding still' : 'Live';
   return (
     <>
+      {summary?.(events)}
       <div class="toolbar">
         <button disabled={isLive && newest === undefined} onClick={() => go(at(isLive ? { to: newest ?? 0 } : {}))}>
           {isLive ? 'Pause' : 'Go live'}
         </button>
-        <Badge tone={state === 'Live' ? 'good' : 'plain'}>{state}</Badge>
-        {skips && <span class="note">Too fast to show all: pause to page through them</span>}
-        <Jump source={source} />
+        <span class="list-state">
+          <Badge tone={state === 'Live' ? 'good' : 'plain'}>{state}</Badge>
+          {skips && state === 'Live' && <span class="note"> Too fast to show all</span>}
+        </span>
+        <Jump key={JSON.stringify(source)} source={source} edge={isAscending ? 'since' : 'to'} />
+        <Choice of={orders} chosen={isAscending ? 1 : 0} />
         <Pager to={pages} />
       </div>
+      <SearchProgress of={loaded} />
       <Await on={loaded}>
-        {() => {
+        {({ progress }) => {
           if (events.length > 0)
-            return <Table label="Events" rows={events} keyOf={({ position }) => position} columns={columns} />;
-          if (to === '') return children;
-          return (
+            return <EventTable label="Events" rows={isAscending ? events.toReversed() : events} columns={columns} />;
+          if (progress !== null) return null;
+          if (isLive || since === '0') return children;
+          return since === '' ? (
             <Empty title="There are no events this early">
               <a href={at({ since: 0 })}>Show the oldest ones</a>
+            </Empty>
+          ) : (
+            <Empty title="There are no newer events">
+              <a href={at({})}>Show the newest ones</a>
             </Empty>
           );
         }}
@@ -85,21 +91,24 @@ export function EventList({ source, params, columns, firstKept = 0, children }: 
 
 /** Returns the command that shows the same events. */
 export function listCommand(source: Source, params: URLSearchParams): Command {
-  const { streamId: name, streamPrefix, type, tag, includeSystem: system } = source;
-  const filter = { 'stream-prefix': !hasQuery(source) && streamPrefix, type, tag, system };
+  const { streamId: name, stream, streamPrefix, type, tag, text, includeSystem: system } = source;
+  const filter = { stream, 'stream-prefix': streamPrefix, type, tag, text, system };
   const to = params.get('to');
   const since = params.get('since');
-  if (to === null && since === null) return { verb: 'tail', name, flags: filter };
+  if (to === null && since === null && !text?.length) return { verb: 'tail', name, flags: filter };
   const range = { from: since ?? to, backwards: since === null, limit: PAGE_EVENTS };
   return { verb: 'read', name, flags: { all: name === undefined, ...filter, ...range } };
 }
 
-function Jump({ source }: { source: Source }): VNode {
-  const [problem, setProblem] = useState<Error | null>(null);
+/** The event that is found becomes the first row, which is the `edge` of the page. */
+function Jump({ source, edge }: { source: Source; edge: 'to' | 'since' }): VNode {
+  const running = useRef<AbortController | null>(null);
+  useEffect(() => () => running.current?.abort(), []);
+  const [state, setState] = useState<Error | 'busy' | null>(null);
   const label = `Jump to ${source.streamId === undefined ? 'position' : 'revision'} or time`;
-  const jump = async (text: string): Promise<void> => {
+  const jump = async (text: string, signal: AbortSignal): Promise<void> => {
     if (/^[\d,]*$/.test(text)) {
-      go(at({ to: parseCount(text, 'the number') ?? 0 }));
+      go(at({ [edge]: parseCount(text, 'the number') ?? 0 }));
       return;
     }
     // Without a time of day, a date would begin at midnight UTC.
@@ -107,26 +116,32 @@ function Jump({ source }: { source: Source }): VNode {
       ? Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'))
       : NaN;
     if (Number.isNaN(millis)) throw new Error('type a number, or a time like 2026-12-01 10:00');
-    const place = await placeAt(source, new Date(millis).toISOString());
-    if (place === undefined) throw new Error(`no event was appended at or after ${text}`);
-    go(at({ to: place }));
+    const place = await placeAt(source, new Date(millis).toISOString(), signal);
+    if (place === undefined) throw new Error(`no event of this list was appended at or after ${text}`);
+    go(at({ [edge]: place }));
   };
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
-    setProblem(null);
-    jump(valuesOf(new FormData(event.target as HTMLFormElement))('place').trim()).catch(setProblem);
+    running.current?.abort();
+    running.current = new AbortController();
+    const { signal } = running.current;
+    setState('busy');
+    jump(valuesOf(new FormData(event.target as HTMLFormElement))('place').trim(), signal).then(
+      () => setState(null),
+      (error: unknown) => signal.aborted || setState(error as Error),
+    );
   };
   return (
-    <form class="jump" onSubmit={onSubmit}>
+    <form class="jump" aria-busy={state === 'busy'} onSubmit={onSubmit}>
       <input
         name="place"
         aria-label={label}
         placeholder={label}
         autocomplete="off"
         required
-        onInput={() => setProblem(null)}
+        onInput={() => setState(null)}
       />
-      {problem && <Notice tone="bad" title={<Text of={problem.message} />} />}
+      {state instanceof Error && <Notice tone="bad" title={<Text of={state.message} />} />}
     </form>
   );
 }

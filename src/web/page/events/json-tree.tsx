@@ -20,10 +20,12 @@ interface NodeProps {
   name?: string | null;
   depth?: number;
   open?: boolean;
+  /** Whether a comma follows, so that selected text is JSON. */
+  comma?: boolean;
 }
 
 /** A value with all that it contains. */
-export function JsonTree({ text: untrimmed, name = null, depth = 0, open = true }: NodeProps): VNode {
+export function JsonTree({ text: untrimmed, name = null, depth = 0, open = true, comma = false }: NodeProps): VNode {
   const text = untrimmed.trim();
   const [isOpen, setOpen] = useState(open);
   const [steps, setSteps] = useState(1);
@@ -44,6 +46,7 @@ export function JsonTree({ text: untrimmed, name = null, depth = 0, open = true 
         <span class={text.startsWith('"') ? 'string' : 'literal'}>
           <Text of={cut(text, steps * CHARACTERS_STEP)} />
         </span>
+        {comma && ','}
         {text.length > steps * CHARACTERS_STEP && more}
       </div>
     );
@@ -62,12 +65,15 @@ export function JsonTree({ text: untrimmed, name = null, depth = 0, open = true 
         )}
       </summary>
       <div class="children">
-        {children.slice(0, limit).map(([key, value]) => (
-          <JsonTree text={value} name={key} depth={depth + 1} open={opensChildren} />
+        {children.slice(0, limit).map(([key, value], at) => (
+          <JsonTree text={value} name={key} depth={depth + 1} open={opensChildren} comma={at < children.length - 1} />
         ))}
         {children.length > limit && more}
       </div>
-      <div class="leaf">{text.at(-1)}</div>
+      <div class="leaf">
+        {text.at(-1)}
+        {comma && ','}
+      </div>
     </details>
   );
 }

@@ -6,6 +6,8 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { printableLines } from '../../../lib/text/printable.ts';
 import { size } from '../core/format.ts';
+import { CopyButton } from '../parts/copy.tsx';
+import { isJson } from './event-text.ts';
 import { JsonTree } from './json-tree.tsx';
 
 const TEXT_BYTES = 32 * 1024;
@@ -51,6 +53,10 @@ export function Payload({ title, file, text, base64 }: PayloadProps): VNode | nu
             </button>
           ))}
         </div>
+        <CopyButton
+          label={text === undefined ? 'Copy as base64' : `Copy ${title.toLowerCase()}`}
+          text={() => text ?? base64 ?? ''}
+        />
         <button onClick={download}>Download</button>
       </div>
       <div class={form === 'Binary' ? 'content hex' : 'content'} tabIndex={0}>
@@ -69,15 +75,6 @@ export function Payload({ title, file, text, base64 }: PayloadProps): VNode | nu
       )}
     </section>
   );
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function fromBase64(base64: string): Uint8Array<ArrayBuffer> {

@@ -1,129 +1,93 @@
 /**
- * Reads pages of events, newest first, and follows the newest page. Memory and work are bounded
- * whatever the store does: a page has a fixed number of events, and only the start of their data.
+ * The requests that read events. Each is short, because a browser has only six connections to a
+ * member for all its windows.
  */
-import { get, subscribe, unless } from '../core/api.ts';
+import { get, queryText, unless } from '../core/api.ts';
 import type { Query } from '../core/api.ts';
 import type { EventPage, StoredEvent } from '../core/shapes.ts';
-import { sleep } from '../time.ts';
 
 export const PAGE_EVENTS = 50;
-/** Events per read while the page filters them itself. */
-const SCAN_EVENTS = 1_000;
-const REDRAW_MILLIS = 250;
-const SKIP_MILLIS = 1_000;
+const SEARCH_MILLIS = 300;
+const LOOKUP_EVENTS_MAX = 100;
+/** Proxies refuse a URL of more than 8 KiB. */
+const LOOKUP_LENGTH_MAX = 6_000;
 
-/** One stream, or the whole store with a filter. */
+/** One stream if `streamId` is set, and otherwise the whole store with the other conditions. */
 export interface Source {
   readonly streamId?: string;
+  readonly stream?: string;
   readonly streamPrefix?: string;
   readonly type?: readonly string[];
   readonly tag?: readonly string[];
+  readonly text?: readonly string[];
+  readonly metadataKey?: readonly string[];
+  readonly metadataValue?: string;
   readonly includeSystem?: boolean;
   /** How much of each payload to load. */
   readonly payloadBytesMax: number;
 }
 
-/** Events, newest first. */
-export interface Shown {
-  readonly events: readonly StoredEvent[];
-  readonly hasOlder: boolean;
-  /** Whether more than a page arrives between two looks. */
-  readonly skips?: boolean;
-}
+export type EventName = Pick<StoredEvent, 'streamId' | 'revision'>;
 
 /** Returns the revision in a stream, and the position in the whole store. */
 export function placeOf({ streamId }: Source, event: StoredEvent): number {
   return streamId === undefined ? event.position : event.revision;
 }
 
-/**
- * Returns whether there are types or tags. The store cannot combine them with a prefix, so the page
- * does.
- */
-export function hasQuery({ type = [], tag = [] }: Source): boolean {
-  return type.length + tag.length > 0;
+/** Returns whether the source selects events by something that an erasure removes. */
+export function selectsByContent({ tag = [], text = [], metadataKey = [] }: Source): boolean {
+  return tag.length + text.length + metadataKey.length > 0;
 }
 
-/** Reads the page that ends at a place. Without a place, it reads the newest page. */
-export async function readUpTo(source: Source, place: number | undefined, signal: AbortSignal): Promise<Shown> {
-  return pageOf(await read(source, 'backwards', place, signal));
+/** Returns whether the source has any condition. */
+export function isFiltered(source: Source): boolean {
+  const { stream = '', streamPrefix = '', type = [] } = source;
+  return stream.length + streamPrefix.length + type.length > 0 || selectsByContent(source);
 }
 
-/** Returns the page that begins at a place, or the newest one if less than a page follows. */
-export async function readSince(source: Source, place: number, signal: AbortSignal): Promise<Shown> {
-  const last = (await read(source, 'forwards', place, signal).catch(unless('BEYOND_END')))?.[PAGE_EVENTS - 1];
-  return readUpTo(source, last && placeOf(source, last), signal);
+/** Returns the store's next position. A search that no index narrows counts every position. */
+export async function readEnd(signal: AbortSignal): Promise<number> {
+  const query = { direction: 'backwards', limit: 1, searchMillis: 1 };
+  const { examined = 0, remaining = 0 } = await readPage({ payloadBytesMax: 0 }, undefined, query, signal);
+  return examined + remaining;
 }
 
-/** Returns the place of the first event at or after a time; undefined if there is none. */
-export async function placeAt({ streamId }: Source, time: string): Promise<number | undefined> {
-  if (streamId !== undefined)
-    return (await get<{ revision?: number }>('streams/-/revision', { streamId, time })).revision;
-  const query = { fromTime: time, limit: 1, payloadBytesMax: 1, payloads: 'text' };
-  return (await get<EventPage>('events', query)).events[0]?.position;
-}
-
-/**
- * Shows the newest page after each change, until it is aborted. While more than a page arrives in
- * a second, it reads one page a second instead of having the server send what nobody would see.
- */
-export async function follow(source: Source, signal: AbortSignal, show: (shown: Shown) => void): Promise<void> {
-  const [, query] = routeOf(source);
-  const path = source.streamId === undefined ? 'events/live' : 'streams/-/live';
-  for (;;) {
-    let shown: Shown | undefined;
-    for await (const messages of subscribe(path, { ...query, end: true }, signal)) {
-      // The first message confirms the subscription, so nothing falls between it and this read.
-      shown ??= await readUpTo(source, undefined, signal);
-      if (messages.length > PAGE_EVENTS) break;
-      const newest = shown.events[0]?.position ?? -1;
-      const arrived = messages.map((text) => JSON.parse(text) as StoredEvent);
-      const fresh = arrived.filter((event) => event.position > newest && isWanted(source, event));
-      shown = pageOf([...fresh.reverse(), ...shown.events], shown.hasOlder);
-      show(shown);
-      await sleep(REDRAW_MILLIS, signal);
-    }
-    for (let skips = true; skips;) {
-      const newest = shown?.events[0]?.position ?? -1;
-      shown = await readUpTo(source, undefined, signal);
-      skips = shown.hasOlder && shown.events.every(({ position }) => position > newest);
-      show({ ...shown, skips });
-      await sleep(SKIP_MILLIS, signal);
-    }
-  }
-}
-
-function pageOf(events: readonly StoredEvent[], hasOlder = false): Shown {
-  return { events: events.slice(0, PAGE_EVENTS), hasOlder: hasOlder || events.length > PAGE_EVENTS };
-}
-
-/** Reads more than a page, if there is that much. */
-async function read(
+/** Reads from a place on. A page of the whole store may be short or empty although more follows. */
+export async function readPage(
   source: Source,
-  direction: string,
-  place: number | undefined,
+  from: number | undefined,
+  more: Query,
   signal: AbortSignal,
-): Promise<StoredEvent[]> {
-  const [path, query] = routeOf(source);
-  const start = source.streamId === undefined ? 'fromPosition' : 'fromRevision';
-  const found: StoredEvent[] = [];
-  let from = place;
-  do {
-    const isScan = from !== place && hasQuery(source) && Boolean(source.streamPrefix);
-    const range = { direction, [start]: from, limit: isScan ? SCAN_EVENTS : PAGE_EVENTS + 1 - found.length };
-    const page = await get<EventPage>(path, { ...query, ...range }, signal).catch(unless('STREAM_NOT_FOUND'));
-    found.push(...(page?.events.filter((event) => isWanted(source, event)) ?? []));
-    from = page?.next;
-  } while (from !== undefined && found.length <= PAGE_EVENTS);
-  return found;
+): Promise<EventPage> {
+  const query = { ...source, payloads: 'text', ...more };
+  if (source.streamId === undefined) {
+    // Only a search reports its progress, and it needs a condition. Every event meets this one.
+    const streamRegex = !isFiltered(source) && '^';
+    return get('events', { streamRegex, searchMillis: SEARCH_MILLIS, ...query, fromPosition: from }, signal);
+  }
+  const page = get<EventPage>('streams/-/events', { ...query, fromRevision: from }, signal);
+  return (await page.catch(unless('STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'))) ?? { events: [] };
 }
 
-function routeOf(source: Source): [path: string, query: Query] {
-  const query = { ...source, streamPrefix: !hasQuery(source) && source.streamPrefix, payloads: 'text' };
-  return [source.streamId === undefined ? 'events' : 'streams/-/events', query];
+/** Returns the place of the source's first event at or after a time; undefined if there is none. */
+export async function placeAt(source: Source, time: string, signal: AbortSignal): Promise<number | undefined> {
+  const { streamId } = source;
+  if (streamId !== undefined) {
+    return (await get<{ revision?: number }>('streams/-/revision', { streamId, time }, signal)).revision;
+  }
+  let page = await readPage(source, undefined, { fromTime: time, limit: 1 }, signal);
+  while (page.events.length === 0 && page.next !== undefined) {
+    page = await readPage(source, page.next, { limit: 1 }, signal);
+  }
+  return page.events[0]?.position;
 }
 
-function isWanted({ streamPrefix = '' }: Source, { streamId }: StoredEvent): boolean {
-  return streamId.startsWith(streamPrefix);
+/** Returns those of the events that still exist, in the same order, without data and metadata. */
+export async function lookUp(events: readonly EventName[], signal: AbortSignal): Promise<StoredEvent[]> {
+  if (events.length === 0) return [];
+  const query = { event: events.map(({ revision, streamId }) => `${revision}@${streamId}`) };
+  const fits = events.length <= LOOKUP_EVENTS_MAX && queryText(query).length <= LOOKUP_LENGTH_MAX;
+  if (fits || events.length === 1) return [...(await get<EventPage>('events/lookup', query, signal)).events];
+  const half = Math.ceil(events.length / 2);
+  return [...(await lookUp(events.slice(0, half), signal)), ...(await lookUp(events.slice(half), signal))];
 }

@@ -2,7 +2,7 @@
  * Text to copy, and the CLI command of a view.
  */
 import type { ComponentChildren, VNode } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { commandLine } from '../core/command.ts';
 import type { Command } from '../core/command.ts';
 import { useSession } from '../core/rights.ts';
@@ -10,25 +10,41 @@ import { Dialog } from './dialog.tsx';
 
 const DEFAULT_ADDRESS = '127.0.0.1:4000';
 
-/** Text with a button that copies it, or selects it if there is no clipboard, as on plain HTTP. */
+/** A button that copies a text, and says so until it loses the focus. */
+export function CopyButton({ label, text }: { label: string; text: () => string }): VNode {
+  const [outcome, setOutcome] = useState<string | null>(null);
+  const onClick = (): void => void copy(text()).then((isCopied) => setOutcome(isCopied ? 'Copied' : 'Not allowed'));
+  return (
+    <button type="button" aria-live="polite" onClick={onClick} onBlur={() => setOutcome(null)}>
+      {outcome ?? label}
+    </button>
+  );
+}
+
+/** Returns whether the browser allowed the copy. */
+async function copy(text: string): Promise<boolean> {
+  try {
+    await navigator.clipboard.writeText(text);
+    return true;
+  } catch {
+    const fill = (event: ClipboardEvent): void => {
+      event.clipboardData?.setData('text/plain', text);
+      event.preventDefault();
+    };
+    document.addEventListener('copy', fill);
+    // oxlint-disable-next-line typescript/no-deprecated -- Plain HTTP has no other way to copy.
+    const isCopied = document.execCommand('copy');
+    document.removeEventListener('copy', fill);
+    return isCopied;
+  }
+}
+
+/** Text with a button that copies it. */
 export function Copyable({ text }: { text: string }): VNode {
-  const code = useRef<HTMLElement>(null);
-  const [last, setLast] = useState({ text: '', label: '' });
-  const copy = async (): Promise<void> => {
-    try {
-      await navigator.clipboard.writeText(text);
-      setLast({ text, label: 'Copied' });
-    } catch {
-      if (code.current !== null) getSelection()?.selectAllChildren(code.current);
-      setLast({ text, label: 'Press Ctrl+C' });
-    }
-  };
   return (
     <div class="copyable">
-      <code ref={code}>{text}</code>
-      <button type="button" aria-live="polite" onClick={() => void copy()}>
-        {last.text === text ? last.label : 'Copy'}
-      </button>
+      <code>{text}</code>
+      <CopyButton key={text} label="Copy" text={() => text} />
     </div>
   );
 }

@@ -33,8 +33,19 @@ export function Dialog({ title, onClose, drawer = false, children }: DialogProps
     // The chooser of a file input sends this event too.
     if (event.target === dialog.current) onClose();
   };
+  const onMouseDown = ({ target, offsetX }: MouseEvent): void => {
+    // A press on the backdrop reaches the drawer itself, to the left of its box.
+    if (drawer && target === dialog.current && offsetX < 0) onClose();
+  };
   return (
-    <dialog ref={dialog} class={drawer ? 'drawer' : ''} aria-labelledby={id} tabIndex={-1} onCancel={onCancel}>
+    <dialog
+      ref={dialog}
+      class={drawer ? 'drawer' : ''}
+      aria-labelledby={id}
+      tabIndex={-1}
+      onCancel={onCancel}
+      onMouseDown={onMouseDown}
+    >
       <div class="title">
         <h2 id={id}>{title}</h2>
         <button type="button" class="quiet" aria-label="Close" onClick={onClose}>

@@ -2,6 +2,7 @@
  * Tables, and the links between their pages. On a phone, each row becomes a small card.
  */
 import type { ComponentChildren, VNode } from 'preact';
+import { go } from '../core/route.ts';
 
 /** A title, the cell of a row, and the classes of the cells. `false` leaves the column out. */
 export type Column<Row> = readonly [string, (row: Row) => ComponentChildren, string?] | false;
@@ -12,12 +13,16 @@ interface TableProps<Row> {
   /** Returns a key that is unique among the rows. */
   keyOf: (row: Row, at: number) => string | number;
   columns: readonly Column<Row>[];
+  /** A shortcut for the mouse. The row must also have a link that does the same. */
+  onRowClick?: (row: Row, click: MouseEvent) => void;
+  /** The row that is open. */
+  current?: Row | undefined;
 }
 
 const DISABLED = { role: 'link', 'aria-disabled': true } as const;
 
 /** Shows the rows as a table with these columns. */
-export function Table<Row>({ label, rows, keyOf, columns }: TableProps<Row>): VNode {
+export function Table<Row>({ label, rows, keyOf, columns, onRowClick, current }: TableProps<Row>): VNode {
   const shown = columns.filter((column) => column !== false);
   return (
     <div class="card table">
@@ -33,7 +38,12 @@ export function Table<Row>({ label, rows, keyOf, columns }: TableProps<Row>): VN
         </thead>
         <tbody>
           {rows.map((row, at) => (
-            <tr key={keyOf(row, at)}>
+            <tr
+              key={keyOf(row, at)}
+              class={onRowClick && 'opens'}
+              aria-current={row === current || undefined}
+              onClick={onRowClick && ((click) => onRowClick(row, click))}
+            >
               {shown.map(([title, cell, classes]) => (
                 <td class={classes} data-title={title}>
                   {cell(row)}
@@ -56,6 +66,19 @@ export function Pager({ to }: { to: Readonly<Record<string, string | false>> }):
         <a key={label} class="button" {...(address === false ? DISABLED : { href: address })}>
           {label}
         </a>
+      ))}
+    </div>
+  );
+}
+
+/** Buttons that switch between the forms of a list, by their labels. `chosen` is an index. */
+export function Choice({ of, chosen }: { of: Readonly<Record<string, string>>; chosen: number }): VNode {
+  return (
+    <div class="pager">
+      {Object.entries(of).map(([label, address], at) => (
+        <button key={label} aria-pressed={at === chosen} onClick={() => at !== chosen && go(address)}>
+          {label}
+        </button>
       ))}
     </div>
   );

@@ -54,12 +54,7 @@ export function Stream({ params }: Route): VNode {
           ) : (
             <>
               <Summary facts={facts} />
-              <EventList
-                source={source}
-                params={params}
-                columns={eventColumns('revision')}
-                firstKept={facts.kept?.first}
-              >
+              <EventList source={source} params={params} columns={eventColumns('revision')}>
                 <FirstAppend
                   title={facts.stored?.deleted ? 'This stream is deleted' : 'This stream has no events'}
                   stream={name}

@@ -1,5 +1,5 @@
 /**
- * The list of streams, searched by prefix as the user types.
+ * The list of streams, by name or by their last change, and searched by prefix as the user types.
  */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
@@ -7,6 +7,7 @@ import { get } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
 import { go, here, link } from '../core/route.ts';
 import type { Route } from '../core/route.ts';
+import type { StreamPage } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { FirstAppend } from '../events/append.tsx';
 import { StreamLink } from '../events/event-cells.tsx';
@@ -14,15 +15,11 @@ import { CommandButton } from '../parts/copy.tsx';
 import { Field } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
-import { Pager, Table } from '../parts/table.tsx';
+import { Choice, Pager, Table } from '../parts/table.tsx';
+import { RecentStreams } from './recent-streams.tsx';
 
 const PAGE_STREAMS = 50;
 const POLL_MILLIS = 5_000;
-
-interface StreamPage {
-  readonly streams: readonly { streamId: string; lastRevision: number; lastPosition: number }[];
-  readonly nextPageToken: string;
-}
 
 /** The store answers with empty pages while it passes many deleted streams. */
 async function firstWithStreams(query: Record<string, string | number>, signal: AbortSignal): Promise<StreamPage> {
@@ -36,7 +33,44 @@ async function firstWithStreams(query: Record<string, string | number>, signal: 
 /** Lists the streams with the prefix that the user types. */
 export function Streams({ params }: Route): VNode {
   const prefix = params.get('prefix') ?? '';
-  const pageToken = params.get('page') ?? '';
+  const recent = params.has('recent');
+  const search = ({ target }: Event): void =>
+    go(link('streams', { prefix: (target as HTMLInputElement).value, recent }), 'replace');
+  const orders = {
+    'By name': link('streams', { prefix }),
+    'Recently changed': link('streams', { prefix, recent: true }),
+  };
+  return (
+    <>
+      <Heading title="Streams">{!recent && <CommandButton command={{ verb: 'streams', flags: { prefix } }} />}</Heading>
+      <div class="filters" role="search" onInput={search}>
+        <Field label="Stream begins with" name="prefix" value={prefix} placeholder="Type to search" />
+        <Choice of={orders} chosen={recent ? 1 : 0} />
+      </div>
+      {recent ? (
+        <RecentStreams prefix={prefix}>
+          <NoStreams prefix={prefix} />
+        </RecentStreams>
+      ) : (
+        <ByName prefix={prefix} pageToken={params.get('page') ?? ''} />
+      )}
+    </>
+  );
+}
+
+function NoStreams({ prefix }: { prefix: string }): VNode {
+  if (prefix === '') return <FirstAppend title="There are no streams yet" />;
+  return (
+    <Empty title="No stream begins with this">
+      <p>
+        Case matters, and deleted streams are not listed.{' '}
+        <a href={link('events', { text: prefix })}>Search for it anywhere in names and events</a>
+      </p>
+    </Empty>
+  );
+}
+
+function ByName({ prefix, pageToken }: { prefix: string; pageToken: string }): VNode {
   // The store lists only forwards, so the way back is that by which the user came.
   const [previous] = useState(new Map<string, string>());
   const query = { prefix, pageToken, pageSize: PAGE_STREAMS };
@@ -48,25 +82,14 @@ export function Streams({ params }: Route): VNode {
     Previous: previous.has(pageToken) && here({ page: previous.get(pageToken) }),
     Next: next !== '' && here({ page: next }),
   };
-  const search = ({ target }: Event): void =>
-    go(link('streams', { prefix: (target as HTMLInputElement).value }), 'replace');
   return (
     <>
-      <Heading title="Streams">
-        <CommandButton command={{ verb: 'streams', flags: { prefix } }} />
-      </Heading>
-      <div class="filters" role="search" onInput={search}>
-        <Field label="Stream begins with" name="prefix" value={prefix} placeholder="Type to search" />
-        <Pager to={pages} />
-      </div>
+      <Pager to={pages} />
       <Await on={loaded}>
         {({ streams }) => {
-          if (streams.length === 0 && prefix === '' && pageToken === '')
-            return <FirstAppend title="There are no streams yet" />;
+          if (streams.length === 0 && pageToken === '') return <NoStreams prefix={prefix} />;
           return streams.length === 0 ? (
-            <Empty title={pageToken === '' ? 'No stream begins with this' : 'There are no more streams'}>
-              <p>Case matters, and deleted streams are not listed.</p>
-            </Empty>
+            <Empty title="There are no more streams" />
           ) : (
             <Table
               label="Streams"

@@ -1,0 +1,45 @@
+/**
+ * The streams and the business processes whose names contain the text of a search.
+ */
+import type { VNode } from 'preact';
+import { get, unless } from '../core/api.ts';
+import { link } from '../core/route.ts';
+import type { StoredEvent, StreamPage } from '../core/shapes.ts';
+import { useLoad } from '../core/use-load.ts';
+import { Marked } from '../events/event-cells.tsx';
+import { contains } from '../events/event-text.ts';
+import { correlationIds } from './correlation.ts';
+
+const LINKS_MAX = 6;
+const POLL_MILLIS = 5_000;
+
+/** Links to what the results name. Streams that begin with the text need not wait for the scan. */
+export function Shortcuts({ text, events }: { text: string; events: readonly StoredEvent[] }): VNode {
+  // The text may be too long for a stream id.
+  const load = (signal: AbortSignal): Promise<StreamPage | null> =>
+    get<StreamPage>('streams', { prefix: text, pageSize: LINKS_MAX + 1 }, signal).catch(unless('INVALID_ARGUMENT'));
+  const listed = useLoad(load, text, POLL_MILLIS).value?.streams ?? [];
+  const links = (label: string, all: readonly string[], addressOf: (name: string) => string): VNode | false => {
+    const names = [...new Set(all)].filter((name) => contains(name, text));
+    return (
+      names.length > 0 && (
+        <div role="group" aria-label={label}>
+          <span class="note">{label}</span>
+          {names.slice(0, LINKS_MAX).map((name) => (
+            <a key={name} class="chip" href={addressOf(name)}>
+              <Marked text={name} sought={text} />
+            </a>
+          ))}
+          {names.length > LINKS_MAX && <span class="note">and more</span>}
+        </div>
+      )
+    );
+  };
+  const streams = [...listed, ...events].map(({ streamId }) => streamId);
+  return (
+    <div class="shortcuts">
+      {links('Streams', streams, (name) => link('stream', { name }))}
+      {links('Timelines', events.flatMap(correlationIds), (name) => link('timeline', { name }))}
+    </div>
+  );
+}

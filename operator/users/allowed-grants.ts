@@ -2,7 +2,7 @@
  * What `spec.access` of a cluster allows a namespace. Pure.
  */
 import type { Grant } from '../../src/client/access-client.ts';
-import { matches, matchesAll } from '../../src/security/role.ts';
+import { includes, matches, matchesAll } from '../../src/security/role.ts';
 import type { AccessRule } from '../api/users/grants.ts';
 
 /** What `metadata` can give to any user through an ACL, besides itself. */
@@ -51,6 +51,6 @@ function allows(limit: readonly Grant[], action: string, pattern: string): boole
 }
 
 function covers({ actions, streams }: Grant, action: string, pattern: string): boolean {
-  if (!actions.includes(action) && !(action === 'group-consume' && actions.includes('group-admin'))) return false;
+  if (!includes(actions, action)) return false;
   return pattern.endsWith('*') ? matchesAll(streams, pattern.slice(0, -1)) : matches(streams, pattern);
 }

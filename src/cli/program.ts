@@ -27,6 +27,7 @@ const COMMANDS = new Map<string, () => Promise<AddCommand>>([
   ['tail', async () => (await import('./events/tail-command.ts')).addTailCommand],
   ['streams', async () => (await import('./events/streams-command.ts')).addStreamsCommand],
   ['stream', async () => (await import('./stream/stream-command.ts')).addStreamCommand],
+  ['projections', async () => (await import('./projections/projections-command.ts')).addProjectionsCommand],
   ['groups', async () => (await import('./consumer-groups/groups-command.ts')).addGroupsCommand],
   ['consume', async () => (await import('./consumer-groups/consume-command.ts')).addConsumeCommand],
   ['import', async () => (await import('./transfer/import-command.ts')).addImportCommand],

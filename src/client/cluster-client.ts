@@ -36,6 +36,10 @@ export interface ErasureProgress {
   readonly done: boolean;
   /** Says what keeps the content although the erasure is done. Only the CQL engine sets it. */
   readonly caveat?: string;
+  /** The server projections that may hold derived data until they are reset, if there are any. */
+  readonly projectionsToReset?: readonly string[];
+  /** The server projections for which the erasure still waits, if there are any. */
+  readonly pendingProjections?: readonly string[];
   /** All members, sorted by name. */
   readonly members: readonly {
     readonly id: number;
@@ -255,8 +259,13 @@ export class ClusterClient {
 }
 
 function erasureOf(answer: Uint8Array): ErasureProgress {
-  const { archive, caveat, ...always } = GetErasureResponse.decode(answer);
-  const rest = caveat === '' ? always : { ...always, caveat };
+  const { archive, caveat, projectionsToReset, pendingProjections, ...always } = GetErasureResponse.decode(answer);
+  const rest = {
+    ...always,
+    ...(caveat === '' ? {} : { caveat }),
+    ...(projectionsToReset.length === 0 ? {} : { projectionsToReset }),
+    ...(pendingProjections.length === 0 ? {} : { pendingProjections }),
+  };
   if (archive === undefined) return rest;
   return { ...rest, archive: { ...archive, error: textOrNull(archive.error), caveat: textOrNull(archive.caveat) } };
 }

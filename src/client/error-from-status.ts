@@ -95,6 +95,9 @@ function errorFromInfo(info: ErrorInfo, message: string, options?: ErrorOptions)
     case 'NOT_SERVING':
       return new UnavailableError(received.code, message, options);
     case 'CANCELLED':
+    case 'PROJECTION_NOT_FOUND':
+    case 'PROJECTION_EXISTS':
+    case 'PROJECTION_NOT_READY':
     case 'MEMBER_NOT_FOUND':
     case 'MEMBERSHIP_REFUSED':
     case 'STORAGE_CORRUPT':

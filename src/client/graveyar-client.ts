@@ -35,6 +35,7 @@ import { EventStream } from './read/event-stream.ts';
 import { Deliveries } from './consumer-groups/deliveries.ts';
 import type { DeliveriesOptions } from './consumer-groups/deliveries.ts';
 import { GroupsClient } from './consumer-groups/groups-client.ts';
+import { ServerProjectionsClient } from './server-projections.ts';
 import { Worker } from './consumer-groups/worker.ts';
 import type { ConsumeOptions, Handler } from './consumer-groups/worker.ts';
 import { encodeAppend } from './append/encode-append.ts';
@@ -95,6 +96,8 @@ export class GraveyarClient {
   readonly cluster: ClusterClient;
   /** Consumer groups. */
   readonly groups: GroupsClient;
+  /** Scripts that run in the server. */
+  readonly serverProjections: ServerProjectionsClient;
   /** Users, roles and tokens. */
   readonly access: AccessClient;
   readonly #endpoints: Endpoints;
@@ -130,6 +133,7 @@ export class GraveyarClient {
     this.#warn = warn;
     this.cluster = new ClusterClient(this.#caller);
     this.groups = new GroupsClient(this.#caller);
+    this.serverProjections = new ServerProjectionsClient(this.#caller);
     this.access = new AccessClient(this.#caller);
   }
 

@@ -92,3 +92,11 @@ export type { Checkpoint, ReadModelDatabase } from './projections/database.ts';
 export { memoryDatabase } from './projections/database.ts';
 export { postgresDatabase } from './projections/postgres-database.ts';
 export { sqliteDatabase } from './projections/sqlite-database.ts';
+export type {
+  NewServerProjection,
+  ServerProjectionChange,
+  ServerProjectionsClient,
+  ServerProjectionState,
+  ServerProjectionStateOptions,
+} from './server-projections.ts';
+export type { ServerProjection, ServerProjectionFault, ServerProjectionStatus } from '../domain/server-projection.ts';

@@ -42,6 +42,12 @@ export interface ErrorDetails {
   GROUP_NOT_FOUND: { group: string };
   /** A consumer group with this name exists already. */
   GROUP_EXISTS: { group: string };
+  /** No server projection has this name. */
+  PROJECTION_NOT_FOUND: { reason: string };
+  /** A server projection with this name exists already. */
+  PROJECTION_EXISTS: { reason: string };
+  /** The server projection does not have the requested state, and will not get it by itself. */
+  PROJECTION_NOT_READY: { reason: string };
   /** A bounded queue is full. Nothing was done. */
   OVERLOADED: { queue: string; limit: number; retryAfterMillis?: number };
   /**
@@ -105,6 +111,9 @@ const RETRYABLE: Readonly<Record<ErrorCode, boolean>> = {
   STREAM_TOMBSTONED: false,
   GROUP_NOT_FOUND: false,
   GROUP_EXISTS: false,
+  PROJECTION_NOT_FOUND: false,
+  PROJECTION_EXISTS: false,
+  PROJECTION_NOT_READY: false,
   OVERLOADED: true,
   DISK_FULL: false,
   CANCELLED: false,

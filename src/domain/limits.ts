@@ -56,6 +56,10 @@ export const limits = {
   tokensPerUser: 100,
   /** The length of a token's description. */
   tokenDescriptionBytes: 256,
+  /** The server projections of a store. */
+  projections: 100,
+  /** The length of a server projection's name. */
+  projectionNameBytes: 200,
   /** The items of one query. */
   queryItems: 32,
   /** The types in one item of a query. */

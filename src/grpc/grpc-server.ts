@@ -27,6 +27,7 @@ import { directMethods } from './native/methods.ts';
 import type { ServedCluster } from './native/cluster-methods.ts';
 import type { MoreMethods } from './native/methods.ts';
 import { KeptRequests } from './calls/limits/kept-requests.ts';
+import type { Projections } from '../jobs/projections/projections.ts';
 import { openFront } from './server-front.ts';
 import { defaultMemory } from './calls/limits/server-memory.ts';
 import type { ServerMemory } from './calls/limits/server-memory.ts';
@@ -40,6 +41,8 @@ export interface GrpcServerOptions {
   readonly pipeline: EventPipeline;
   /** Without them, there is no ConsumerGroups service. */
   readonly groups?: ConsumerGroups;
+  /** Without them, there is no Projections service. */
+  readonly projections?: Projections;
   readonly logger: Logger;
   readonly clock: Clock;
   /** A local address; `::` for all. */
@@ -115,6 +118,7 @@ export interface GrpcServer {
 const EVENT_STORE_NAME = 'graveyar.v1.EventStore';
 const CLUSTER_NAME = 'graveyar.v1.Cluster';
 const GROUPS_NAME = 'graveyar.v1.ConsumerGroups';
+const PROJECTIONS_NAME = 'graveyar.v1.Projections';
 const ACCESS_NAME = 'graveyar.v1.Access';
 
 const noMethods: MoreMethods = () => [];
@@ -122,11 +126,13 @@ const noMethods: MoreMethods = () => [];
 /** Creates a server, which does not listen yet. */
 export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const { pipeline, clock, observer = noCallObserver, access = null, groups = null, more = noMethods } = options;
+  const { projections = null } = options;
   const cluster = clusterOf(options);
   const services = [
     EVENT_STORE_NAME,
     ...(cluster === null ? [] : [CLUSTER_NAME]),
     ...(groups === null ? [] : [GROUPS_NAME]),
+    ...(projections === null ? [] : [PROJECTIONS_NAME]),
     ...(access === null ? [] : [ACCESS_NAME]),
   ];
   const health = new Health(services);
@@ -135,7 +141,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     gate.busy(socket);
   });
   const context = callContext(options, memory, keep);
-  const methods = directMethods({ pipeline, groups, cluster, access, health }, context, more);
+  const methods = directMethods({ pipeline, groups, projections, cluster, access, health }, context, more);
   // If callers must authenticate, unauthenticated connections count as idle and can be evicted.
   const front = openFront(options, memory, { methods, context, ...(context.gate === null ? { called: keep } : {}) });
   const gate = new ConnectionGate({

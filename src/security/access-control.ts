@@ -20,7 +20,7 @@ import { AuditTrail } from './audit/audit-trail.ts';
 import type { AuditStreamOptions } from './audit/audit-trail.ts';
 import { Authenticator } from './authentication/authenticator.ts';
 import type { Caller, Credentials } from './caller.ts';
-import { mayManage } from './decide.ts';
+import { mayManage, mayUseProjection } from './decide.ts';
 import type { Rights } from './decide.ts';
 import { Directory } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
@@ -37,8 +37,8 @@ import type { OperatorToken } from './authentication/operator-token.ts';
 import { PasswordHasher } from './authentication/password-hasher.ts';
 import { NO_OWNER, ownerOf, rightsOfOwner } from './owner.ts';
 import type { Owner } from './owner.ts';
-import { isGroupAction } from './role.ts';
-import type { Action, ClusterAction, GroupAction } from './role.ts';
+import { targetOf } from './role.ts';
+import type { Action, MethodAction, ProjectionAction } from './role.ts';
 import { NO_USER_LIMITS, UserLimits } from './user-limits.ts';
 import type { ClientConnection } from './user-limits.ts';
 
@@ -102,6 +102,14 @@ export interface OwnerAccess {
   readonly rights: () => Promise<Rights>;
   readonly pipeline: GuardedPipeline;
   readonly groups: ConsumerGroupGuard;
+}
+
+/** Server projections as one caller may use them. */
+export interface ProjectionGuard {
+  readonly may: (action: ProjectionAction, name: string) => boolean;
+  /** Throws PERMISSION_DENIED, whether or not the projection exists. */
+  readonly check: (action: ProjectionAction, name: string) => void;
+  readonly owner: () => Owner;
 }
 
 /** How long a call waits until this member has read the users, or has learned the newest ones. */
@@ -277,14 +285,14 @@ export class AccessControl {
   }
 
   /** Whether the caller may do this to the cluster, or to users. */
-  may(caller: Caller, action: ClusterAction | GroupAction): boolean {
+  may(caller: Caller, action: Action): boolean {
     return mayManage(this.rightsOf(caller), action);
   }
 
   /** Throws PERMISSION_DENIED unless the caller may do this to the cluster, or to users. */
-  checkAction(caller: Caller, action: ClusterAction | GroupAction, call: CallInfo): void {
+  checkAction(caller: Caller, action: MethodAction, call: CallInfo): void {
     if (this.may(caller, action)) return;
-    throw this.#refuse(caller, call, action, isGroupAction(action) ? "a consumer group's streams" : 'the cluster');
+    throw this.#refuse(caller, call, action, targetOf(action));
   }
 
   /** Counts a call of the caller until the returned function is called. See {@link UserLimits}. */
@@ -308,12 +316,7 @@ export class AccessControl {
    * Calls `end` with the error when the caller may no longer do this to the cluster. Returns a
    * function that stops this.
    */
-  follow(
-    caller: Caller,
-    action: ClusterAction | GroupAction,
-    call: CallInfo,
-    end: (error: unknown) => void,
-  ): () => void {
+  follow(caller: Caller, action: MethodAction, call: CallInfo, end: (error: unknown) => void): () => void {
     const check = (): void => {
       this.checkAction(caller, action, call);
     };
@@ -334,6 +337,15 @@ export class AccessControl {
   /** Consumer groups as the caller may use them. */
   groupsFor(caller: Caller, call: CallInfo): ConsumerGroupGuard {
     return this.#groupGuard(this.#identify(caller, call));
+  }
+
+  /** Server projections as the caller may use them. */
+  projectionsFor(caller: Caller, call: CallInfo): ProjectionGuard {
+    const may: ProjectionGuard['may'] = (action, name) => mayUseProjection(this.rightsOf(caller), action, name);
+    const check: ProjectionGuard['check'] = (action, name) => {
+      if (!may(action, name)) throw this.#refuse(caller, call, action, `server projection "${name}"`);
+    };
+    return { may, check, owner: () => this.ownerOf(caller) };
   }
 
   /** Returns the owner of what the caller creates. The caller is null without authentication. */

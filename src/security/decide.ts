@@ -5,8 +5,8 @@
 import type { GroupSource } from '../domain/consumer-group.ts';
 import type { StreamAcl } from '../domain/removal/metadata-document.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
-import { ADMINISTRATOR, ALL_STREAMS, matches, matchesAll } from './role.ts';
-import type { Action, ClusterAction, Grant, GroupAction, StreamAction } from './role.ts';
+import { ADMINISTRATOR, ALL_STREAMS, includes, matches, matchesAll } from './role.ts';
+import type { Action, Grant, GroupAction, ProjectionAction, StreamAction } from './role.ts';
 
 /** What a user may do at the moment. */
 export interface Rights {
@@ -71,8 +71,8 @@ export function mayTouchAll({ grants }: Rights, action: StreamAction): boolean {
   return grants.some(({ actions, streams }) => actions.includes(action) && streams === ALL_STREAMS);
 }
 
-/** Whether the user may do this to the cluster, or to some consumer groups. */
-export function mayManage(rights: Rights, action: ClusterAction | GroupAction): boolean {
+/** Whether the user may do this to the cluster, or to some streams, groups or projections. */
+export function mayManage(rights: Rights, action: Action): boolean {
   return isAdministrator(rights) || rights.grants.some(({ actions }) => includes(actions, action));
 }
 
@@ -91,6 +91,12 @@ export function mayTouchSource(rights: Rights, action: GroupAction | 'read', sou
   });
 }
 
+/** Whether the user may do this to the server projection with this name. */
+export function mayUseProjection(rights: Rights, action: ProjectionAction, name: string): boolean {
+  if (isAdministrator(rights)) return true;
+  return rights.grants.some(({ actions, streams }) => includes(actions, action) && matches(streams, name));
+}
+
 /** The names by which an ACL can refer to the user. */
 export function aclNamesOf(rights: Rights): readonly string[] {
   return [EVERYBODY, OPERATORS, rights.user, ...rights.roles].filter((name) => isNamed(rights, name));
@@ -101,10 +107,6 @@ function mayBackUp({ grants }: Rights, streamId: string): boolean {
   const subject = subjectOf(streamId) ?? streamId;
   if (isSystemStream(subject)) return false;
   return grants.some(({ actions, streams }) => actions.includes('backup') && matches(streams, subject));
-}
-
-function includes(actions: readonly Action[], action: Action): boolean {
-  return actions.includes(action) || (action === 'group-consume' && actions.includes('group-admin'));
 }
 
 /** Who is named for it; null: the user's grants decide. */

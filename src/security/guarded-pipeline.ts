@@ -180,6 +180,11 @@ export class GuardedPipeline implements CallerPipeline {
     return this.#parts.pipeline.metadata(streamId, consistency, signal);
   }
 
+  /** Rejects with PERMISSION_DENIED unless the caller may append to the stream. */
+  checkWritable(streamId: string): Promise<void> {
+    return this.#check(NEEDS.append, streamId);
+  }
+
   /** The streams that the caller may read, at each moment. */
   readonly visibility: Visibility = {
     hidden: async (streamIds) => {

@@ -9,19 +9,35 @@ const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup
  * includes `group-consume`.
  */
 const GROUP_ACTIONS = ['group-consume', 'group-admin'] as const;
+/**
+ * Actions on the server projections whose names match the pattern of the grant. `projection-admin`
+ * includes `projection-read`.
+ */
+const PROJECTION_ACTIONS = ['projection-read', 'projection-admin'] as const;
 /** Actions on the cluster and on users. `full-backup` reads all records, also of system streams. */
 export const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users', 'full-backup'] as const;
 /** The actions that roles can grant. */
-export const ACTIONS = [...STREAM_ACTIONS, ...GROUP_ACTIONS, ...CLUSTER_ACTIONS] as const;
+export const ACTIONS = [...STREAM_ACTIONS, ...GROUP_ACTIONS, ...PROJECTION_ACTIONS, ...CLUSTER_ACTIONS] as const;
 
 export type StreamAction = (typeof STREAM_ACTIONS)[number];
 export type GroupAction = (typeof GROUP_ACTIONS)[number];
+export type ProjectionAction = (typeof PROJECTION_ACTIONS)[number];
 export type ClusterAction = (typeof CLUSTER_ACTIONS)[number];
 export type Action = (typeof ACTIONS)[number];
 
-/** Whether the action is on consumer groups. */
-export function isGroupAction(action: Action): action is GroupAction {
-  return GROUP_ACTIONS.some((one) => one === action);
+/** An action that a method can demand before its request is read. */
+export type MethodAction = Exclude<Action, StreamAction>;
+
+/** Returns what the action is about, for the message of a refusal. */
+export function targetOf(action: MethodAction): string {
+  if (PROJECTION_ACTIONS.some((one) => one === action)) return 'a server projection';
+  return GROUP_ACTIONS.some((one) => one === action) ? "a consumer group's streams" : 'the cluster';
+}
+
+/** Returns whether one of the actions is this action, or includes it. */
+export function includes(actions: readonly string[], action: string): boolean {
+  if (action === 'projection-read' && actions.includes('projection-admin')) return true;
+  return actions.includes(action) || (action === 'group-consume' && actions.includes('group-admin'));
 }
 
 /** Allows actions on the streams that a pattern matches. */

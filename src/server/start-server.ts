@@ -8,6 +8,7 @@ import { hasPeerPort } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
 import { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
+import { Projections } from '../jobs/projections/projections.ts';
 import { reportMissingHooks } from '../grpc/grpc-js/missing-hooks.ts';
 import { createGrpcServer } from '../grpc/grpc-server.ts';
 import type { GrpcServer } from '../grpc/grpc-server.ts';
@@ -27,6 +28,7 @@ import { createGroupMetrics } from '../telemetry/metrics/consumer-group-metrics.
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { createPipelineMetrics } from '../telemetry/metrics/pipeline-metrics.ts';
+import { createProjectionMetrics } from '../telemetry/metrics/projection-metrics.ts';
 import { createSubscriptionMetrics } from '../telemetry/metrics/subscription-metrics.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, listenFailure } from '../exit/failure.ts';
@@ -129,8 +131,12 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.access = access;
     const backups = openBackups(settings, { ...context, node, pipeline, contact, memory, accounts, registry });
     started.backups = backups;
+    const job = { pipeline, store: node.store, leadership: node.admin, access, clock, logger };
+    const projections = new Projections({ ...job, memory: memory.projections });
+    started.projections = projections;
+    createProjectionMetrics(registry, () => projections.measure());
 
-    const served = { pipeline, groups, node, tls, access, risks, backups };
+    const served = { pipeline, groups, projections, node, tls, access, risks, backups };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
@@ -241,6 +247,7 @@ function openGroups(
 interface GrpcParts {
   readonly pipeline: ComposedPipeline;
   readonly groups: ConsumerGroups;
+  readonly projections: Projections;
   readonly node: ReplicatedNode;
   readonly registry: MetricsRegistry;
   readonly descriptors: DescriptorPlan;
@@ -255,11 +262,25 @@ interface GrpcParts {
 function grpcServer(
   settings: Settings,
   { logger, clock, onFatal }: ServerContext,
-  { pipeline, groups, node, registry, descriptors, tls, memory, accounts, access, risks, backups }: GrpcParts,
+  {
+    pipeline,
+    groups,
+    projections,
+    node,
+    registry,
+    descriptors,
+    tls,
+    memory,
+    accounts,
+    access,
+    risks,
+    backups,
+  }: GrpcParts,
 ): GrpcServer {
   return createGrpcServer({
     pipeline,
     groups,
+    projections,
     access,
     logger,
     clock,

@@ -4,6 +4,7 @@
  */
 import type { GrpcServer } from '../grpc/grpc-server.ts';
 import type { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
+import type { Projections } from '../jobs/projections/projections.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
@@ -23,6 +24,7 @@ export interface StartedParts {
   node?: ReplicatedNode;
   pipeline?: EventPipeline;
   groups?: ConsumerGroups;
+  projections?: Projections;
   access?: AccessControl;
   backups?: ServedBackups;
   grpc?: GrpcServer;
@@ -51,7 +53,7 @@ export async function stopParts(
   parts.stopCollecting?.();
   parts.stopMarking?.();
   const steps: readonly (() => unknown)[] = [
-    () => Promise.all([groups?.stop(), backups?.stop()]),
+    () => Promise.all([groups?.stop(), backups?.stop(), parts.projections?.close()]),
     () => handOver(parts, clock, graceMillis),
     () => label?.stop(),
     () => grpc?.stop(left(), http?.stopApi(left())),

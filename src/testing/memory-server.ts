@@ -9,6 +9,7 @@ import { openMemberAt } from '../cluster/open-member-at.ts';
 import { createGrpcServer } from '../grpc/grpc-server.ts';
 import { kurrentMethods } from '../grpc/kurrent/methods.ts';
 import { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
+import { Projections } from '../jobs/projections/projections.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import { KiB, MiB } from '../lib/sizes.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
@@ -37,9 +38,11 @@ export async function startMemoryServer(): Promise<{ readonly address: string; r
   const pipeline = createPipeline(store, { logger, onFatal, append: { logger } });
   const groups = new ConsumerGroups({ pipeline, store, leadership: admin, clock, logger });
   const access = new AccessControl({ pipeline, clock, logger, required: false });
+  const projections = new Projections({ pipeline, store, leadership: admin, access, clock, logger });
   const grpc = createGrpcServer({
     pipeline,
     groups,
+    projections,
     access,
     logger,
     clock,
@@ -49,7 +52,7 @@ export async function startMemoryServer(): Promise<{ readonly address: string; r
     cluster: { admin, forwardTls: null },
     more: kurrentMethods,
   });
-  const stop = (): Promise<void> => stopParts({ node, pipeline, groups, access, grpc }, clock, 0);
+  const stop = (): Promise<void> => stopParts({ node, pipeline, groups, projections, access, grpc }, clock, 0);
   try {
     return { address: `${HOST}:${(await grpc.start()).port}`, stop };
   } catch (error) {

@@ -159,6 +159,9 @@ const TABLE: { readonly [C in ErrorCode]: Mapping<C> } = {
     (groupExists) => ({ $case: 'groupExists', groupExists }),
     ({ groupExists }) => groupExists,
   ),
+  PROJECTION_NOT_FOUND: plain(Code.NOT_FOUND, reason),
+  PROJECTION_EXISTS: plain(Code.ALREADY_EXISTS, reason),
+  PROJECTION_NOT_READY: plain(Code.FAILED_PRECONDITION, reason),
   OVERLOADED: typed(
     Code.RESOURCE_EXHAUSTED,
     'overloaded',

@@ -22,6 +22,7 @@ import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
 import * as cql from './cql-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
+import { projectionsComeToRest, projectionsForget, projectionsHandleOnce } from './projection-scenarios.ts';
 import { tornFlushLeavesNothing } from './storage-scenarios.ts';
 
 const VOTERS = [1, 2, 3];
@@ -269,6 +270,9 @@ export const SCENARIOS = {
   'loads equal the model': () => seeded((seed) => runLoads(reclaimingNode, seed), 5),
   'loads on a follower equal the model': () => runLoads(cqlNodes, 1),
   'consumer groups keep their promises': groupsKeepPromises,
+  'server projections handle each event once': projectionsHandleOnce,
+  'server projections come to rest': projectionsComeToRest,
+  'server projections forget erased events': projectionsForget,
   'a late snapshot is ignored': lateSnapshotIsIgnored,
   'a candidacy is durable before votes are asked for': candidacyIsDurable,
   'both halves of a joint configuration elect': bothHalvesElect,

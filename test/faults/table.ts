@@ -12,6 +12,7 @@ import { LIFE_FAULTS } from './planted/life-faults.ts';
 import { LOAD_FAULTS } from './planted/load-faults.ts';
 import { MEMBERSHIP_FAULTS } from './planted/membership-faults.ts';
 import { NODE_FAULTS } from './planted/node-faults.ts';
+import { PROJECTION_FAULTS } from './planted/projection-faults.ts';
 import { RESTORE_FAULTS } from './planted/restore-faults.ts';
 import { STORAGE_FAULTS } from './planted/storage-faults.ts';
 
@@ -23,6 +24,7 @@ export const FAULTS: readonly PlantedFault[] = [
   ...LIFE_FAULTS,
   ...LOAD_FAULTS,
   ...GROUP_FAULTS,
+  ...PROJECTION_FAULTS,
   ...CLIENT_FAULTS,
   ...CQL_FAULTS,
   ...RESTORE_FAULTS,

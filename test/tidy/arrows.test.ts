@@ -30,7 +30,9 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   jobs: ['pipeline', 'domain', 'lib'],
   'jobs/archive': ['jobs', 'transfer', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry', 'record'],
   'jobs/consumer-groups': ['jobs', 'pipeline', 'ports', 'domain', 'lib', 'telemetry', 'record'],
+  'jobs/projections': ['jobs', 'security', 'pipeline', 'ports', 'domain', 'lib', 'telemetry', 'record'],
   grpc: [
+    'jobs/projections',
     'wire',
     'security',
     'pipeline',
@@ -60,6 +62,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   exit: ['config', 'domain', 'net'],
   // The composition roots.
   server: [
+    'jobs/projections',
     'web',
     'exit',
     'config',
@@ -81,6 +84,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'telemetry',
   ],
   testing: [
+    'jobs/projections',
     'server',
     'client',
     'grpc',

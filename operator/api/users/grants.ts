@@ -16,6 +16,8 @@ export const GRANTABLE_ACTIONS = [
   'backup',
   'group-consume',
   'group-admin',
+  'projection-read',
+  'projection-admin',
   'cluster-read',
   'full-backup',
 ] as const;

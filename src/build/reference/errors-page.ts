@@ -49,6 +49,9 @@ const ADVICE: Readonly<Record<ErrorCode, string>> = {
   STREAM_TOMBSTONED: 'The stream is deleted permanently. Use another id.',
   GROUP_NOT_FOUND: 'Check the name, or create the consumer group.',
   GROUP_EXISTS: 'Use the existing consumer group, or another name.',
+  PROJECTION_NOT_FOUND: 'Check the name, or create the server projection.',
+  PROJECTION_EXISTS: 'Update the existing server projection, or use another name.',
+  PROJECTION_NOT_READY: 'The server projection needs a start, a correction or a reset. Its status says which.',
   OVERLOADED:
     'A queue is full, or the user has reached a limit. Nothing was done. Retry later, after `retry_after_millis` if that is set.',
   DISK_FULL: 'Nothing was appended. [Free space](../operating/recovery.md#a-disk-is-full), then retry.',

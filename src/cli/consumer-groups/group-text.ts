@@ -73,7 +73,7 @@ function lagText({ lagEvents, lagIsUpperBound }: ConsumerGroup): string {
 }
 
 /** Formats an age, rounded to a unit that suits it. */
-function age(millis: number): string {
+export function age(millis: number): string {
   if (millis < 120_000) return `${Math.round(millis / 100) / 10} s`;
   const unit = [86_400_000, 3_600_000].find((one) => millis >= 2 * one) ?? 60_000;
   return describeDuration(Math.round(millis / unit) * unit);

@@ -100,7 +100,7 @@ async function show(
   await withClient(flags, terminal, async (client) => {
     if (flags.wait === true) return wait(client, position, terminal);
     const progress = await client.cluster.erasure(position, { signal: terminal.interrupted });
-    return write(terminal.stdout, `${describeProgress(progress)}\n`);
+    return write(terminal.stdout, `${describeProgress(progress)}${describeDerived(progress)}\n`);
   });
 }
 
@@ -117,6 +117,7 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
       last = `the content is gone from ${place}${archive === undefined ? '' : describeEnd(archive)}`;
       note = archive === undefined ? '' : OTHER_STREAMS;
       if (caveat !== undefined) last += `\n${printable(caveat)}`;
+      last += describeDerived(progress);
       const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
       line = `${progressBar(fraction)} ${describeProgress(progress)}`;
     };
@@ -128,18 +129,27 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
   await write(terminal.stdout, `${last}\n`);
 }
 
+/** Returns a further line for each server projection that the erasure does not reach. */
+function describeDerived({ projectionsToReset = [] }: ErasureProgress): string {
+  const lines = projectionsToReset.map(
+    (name) => `\nserver projection "${name}" may hold derived data: graveyar projections reset '${name}'`,
+  );
+  return lines.join('');
+}
+
 function describeEnd({ target, caveat }: NonNullable<ErasureProgress['archive']>): string {
   if (caveat === null) return `, and from the archive ${printable(target)}`;
   return `, but the archive ${printable(target)} may keep it: ${printable(caveat)}`;
 }
 
 /** For example `erased on 2 of 3 members; node-3 does not answer`. */
-function describeProgress({ members, archive, caveat }: ErasureProgress): string {
+function describeProgress({ members, archive, caveat, pendingProjections }: ErasureProgress): string {
   const done = members.filter((member) => member.done).length;
   const absent = members.filter((member) => !member.done && !member.active).map(({ name }) => name);
   const waiting = absent.length === 0 ? '' : `; ${absent.join(', ')} ${absent.length === 1 ? 'does' : 'do'} not answer`;
   const kept = caveat === undefined || done < members.length ? '' : `; ${printable(caveat)}`;
-  return `erased on ${done} of ${counted(members.length, 'member')}${waiting}${describeArchive(archive)}${kept}`;
+  const pending = pendingProjections?.map((name) => `; not yet in server projection "${name}"`).join('') ?? '';
+  return `erased on ${done} of ${counted(members.length, 'member')}${waiting}${pending}${describeArchive(archive)}${kept}`;
 }
 
 function describeArchive(archive: ErasureProgress['archive']): string {

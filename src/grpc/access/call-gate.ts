@@ -6,10 +6,10 @@ import { status as Code } from '@grpc/grpc-js';
 import { isStoreError, permissionDenied, unauthenticated } from '../../domain/errors.ts';
 import type { GroupSource } from '../../domain/consumer-group.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
-import type { AccessControl, CallInfo } from '../../security/access-control.ts';
+import type { AccessControl, CallInfo, ProjectionGuard } from '../../security/access-control.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
-import type { ClusterAction, GroupAction } from '../../security/role.ts';
+import type { Action, MethodAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { callerOf } from '../calls/call.ts';
@@ -54,7 +54,7 @@ export class AdmittedCall {
   }
 
   /** Whether the caller may do this too. A refusal is not audited. */
-  may(action: ClusterAction): boolean {
+  may(action: Action): boolean {
     return this.caller !== null && this.#access.may(this.caller, action);
   }
 
@@ -62,6 +62,12 @@ export class AdmittedCall {
   get groups(): ConsumerGroupGuard {
     if (this.caller === null) throw unauthenticated('the call has no credentials');
     return (this.#groups ??= this.#access.groupsFor(this.caller, this.#call));
+  }
+
+  /** Server projections as the caller may use them. Throws like {@link groups}. */
+  get projections(): ProjectionGuard {
+    if (this.caller === null) throw unauthenticated('the call has no credentials');
+    return this.#access.projectionsFor(this.caller, this.#call);
   }
 
   /**
@@ -166,6 +172,6 @@ export class CallGate {
 }
 
 /** The action that the rule demands; null: none. */
-function actionOf({ needs }: MethodRule): ClusterAction | GroupAction | null {
+function actionOf({ needs }: MethodRule): MethodAction | null {
   return needs === 'nothing' || needs === 'user' || needs === 'streams' ? null : needs;
 }

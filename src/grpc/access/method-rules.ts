@@ -1,11 +1,12 @@
 /**
  * What callers need to call each method. A method without a rule does not compile.
  */
-import type { ClusterAction, GroupAction } from '../../security/role.ts';
+import type { MethodAction } from '../../security/role.ts';
 import type { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
 import type { ClusterService } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
+import type { ProjectionsService } from '../../wire/gen/graveyar/v1/projections.ts';
 import type { HealthService } from '../../wire/gen/grpc/health/v1/health.ts';
 import type { ServerReflectionService } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
 
@@ -17,7 +18,7 @@ export interface MethodRule {
    * - otherwise the action that the caller's roles must grant. For consumer groups, the method then
    *   asks `ConsumerGroupGuard` about the one in the request.
    */
-  readonly needs: 'nothing' | 'user' | 'streams' | ClusterAction | GroupAction;
+  readonly needs: 'nothing' | 'user' | 'streams' | MethodAction;
   /** Whether every call is in the audit log. Refused calls always are. */
   readonly audited: boolean;
 }
@@ -31,6 +32,8 @@ const readsCluster: MethodRule = { needs: 'cluster-read', audited: false };
 const changesCluster: MethodRule = { needs: 'cluster-admin', audited: true };
 const consumes: MethodRule = { needs: 'group-consume', audited: false };
 const changesGroups: MethodRule = { needs: 'group-admin', audited: true };
+const readsProjections: MethodRule = { needs: 'projection-read', audited: false };
+const changesProjections: MethodRule = { needs: 'projection-admin', audited: true };
 const managesUsers: MethodRule = { needs: 'users', audited: true };
 
 type Rules<Service> = Readonly<Record<keyof Service, MethodRule>>;
@@ -103,6 +106,19 @@ const groups: Rules<typeof ConsumerGroupsService> = {
   discardParked: changesGroups,
 };
 
+const projections: Rules<typeof ProjectionsService> = {
+  createProjection: changesProjections,
+  updateProjection: changesProjections,
+  startProjection: changesProjections,
+  stopProjection: changesProjections,
+  resetProjection: changesProjections,
+  deleteProjection: changesProjections,
+  skipProjectionEvent: changesProjections,
+  getProjection: readsProjections,
+  listProjections: readsProjections,
+  getProjectionState: readsProjections,
+};
+
 /** Probes have no credentials. */
 const health: Rules<typeof HealthService> = { check: open, list: open, watch: open };
 
@@ -110,4 +126,4 @@ const health: Rules<typeof HealthService> = { check: open, list: open, watch: op
 const reflection: Rules<typeof ServerReflectionService> = { serverReflectionInfo: open };
 
 /** The rules of all services. */
-export const METHOD_RULES = { eventStore, cluster, groups, access, health, reflection };
+export const METHOD_RULES = { eventStore, cluster, groups, projections, access, health, reflection };

@@ -31,6 +31,7 @@ import {
   WatchResponse,
 } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { ClusterState } from '../../wire/gen/graveyar/v1/cluster.ts';
+import type { Projections } from '../../jobs/projections/projections.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { StreamingCall } from '../calls/streaming-call.ts';
 import { unary } from '../calls/unary-call.ts';
@@ -59,12 +60,10 @@ export interface ServedCluster {
 }
 
 /** Creates the calls of each method. */
-export function clusterMethods({
-  admin,
-  forwarder,
-  risks,
-  backups,
-}: ServedCluster): Record<keyof typeof ClusterService, CallFactory> {
+export function clusterMethods(
+  { admin, forwarder, risks, backups }: ServedCluster,
+  projections: Projections | null,
+): Record<keyof typeof ClusterService, CallFactory> {
   const changes = changesOf(admin);
   const atLeader = <Request, Response>(
     key: keyof typeof ClusterService,
@@ -96,7 +95,7 @@ export function clusterMethods({
   return {
     status: unary(status),
     listMembers: atLeader('listMembers', listMembers, true),
-    getErasure: atLeader('getErasure', getErasure(admin, backups), true),
+    getErasure: atLeader('getErasure', getErasure(admin, backups, projections), true),
     bootstrap: unary(changes.bootstrap),
     // FoundRequest has the fields of BootstrapRequest.
     found: unary(changes.bootstrap),
@@ -120,14 +119,30 @@ export function clusterMethods({
   };
 }
 
-function getErasure(admin: ClusterAdmin, backups: Backups | undefined): UnaryMethod<number, GetErasureResponse> {
+function getErasure(
+  admin: ClusterAdmin,
+  backups: Backups | undefined,
+  projections: Projections | null,
+): UnaryMethod<number, GetErasureResponse> {
   return {
     read: (message) => decodeRequest(GetErasureRequest, message).position,
-    run: async (position, signal) => {
+    run: async (asked, signal, { admitted }) => {
+      const { position = asked, holding = [], pending = [] } = (await projections?.reachOf(asked, signal)) ?? {};
+      const shown = (names: readonly string[]): string[] =>
+        names.filter(
+          (name) => admitted === null || admitted.may('erase') || admitted.projections.may('projection-read', name),
+        );
       const { done, members, caveat = '' } = await admin.erasure(position, signal);
       const found = (await backups?.erasure(position)) ?? null;
       const archive = found === null ? undefined : { ...found, error: found.error ?? '', caveat: found.caveat ?? '' };
-      return { done: done && (found?.done ?? true), members: [...members], archive, caveat };
+      return {
+        done: done && (found?.done ?? true) && pending.length === 0,
+        members: [...members],
+        archive,
+        caveat,
+        projectionsToReset: shown(holding),
+        pendingProjections: shown(pending),
+      };
     },
     encode: (response) => GetErasureResponse.encode(response).finish(),
   };

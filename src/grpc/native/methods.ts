@@ -29,6 +29,9 @@ import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_group
 import { HealthService } from '../../wire/gen/grpc/health/v1/health.ts';
 import { ServerReflectionService } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
 import type { ConsumerGroups } from '../../jobs/consumer-groups/consumer-groups.ts';
+import type { Projections } from '../../jobs/projections/projections.ts';
+import { ProjectionsService } from '../../wire/gen/graveyar/v1/projections.ts';
+import { projectionMethods } from './projection-methods.ts';
 import { groupMethods } from './consumer-groups/group-methods.ts';
 import { encodeErased, readEraseEvents, readEraseStream } from './erasure-request.ts';
 import { encodeHealth, readHealthRequest } from '../health.ts';
@@ -219,6 +222,8 @@ export interface ServedParts {
   readonly pipeline: EventPipeline;
   /** Null: there is no ConsumerGroups service. */
   readonly groups: ConsumerGroups | null;
+  /** Null: there is no Projections service. */
+  readonly projections: Projections | null;
   /** Null: there is no Cluster service. */
   readonly cluster: ServedCluster | null;
   /** Null: there is no Access service. */
@@ -231,7 +236,7 @@ export type MoreMethods = (parts: ServedParts, context: CallContext) => readonly
 
 /** All methods of the server, with those of `more` services. */
 export function directMethods(parts: ServedParts, context: CallContext, more: MoreMethods): DirectMethod[] {
-  const { pipeline, groups, cluster, access, health } = parts;
+  const { pipeline, groups, projections, cluster, access, health } = parts;
   const forwarder = cluster?.forwarder ?? null;
   const pipelineOf = pipelineForCalls(pipeline, context);
   const { eventStore: storeRules, cluster: clusterRules, access: accessRules, health: healthRules } = METHOD_RULES;
@@ -240,8 +245,11 @@ export function directMethods(parts: ServedParts, context: CallContext, more: Mo
     ...(groups === null
       ? []
       : bind(ConsumerGroupsService, groupMethods(groups, forwarder), METHOD_RULES.groups, context)),
+    ...(projections === null
+      ? []
+      : bind(ProjectionsService, projectionMethods(projections, forwarder), METHOD_RULES.projections, context)),
     ...bind(HealthService, healthChecks(health), healthRules, context),
-    ...(cluster === null ? [] : bind(ClusterService, clusterMethods(cluster), clusterRules, context)),
+    ...(cluster === null ? [] : bind(ClusterService, clusterMethods(cluster, projections), clusterRules, context)),
     ...(access === null ? [] : bind(AccessService, accessMethods(access, forwarder), accessRules, context)),
     ...more(parts, context),
   ];

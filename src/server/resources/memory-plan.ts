@@ -70,6 +70,8 @@ export interface MemoryPlan {
   readonly erasures: number;
   /** Events that wait for the consumers of groups. */
   readonly consumerGroups: number;
+  /** The cached states and the transactions of server projections. */
+  readonly projections: number;
   /**
    * Files of the archive that are being written, merged or pruned. The size is 0 without
    * `--archive-to`.
@@ -141,6 +143,7 @@ export function planMemory(total: number, workers = 0, target: keyof typeof TARG
     idFilters: share(5, 128 * MiB),
     erasures: share(2, 32 * MiB),
     consumerGroups: share(2, 64 * MiB),
+    projections: share(2, 64 * MiB),
     archive,
     garbage: Math.floor(share(9, 4_096 * MiB) / (workers + 1)),
     semiSpace: Math.floor(Math.min(SEMI_SPACE_MAX, (total * YOUNG_PART) / 2) / MiB) * MiB,

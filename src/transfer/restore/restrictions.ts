@@ -6,7 +6,7 @@
  */
 import type { AccessChange, User } from '../../security/access-events.ts';
 import type { Directory } from '../../security/directory.ts';
-import { matches, matchesAll } from '../../security/role.ts';
+import { includes, matches, matchesAll } from '../../security/role.ts';
 import type { Action, Grant, Role } from '../../security/role.ts';
 
 /** Something that stays taken away. `--json` prints these names. */
@@ -84,7 +84,7 @@ function removal(kind: 'user-removed' | 'role-removed', name: string): Restricti
 }
 
 function allows({ actions }: Grant, action: Action): boolean {
-  return actions.includes(action) || (action === 'group-consume' && actions.includes('group-admin'));
+  return includes(actions, action);
 }
 
 /** Returns whether one pattern matches every stream that the other does. */

@@ -7,6 +7,7 @@ import { AccessService as Access } from '../../wire/gen/graveyar/v1/access.ts';
 import { ClusterService as Cluster } from '../../wire/gen/graveyar/v1/cluster.ts';
 import { ConsumerGroupsService as Groups } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { EventStoreService as Store } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { ProjectionsService as Projections } from '../../wire/gen/graveyar/v1/projections.ts';
 import { MEMBER_SERVICE as Member } from './member-methods.ts';
 
 export const API_PREFIX = '/api/v1';
@@ -84,6 +85,17 @@ export const ROUTES: readonly Route[] = [
   route('GET /groups/{group}/parked', Groups.listParked, 'List parked events'),
   route('POST /groups/{group}/parked/replay', Groups.replayParked, 'Replay parked events'),
   route('POST /groups/{group}/parked/discard', Groups.discardParked, 'Discard parked events'),
+
+  route('GET /projections', Projections.listProjections, 'List server projections'),
+  route('POST /projections', Projections.createProjection, 'Create a server projection'),
+  route('GET /projections/{name}', Projections.getProjection, 'Get a server projection'),
+  route('PATCH /projections/{name}', Projections.updateProjection, 'Change a server projection'),
+  route('DELETE /projections/{name}', Projections.deleteProjection, 'Delete a server projection'),
+  route('GET /projections/{name}/state', Projections.getProjectionState, 'Get the state of a partition'),
+  route('POST /projections/{name}/start', Projections.startProjection, 'Start a server projection'),
+  route('POST /projections/{name}/stop', Projections.stopProjection, 'Stop a server projection'),
+  route('POST /projections/{name}/reset', Projections.resetProjection, 'Reset a server projection'),
+  route('POST /projections/{name}/skip', Projections.skipProjectionEvent, 'Skip the event of a fault'),
 
   route('GET /me', Member.me, 'Get the caller', { answer: 'member' }),
   route('POST /sign-in', Access.signIn, 'Exchange the credentials for a sign-in token'),

@@ -18,6 +18,7 @@ import {
 import { ClusterService } from '../../../src/wire/gen/graveyar/v1/cluster.ts';
 import { ConsumerGroupsService } from '../../../src/wire/gen/graveyar/v1/consumer_groups.ts';
 import * as store from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { ProjectionsService } from '../../../src/wire/gen/graveyar/v1/projections.ts';
 import { HealthService } from '../../../src/wire/gen/grpc/health/v1/health.ts';
 import { ServerReflectionService } from '../../../src/wire/gen/grpc/reflection/v1/reflection.ts';
 import { hasBody, ROUTES } from '../../../src/web/api/routes.ts';
@@ -90,6 +91,20 @@ const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
   listParked: 'd d d d d a d a',
   replayParked: 'd d d d d a d a',
   discardParked: 'd d d d d a d a',
+};
+
+/** Which projections an owner may use: see test/integration/projections/trouble.test.ts. */
+const PROJECTIONS: Record<keyof typeof ProjectionsService, string> = {
+  createProjection: 'd d d d d a d a',
+  updateProjection: 'd d d d d a d a',
+  startProjection: 'd d d d d a d a',
+  stopProjection: 'd d d d d a d a',
+  resetProjection: 'd d d d d a d a',
+  deleteProjection: 'd d d d d a d a',
+  getProjection: 'd d d d d a d a',
+  skipProjectionEvent: 'd d d d d a d a',
+  listProjections: 'd d d d d a d a',
+  getProjectionState: 'd d d d d a d a',
 };
 
 const ACCESS: Record<keyof typeof AccessService, string> = {
@@ -178,6 +193,7 @@ const SERVICES = [
   EventStoreService,
   ClusterService,
   ConsumerGroupsService,
+  ProjectionsService,
   AccessService,
   HealthService,
   ServerReflectionService,
@@ -247,7 +263,10 @@ async function scene(): Promise<{ client: Client; service: SecuredService }> {
   onTestFinished(() => client.close());
   const { access } = service.as();
   const actions = ['read', 'append', 'delete', 'erase', 'metadata', 'group-admin'];
-  await access.setRole('owner', [{ actions, streams: 'own-*' }]);
+  await access.setRole('owner', [
+    { actions, streams: 'own-*' },
+    { actions: ['projection-admin'], streams: '*' },
+  ]);
   await access.setRole('backup', [{ actions: ['backup'], streams: '*' }]);
   for (const user of USERS) {
     await access.setUser(user, { password: `password of ${user}`, roles: user === 'nobody' ? [] : [user] });
@@ -263,7 +282,7 @@ const HTTP_ONLY: Readonly<Record<string, string>> = {
   '/audit': 'd d d d d d d a',
   '/events/live': OF_STREAMS.readAll,
 };
-const ROWS: Readonly<Record<string, string>> = { ...OF_STREAMS, ...CLUSTER, ...GROUPS, ...ACCESS };
+const ROWS: Readonly<Record<string, string>> = { ...OF_STREAMS, ...CLUSTER, ...GROUPS, ...PROJECTIONS, ...ACCESS };
 
 /** The line and the body of a request that is valid if it is about a stream. */
 function httpRequest(route: Route, streamId: string): [string, string | undefined] {
@@ -335,6 +354,7 @@ describe('the matrix of methods and roles', () => {
   it.each([
     ['the cluster', ClusterService, CLUSTER, {}],
     ['consumer groups', ConsumerGroupsService, GROUPS, {}],
+    ['server projections', ProjectionsService, PROJECTIONS, {}],
     ['users, roles and tokens', AccessService, ACCESS, ACCESS_REQUESTS],
   ])('is what a server does with %s', async (_, service, expected, requests) => {
     const { client } = await scene();
@@ -353,7 +373,13 @@ describe('the matrix of methods and roles', () => {
 
   it('lets nobody in without credentials, except for health checks and reflection', async () => {
     const { client } = await scene();
-    for (const shape of [EventStoreService, ClusterService, ConsumerGroupsService, AccessService].flatMap(shapesOf)) {
+    for (const shape of [
+      EventStoreService,
+      ClusterService,
+      ConsumerGroupsService,
+      ProjectionsService,
+      AccessService,
+    ].flatMap(shapesOf)) {
       expect(await codeOf(client, shape, null, NONE), shape.path).toBe(Code.UNAUTHENTICATED);
     }
     const open = [HealthService, ServerReflectionService].flatMap(shapesOf);

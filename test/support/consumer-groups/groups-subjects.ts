@@ -1,9 +1,12 @@
 /**
- * Stores that run consumer groups and serve clients over gRPC, for the contract of consumer groups.
+ * Stores that run consumer groups and server projections, and serve clients over gRPC.
  */
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { ClusterAdmin, LeaderHint } from '../../../src/ports/cluster-admin.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
+import { Projections } from '../../../src/jobs/projections/projections.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Leadership } from '../../../src/jobs/leader-job.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { Store } from '../../../src/ports/store.ts';
@@ -12,7 +15,7 @@ import { startService } from '../grpc/grpc-service.ts';
 import type { GroupsSubject } from '../../contract/consumer-groups.contract.ts';
 
 /** A process that leads, except while the test says that it does not. */
-class InterruptedLeadership implements Leadership {
+export class InterruptedLeadership implements Leadership {
   #self = true;
   #wake: () => void = () => undefined;
 
@@ -38,17 +41,22 @@ class InterruptedLeadership implements Leadership {
   }
 }
 
+/** What projections need in a server without authentication. */
+export const UNSECURED = { access: { actingFor: () => null }, clock: systemClock, logger: silentLogger };
+
 /** One server over a store. */
 export async function singleServer(store: Store): Promise<GroupsSubject> {
   const pipeline = createPipeline(store);
   const leadership = new InterruptedLeadership();
   const groups = new ConsumerGroups({ pipeline, store, leadership });
-  const service = await startService({ pipeline, groups });
+  const projections = new Projections({ ...UNSECURED, pipeline, store, leadership });
+  const service = await startService({ pipeline, groups, projections });
   return {
     client: () => service.client(),
     changeLeader: () => leadership.interrupt(),
     close: async () => {
       await groups.stop();
+      await projections.close();
       await service.stop();
       await pipeline.stop();
       await store.close();
@@ -72,9 +80,10 @@ export async function clusterOfThree(): Promise<GroupsSubject> {
       const pipeline = createPipeline(node.store);
       const admin = withAddresses(node.admin, addresses);
       const groups = new ConsumerGroups({ pipeline, store: node.store, leadership: admin });
-      const service = await startService({ pipeline, groups, cluster: { admin, forwardTls: null } });
+      const projections = new Projections({ ...UNSECURED, pipeline, store: node.store, leadership: admin });
+      const service = await startService({ pipeline, groups, projections, cluster: { admin, forwardTls: null } });
       addresses.set(`${name}:client`, service.address);
-      return { service, groups, pipeline };
+      return { service, groups, projections, pipeline };
     }),
   );
   const clients: GraveyarClient[] = [];
@@ -90,7 +99,7 @@ export async function clusterOfThree(): Promise<GroupsSubject> {
     },
     close: async () => {
       for (const client of clients) client.close();
-      await Promise.all(servers.map(({ groups }) => groups.stop()));
+      await Promise.all(servers.flatMap(({ groups, projections }) => [groups.stop(), projections.close()]));
       await Promise.all(servers.map(({ service }) => service.stop()));
       await Promise.all(servers.map(({ pipeline }) => pipeline.stop()));
       await cluster.stop();

@@ -5,6 +5,7 @@ import { onTestFinished } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { Credentials } from '../../../src/client/index.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
+import { Projections } from '../../../src/jobs/projections/projections.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { AppendOptions } from '../../../src/pipeline/append/append-options.ts';
@@ -16,6 +17,7 @@ import { PasswordHasher } from '../../../src/security/authentication/password-ha
 import { MemoryStore } from '../store/memory-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Logger, LogFields } from '../../../src/telemetry/logger.ts';
+import { InterruptedLeadership } from '../consumer-groups/groups-subjects.ts';
 import { eventually } from '../eventually.ts';
 import { startService } from '../grpc/grpc-service.ts';
 import type { GrpcService } from '../grpc/grpc-service.ts';
@@ -54,11 +56,13 @@ export async function startSecured(
   const parts = { pipeline, clock: systemClock, logger, required: true, adminPassword: ADMIN.password };
   const access = new AccessControl({ ...parts, hasher: fastHasher(), ...own });
   const groups = options.groups ?? new ConsumerGroups({ pipeline, store });
-  const service = await startService({ pipeline, access, groups, ...options });
+  const projections = new Projections({ ...parts, store, access, leadership: new InterruptedLeadership() });
+  const service = await startService({ pipeline, access, groups, projections, ...options });
   const as = (credentials: Credentials = ADMIN): GraveyarClient => service.client({ credentials, discover: false });
   onTestFinished(async () => {
     await service.stop();
     if (options.groups === undefined) await groups.stop();
+    await projections.close();
     access.stop();
     await pipeline.stop();
     await store.close();

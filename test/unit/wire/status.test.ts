@@ -50,6 +50,9 @@ const shown: { readonly [C in Exclude<ErrorCode, Hidden>]: Case<C> } = {
   STREAM_TOMBSTONED: [9, { streamId: 's' }, errors.StreamTombstonedError, { streamId: 's' }],
   GROUP_NOT_FOUND: [5, { group: 'g' }, errors.GroupNotFoundError, { group: 'g' }],
   GROUP_EXISTS: [6, { group: 'g' }, errors.GroupExistsError, { group: 'g' }],
+  PROJECTION_NOT_FOUND: [5, { reason: 'r' }, errors.GraveyarError, {}],
+  PROJECTION_EXISTS: [6, { reason: 'r' }, errors.GraveyarError, {}],
+  PROJECTION_NOT_READY: [9, { reason: 'r' }, errors.GraveyarError, {}],
   OVERLOADED: [8, { queue: 'q', limit: 3 }, errors.OverloadedError, { queue: 'q', limit: 3, retryable: true }],
   DISK_FULL: [
     8,

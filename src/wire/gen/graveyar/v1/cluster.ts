@@ -470,6 +470,13 @@ export interface GetErasureResponse {
     | undefined;
   /** What keeps the content although the erasure is done. Empty except with the CQL engine. */
   caveat: string;
+  /**
+   * The server projections that may hold data derived from the erased events, until they are reset.
+   * They do not keep the erasure from being done.
+   */
+  projectionsToReset: string[];
+  /** The server projections that have not followed the erasure yet. It is not done until they have. */
+  pendingProjections: string[];
 }
 
 /** The progress of an erasure in the continuous archive. */
@@ -2696,7 +2703,7 @@ export const GetErasureRequest: MessageFns<GetErasureRequest> = {
 };
 
 function createBaseGetErasureResponse(): GetErasureResponse {
-  return { done: false, members: [], archive: undefined, caveat: "" };
+  return { done: false, members: [], archive: undefined, caveat: "", projectionsToReset: [], pendingProjections: [] };
 }
 
 export const GetErasureResponse: MessageFns<GetErasureResponse> = {
@@ -2712,6 +2719,12 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
     }
     if (message.caveat !== "") {
       writer.uint32(34).string(message.caveat);
+    }
+    for (const v of message.projectionsToReset) {
+      writer.uint32(42).string(v!);
+    }
+    for (const v of message.pendingProjections) {
+      writer.uint32(50).string(v!);
     }
     return writer;
   },
@@ -2759,6 +2772,22 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
             }
 
             message.caveat = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.projectionsToReset.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.pendingProjections.push(reader.string());
             continue;
           }
         }

@@ -1,0 +1,185 @@
+/**
+ * `graveyar projections`: manages server projections, and prints their states.
+ */
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import type { CallOptions, ServerProjectionsClient } from '../../client/index.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { delay } from '../../lib/clock.ts';
+import { addServerFlags, countArgument, withClient } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import { StatusLine } from '../status-line.ts';
+import { confirm } from '../stream/confirm.ts';
+import { write, writeJson } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { projectionsTable, projectionText } from './projection-text.ts';
+import { readScript } from './script-file.ts';
+
+/** The flags of all subcommands. */
+interface Flags extends ServerFlags {
+  readonly emit?: boolean;
+  readonly stopped?: boolean;
+  readonly reset?: boolean;
+  readonly eraseOutput?: boolean;
+  readonly yes?: boolean;
+  readonly json?: boolean;
+  readonly script?: boolean;
+  readonly result?: boolean;
+  readonly atLeast?: number;
+  readonly wait?: boolean;
+}
+
+/** What a subcommand works with. */
+interface Invocation {
+  readonly projections: ServerProjectionsClient;
+  readonly name: string;
+  /** The argument after the name. */
+  readonly argument: string | undefined;
+  readonly flags: Flags;
+  readonly terminal: Terminal;
+  readonly call: CallOptions;
+}
+
+const HELP = `
+Examples:
+  graveyar projections create balances balances.js
+  graveyar projections state balances account-7 --wait
+  graveyar projections update balances balances.js --reset`;
+
+const FILE = 'JavaScript or TypeScript; - for standard input';
+const EMIT = 'allow the script to call emit and linkTo';
+const YES = 'do not ask for confirmation';
+const EVERYTHING = 'states, results and emitted events';
+const POLL_MILLIS = 250;
+
+/** Adds the command. */
+export function addProjectionsCommand(program: Command, terminal: Terminal): void {
+  const parent = program
+    .command('projections')
+    .description('manage scripts that run in the server, and read their states')
+    .addHelpText('after', HELP);
+  const add = (usage: string, description: string, run: (one: Invocation) => Promise<void>, done?: string): Command => {
+    const command = parent.command(usage).description(description);
+    return command.action(() => {
+      const flags = command.opts<Flags>();
+      const [name = '', argument] = command.args;
+      return withClient(flags, terminal, async ({ serverProjections: projections }) => {
+        await run({ projections, name, argument, flags, terminal, call: { signal: terminal.interrupted } });
+        if (done !== undefined) await write(terminal.stdout, `${done}: ${name}\n`);
+      });
+    });
+  };
+  add('create <name>', 'create a server projection, which begins with the first event', create, 'created')
+    .argument('<file>', FILE)
+    .option('--emit', EMIT)
+    .option('--stopped', 'do not start it');
+  add('list', 'list the server projections', list).option('--json', 'print one JSON object per line');
+  add('show <name>', 'show the status, lag and error of a server projection', show)
+    .option('--json', 'print the result as JSON')
+    .addOption(new Option('--script', 'print only the script').conflicts('json'));
+  add('state <name> [partition]', 'print the state of a partition as JSON', printState)
+    .option('--result', 'print the state after transformBy and filterBy')
+    .option('--at-least <position>', 'wait until the state includes this position', countArgument)
+    .addOption(
+      new Option('--wait', 'wait until the state includes all events that are stored now').conflicts('atLeast'),
+    );
+  add('update <name>', 'change a server projection, and become its owner', update, 'updated')
+    .argument('[file]', FILE)
+    .option('--emit', EMIT)
+    .option('--no-emit', 'forbid emit and linkTo')
+    .option('--reset', 'also reset it; otherwise it keeps its states and its position')
+    .option('--yes', YES);
+  add('stop <name>', 'stop a server projection', (one) => one.projections.stop(one.name, one.call), 'stopped');
+  add(
+    'start <name>',
+    'start a server projection, or retry its failed event',
+    (one) => one.projections.start(one.name, one.call),
+    'started',
+  );
+  add('skip <name>', 'go on after the event that a server projection cannot handle', skip, 'skipped').argument(
+    '<position>',
+    'the position that show prints for the event',
+    countArgument,
+  );
+  add('reset <name>', `erase the ${EVERYTHING}, and begin again`, reset, 'reset').option('--yes', YES);
+  add('delete <name>', 'delete a server projection, and erase its states', remove, 'deleted')
+    .option('--erase-output', 'also erase its results and emitted events')
+    .option('--yes', YES);
+  for (const command of parent.commands) addServerFlags(command);
+}
+
+async function create({ projections, name, argument = '', flags, terminal, call }: Invocation): Promise<void> {
+  await projections.create(name, await readScript(argument, terminal), {
+    ...call,
+    emit: flags.emit,
+    stopped: flags.stopped,
+  });
+}
+
+async function list({ projections, flags, terminal, call }: Invocation): Promise<void> {
+  const all = await projections.list(call);
+  if (flags.json === true) for (const one of all) await writeJson(terminal.stdout, one);
+  else if (all.length === 0) terminal.stderr.write('no server projections\n');
+  else await write(terminal.stdout, `${projectionsTable(all)}\n`);
+}
+
+async function show({ projections, name, flags, terminal, call }: Invocation): Promise<void> {
+  const projection = await projections.get(name, call);
+  if (flags.json === true) return writeJson(terminal.stdout, projection);
+  const text = flags.script === true ? projection.script.replace(/\r\n?/g, '\n').trimEnd() : projectionText(projection);
+  return write(terminal.stdout, `${text}\n`);
+}
+
+async function printState(invocation: Invocation): Promise<void> {
+  const { projections, name, argument: partition, flags, terminal, call } = invocation;
+  const atLeast = flags.atLeast ?? (flags.wait === true ? 'end' : null);
+  const found = await projections.state(name, { ...call, partition, atLeast });
+  const field = flags.result === true ? 'result' : 'state';
+  if (found[field] !== undefined) return writeJson(terminal.stdout, found[field]);
+  const place = partition === undefined ? 'without a partition' : `for the partition "${partition}"`;
+  throw new CommandFailure(`server projection "${name}" has no ${field} ${place}`, EXIT.notFound);
+}
+
+async function update(invocation: Invocation): Promise<void> {
+  const { projections, name, argument, flags, terminal, call } = invocation;
+  const script = argument === undefined ? undefined : await readScript(argument, terminal);
+  const run = (): Promise<void> => projections.update(name, { script, emit: flags.emit, reset: flags.reset }, call);
+  return flags.reset === true ? erasing(invocation, 'Reset', EVERYTHING, run) : run();
+}
+
+function skip({ projections, name, argument = '', call }: Invocation): Promise<void> {
+  return projections.skip(name, countArgument(argument), call);
+}
+
+function reset(invocation: Invocation): Promise<void> {
+  const { projections, name, call } = invocation;
+  return erasing(invocation, 'Reset', EVERYTHING, () => projections.reset(name, call));
+}
+
+function remove(invocation: Invocation): Promise<void> {
+  const { projections, name, flags, call } = invocation;
+  const { eraseOutput = false } = flags;
+  const run = (): Promise<void> => projections.delete(name, { ...call, eraseOutput });
+  return erasing(invocation, 'Delete', eraseOutput ? EVERYTHING : 'states', run);
+}
+
+/** Asks for confirmation, begins a reset or deletion, and waits for its end. */
+async function erasing(invocation: Invocation, verb: string, what: string, begin: () => Promise<void>): Promise<void> {
+  const { projections, name, flags, terminal, call } = invocation;
+  await projections.get(name, call);
+  await confirm(`${verb} server projection "${name}", and erase its ${what} for good?`, flags, terminal);
+  let line = `erasing the ${what}`;
+  const status = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => line);
+  try {
+    await begin();
+    for (;;) {
+      const found = (await projections.list(call)).find((one) => one.name === name);
+      if (found?.status !== 'resetting' && found?.status !== 'deleting') return;
+      line = found.error ?? `erasing the ${what}; this goes on if you stop waiting`;
+      await delay(terminal.clock, POLL_MILLIS, terminal.interrupted);
+    }
+  } finally {
+    status.finish();
+  }
+}

@@ -1,0 +1,175 @@
+/**
+ * Manages server projections, and reads their states. Read models, which run in the application,
+ * are in `projections/`.
+ */
+import { randomUUID } from 'node:crypto';
+import { PROJECTION_STATUSES } from '../domain/server-projection.ts';
+import type { ServerProjection } from '../domain/server-projection.ts';
+import * as wire from '../wire/gen/graveyar/v1/projections.ts';
+import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
+import type { CallOptions } from './client-options.ts';
+import { malformed } from './cluster-state.ts';
+import type { Caller } from './connection/caller.ts';
+
+/** Options of {@link ServerProjectionsClient.create}. */
+export interface NewServerProjection extends CallOptions {
+  /** Whether the script may call `emit` and `linkTo`. Default: false. */
+  readonly emit?: boolean | undefined;
+  /** Whether the projection waits for `start`. Default: false. */
+  readonly stopped?: boolean | undefined;
+}
+
+/** What is left out stays as it is. */
+export interface ServerProjectionChange {
+  readonly script?: string | undefined;
+  readonly emit?: boolean | undefined;
+  /** Also resets the projection, so that the new script never sees an old state. */
+  readonly reset?: boolean | undefined;
+}
+
+/** Options of {@link ServerProjectionsClient.state}. */
+export interface ServerProjectionStateOptions extends CallOptions {
+  /** The stream id with `foreachStream`, or the key of `partitionBy`. */
+  readonly partition?: string | undefined;
+  /** Waits until the state includes the event at this position, or all events that are stored. */
+  readonly atLeast?: number | 'end' | null | undefined;
+}
+
+/** The state of one partition. */
+export interface ServerProjectionState<State = unknown, Result = State> {
+  /** It is undefined if the partition has no state. */
+  readonly state: State | undefined;
+  /** The state after `transformBy`. It is also undefined if `filterBy` has refused it. */
+  readonly result: Result | undefined;
+  /** The state includes at least the events up to this position. */
+  readonly position: number | null;
+}
+
+const SERVICE = wire.ProjectionsService;
+
+/** A call that names a missing projection rejects with the code PROJECTION_NOT_FOUND. */
+export class ServerProjectionsClient {
+  readonly #caller: Caller;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  /**
+   * Creates a projection from JavaScript or TypeScript. It begins with the first event, and runs
+   * with the caller's rights. Rejects with the code PROJECTION_EXISTS when its name is taken.
+   */
+  async create(name: string, script: string, options: NewServerProjection = {}): Promise<void> {
+    const emit = checkBoolean(options.emit ?? false, 'emit');
+    const stopped = checkBoolean(options.stopped ?? false, 'stopped');
+    const request = { name, script: checkText(script, 'script'), emit, stopped, id: randomUUID() };
+    await this.#change(SERVICE.createProjection, request, options);
+  }
+
+  /** Changes a projection, which keeps its states and its position. The caller becomes its owner. */
+  async update(name: string, change: ServerProjectionChange, options: CallOptions = {}): Promise<void> {
+    if (typeof change !== 'object') throw invalid('change', 'is not an object', 'for example { script }');
+    const script = change.script === undefined ? undefined : checkText(change.script, 'script');
+    const emit = change.emit === undefined ? undefined : checkBoolean(change.emit, 'emit');
+    const reset = checkBoolean(change.reset ?? false, 'reset');
+    await this.#change(SERVICE.updateProjection, { name, script, emit, reset }, options);
+  }
+
+  /** Starts a stopped projection. A faulted projection tries its event again. */
+  start(name: string, options: CallOptions = {}): Promise<void> {
+    return this.#change(SERVICE.startProjection, { name }, options);
+  }
+
+  /** Stops a projection. Its states stay readable. */
+  stop(name: string, options: CallOptions = {}): Promise<void> {
+    return this.#change(SERVICE.stopProjection, { name }, options);
+  }
+
+  /**
+   * Erases the states, results and emitted events, and begins again with the first event. A long
+   * reset goes on after the call, with the status `resetting`.
+   */
+  reset(name: string, options: CallOptions = {}): Promise<void> {
+    return this.#change(SERVICE.resetProjection, { name }, options);
+  }
+
+  /** Lets a faulted projection go on after the event at `fault.position`. */
+  async skip(name: string, position: number, options: CallOptions = {}): Promise<void> {
+    await this.#change(SERVICE.skipProjectionEvent, { name, position: checkWhole(position, 'position') }, options);
+  }
+
+  /**
+   * Deletes a projection and erases its states. Its results and emitted events stay, unless
+   * `eraseOutput` is set. Succeeds when there is none.
+   */
+  async delete(name: string, options: CallOptions & { readonly eraseOutput?: boolean } = {}): Promise<void> {
+    const eraseOutput = checkBoolean(options.eraseOutput ?? false, 'eraseOutput');
+    await this.#change(SERVICE.deleteProjection, { name, eraseOutput }, options);
+  }
+
+  /** Returns a projection with its script, status and lag. */
+  get(name: string, options: CallOptions = {}): Promise<ServerProjection> {
+    const request = (): Uint8Array => wire.GetProjectionRequest.encode({ name: checkText(name, 'name') }).finish();
+    const read = (answer: Uint8Array): ServerProjection =>
+      projectionOf(wire.GetProjectionResponse.decode(answer).projection);
+    return this.#caller.unary(SERVICE.getProjection.path, request, read, options);
+  }
+
+  /** Returns the projections that the caller may read, sorted by name. */
+  list(options: CallOptions = {}): Promise<ServerProjection[]> {
+    const read = (answer: Uint8Array): ServerProjection[] =>
+      wire.ListProjectionsResponse.decode(answer).projections.map(projectionOf);
+    return this.#caller.unary(SERVICE.listProjections.path, () => new Uint8Array(0), read, options);
+  }
+
+  /**
+   * Returns the state of a partition. With `atLeast`, it rejects with the code PROJECTION_NOT_READY
+   * if the projection is stopped, faulted or blocked before that position.
+   */
+  state<State = unknown, Result = State>(
+    name: string,
+    options: ServerProjectionStateOptions = {},
+  ): Promise<ServerProjectionState<State, Result>> {
+    const request = (): Uint8Array => {
+      if (typeof options !== 'object') throw invalid('options', 'is not an object', 'for example { partition }');
+      const { partition = '', atLeast = null } = options;
+      return wire.GetProjectionStateRequest.encode({
+        name: checkText(name, 'name'),
+        partition: checkText(partition, 'partition'),
+        atLeast: atLeast === null || atLeast === 'end' ? undefined : checkWhole(atLeast, 'atLeast'),
+        wait: atLeast === 'end',
+      }).finish();
+    };
+    const read = (answer: Uint8Array): ServerProjectionState<State, Result> => {
+      const { state, result, position = null } = wire.GetProjectionStateResponse.decode(answer);
+      return { state: parsed(state) as State | undefined, result: parsed(result) as Result | undefined, position };
+    };
+    return this.#caller.unary(SERVICE.getProjectionState.path, request, read, options);
+  }
+
+  #change<Request extends { readonly name: string }>(
+    method: { readonly path: string; readonly requestSerialize: (request: Request) => Uint8Array },
+    request: Request,
+    options: CallOptions,
+  ): Promise<void> {
+    const encode = (): Uint8Array => method.requestSerialize({ ...request, name: checkText(request.name, 'name') });
+    return this.#caller.unary(method.path, encode, () => undefined, options, 'append');
+  }
+}
+
+function parsed(json: Uint8Array): unknown {
+  return json.length === 0 ? undefined : JSON.parse(new TextDecoder().decode(json));
+}
+
+function projectionOf(message: wire.ServerProjection | undefined): ServerProjection {
+  if (message === undefined) throw malformed();
+  const { status, error = null, fault, position = null } = message;
+  return {
+    ...message,
+    // A later release may know more reasons why a projection does not run.
+    status: PROJECTION_STATUSES[status - 1] ?? 'blocked',
+    error,
+    fault: fault === undefined ? null : { ...fault, line: fault.line ?? null },
+    position,
+  };
+}

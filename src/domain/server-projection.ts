@@ -1,0 +1,73 @@
+/**
+ * Server projections: scripts that the leader runs over the events. This file has their names and
+ * their status, which the server, the SDK and the web page share. Pure.
+ */
+import { StoreError } from './errors.ts';
+import { limits } from './limits.ts';
+import { invalidArgument, validateText } from './validate/validate-text.ts';
+
+/**
+ * The statuses, in the order of their numbers in the API.
+ *
+ * - `faulted`: it cannot handle an event, and waits for a correction or a skip.
+ * - `blocked`: something else is wrong, such as a full disk. It keeps trying.
+ * - `resetting`, `deleting`: it is erasing what it has written.
+ */
+export const PROJECTION_STATUSES = ['running', 'stopped', 'faulted', 'blocked', 'resetting', 'deleting'] as const;
+export type ServerProjectionStatus = (typeof PROJECTION_STATUSES)[number];
+
+/** The event that a server projection cannot handle. */
+export interface ServerProjectionFault {
+  readonly position: number;
+  readonly streamId: string;
+  readonly revision: number;
+  /** The line of the script, counted from 1. It is null if no line is to blame. */
+  readonly line: number | null;
+}
+
+/** A server projection, and how far it has got. */
+export interface ServerProjection {
+  readonly name: string;
+  /** Lists leave the script empty. */
+  readonly script: string;
+  /** Whether the script may call `emit` and `linkTo`. */
+  readonly emit: boolean;
+  /** The user with whose rights it runs. The name is empty without authentication. */
+  readonly owner: string;
+  /** The number of updates. */
+  readonly version: number;
+  readonly status: ServerProjectionStatus;
+  /** Why it is faulted or blocked. */
+  readonly error: string | null;
+  readonly fault: ServerProjectionFault | null;
+  /** The effects of all events up to this position are stored. It is null at the beginning. */
+  readonly position: number | null;
+  /** The events that have reached a handler since the creation or the last reset. */
+  readonly handledEvents: number;
+  /** The positions from the oldest event that waits for it to the end of the store. */
+  readonly lagPositions: number;
+  /** The age of that event, or 0 if no event waits. */
+  readonly lagMillis: number;
+  /** The newest messages of `log` on this leader. Lists leave them out. */
+  readonly logs: readonly string[];
+}
+
+/** Only the names of built-in projections begin with `$`. */
+const NAME = /^\$?[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.:@ -]*(?<! )$/u;
+
+/** Returns the name. Throws INVALID_ARGUMENT. */
+export function validateProjectionName(name: string): string {
+  validateText(name, 1, limits.projectionNameBytes, () => 'name');
+  if (NAME.test(name)) return name;
+  throw invalidArgument('name', 'is not a name', 'a letter, digit or "_", followed by these, inner spaces and . : @ -');
+}
+
+/** Returns the error that says `server projection "name" …`, continued by `predicate`. */
+export function projectionError(
+  code: 'PROJECTION_NOT_FOUND' | 'PROJECTION_EXISTS' | 'PROJECTION_NOT_READY',
+  name: string,
+  predicate: string,
+): StoreError {
+  const reason = `server projection "${name}" ${predicate}`;
+  return new StoreError(code, reason, { reason });
+}

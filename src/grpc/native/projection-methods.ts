@@ -1,0 +1,90 @@
+/**
+ * The methods of the Projections service. The leader answers all of them, and the job validates the
+ * requests and checks the rights.
+ */
+import { isStoreError } from '../../domain/errors.ts';
+import { PROJECTION_STATUSES } from '../../domain/server-projection.ts';
+import type { ServerProjection } from '../../domain/server-projection.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { ProjectionCall, Projections } from '../../jobs/projections/projections.ts';
+import * as wire from '../../wire/gen/graveyar/v1/projections.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
+import { leaderCalls } from '../calls/forwarded-method.ts';
+import type { Forwarder } from '../calls/forwarder.ts';
+import type { ServedCall } from '../calls/identified-call.ts';
+import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+
+type Key = keyof typeof wire.ProjectionsService;
+
+const NO_FIELDS = new Uint8Array(0);
+
+/** Returns the call as the job takes it. */
+export function projectionCall(signal: AbortSignal, { admitted }: ServedCall): ProjectionCall {
+  return { signal, guard: admitted?.projections ?? null };
+}
+
+/** Creates the calls of each method. */
+export function projectionMethods(job: Projections, forwarder: Forwarder | null): Record<Key, CallFactory> {
+  const method = <Request extends object>(
+    key: Key,
+    type: wire.MessageFns<Request>,
+    run: (request: Request, call: ProjectionCall) => Promise<Uint8Array> | Promise<void>,
+  ): CallFactory => {
+    const definition: UnaryMethod<Request, unknown> = {
+      read: (message) => decodeRequest(type, message),
+      target: (request) => ('name' in request ? String(request.name) : ''),
+      run: (request, signal, call) => run(request, projectionCall(signal, call)),
+      encode: (response) => (response instanceof Uint8Array ? response : NO_FIELDS),
+    };
+    return leaderCalls(definition, wire.ProjectionsService[key].path, forwarder, true);
+  };
+  return {
+    createProjection: method('createProjection', wire.CreateProjectionRequest, (one, call) => job.create(one, call)),
+    updateProjection: method('updateProjection', wire.UpdateProjectionRequest, ({ name, ...change }, call) =>
+      job.update(name, change, call),
+    ),
+    startProjection: method('startProjection', wire.StartProjectionRequest, ({ name }, call) => job.start(name, call)),
+    stopProjection: method('stopProjection', wire.StopProjectionRequest, ({ name }, call) => job.stop(name, call)),
+    resetProjection: method('resetProjection', wire.ResetProjectionRequest, ({ name }, call) => job.reset(name, call)),
+    skipProjectionEvent: method('skipProjectionEvent', wire.SkipProjectionEventRequest, async (request, call) => {
+      if (request.position === undefined) throw invalidArgument('position', 'is missing', 'the position of the fault');
+      await job.skip(request.name, request.position, call);
+    }),
+    deleteProjection: method('deleteProjection', wire.DeleteProjectionRequest, ({ name, eraseOutput }, call) =>
+      job.delete(name, eraseOutput ? 'output' : 'states', call).catch((error: unknown) => {
+        // The request may be a retry.
+        if (!isStoreError(error) || !error.is('PROJECTION_NOT_FOUND')) throw error;
+      }),
+    ),
+    getProjection: method('getProjection', wire.GetProjectionRequest, async ({ name }, call) =>
+      wire.GetProjectionResponse.encode({ projection: messageOf(await job.get(name, call)) }).finish(),
+    ),
+    listProjections: method('listProjections', wire.ListProjectionsRequest, async (_, call) =>
+      wire.ListProjectionsResponse.encode({ projections: (await job.list(call)).map(messageOf) }).finish(),
+    ),
+    getProjectionState: method('getProjectionState', wire.GetProjectionStateRequest, async (request, call) => {
+      const found = await job.state(
+        request.name,
+        request.partition,
+        request.atLeast ?? (request.wait ? 'end' : null),
+        call,
+      );
+      return wire.GetProjectionStateResponse.encode({
+        state: Buffer.from(found.state ?? ''),
+        result: Buffer.from(found.result ?? ''),
+        position: found.position ?? undefined,
+      }).finish();
+    }),
+  };
+}
+
+function messageOf({ status, error, fault, position, logs, ...same }: ServerProjection): wire.ServerProjection {
+  return {
+    ...same,
+    status: (PROJECTION_STATUSES.indexOf(status) + 1) as wire.ProjectionStatus,
+    error: error ?? undefined,
+    fault: fault === null ? undefined : { ...fault, line: fault.line ?? undefined },
+    position: position ?? undefined,
+    logs: [...logs],
+  };
+}

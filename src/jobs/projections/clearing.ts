@@ -1,0 +1,128 @@
+/**
+ * Erases what a projection has written, one bounded transaction at a time. It stores no progress:
+ * deleted streams are not listed, and erased events have no tags, so a new leader finds the rest.
+ *
+ * Invariant: an event that someone else has appended to an output stream stays readable.
+ */
+import type { StreamAppend } from '../../domain/append.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
+import { ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import type { ErasureRequest } from '../../domain/removal/erasure.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import { jsonEvent } from '../job-events.ts';
+import { authorTag, isOutputOf, RESULT_TAG, RESULTS_PREFIX } from './output.ts';
+import { ANY, deletionPart } from './records.ts';
+import type { Definition, Extent } from './records.ts';
+import { eventFrom, eventsOf, streamChunks } from './store-events.ts';
+
+/** Yields transactions. The caller must have committed each before it asks for the next. */
+export type Removals = AsyncGenerator<StreamAppend[], void, undefined>;
+
+const STREAMS_AT_ONCE = 250;
+/** The events that are examined for one transaction, which bounds its time. */
+const EVENTS_AT_ONCE = 50_000;
+
+/** Returns the part that erases events of a stream. Without ranges, it erases all of them. */
+export function erasurePart(name: string, streamId: string, ranges: ErasureRequest['ranges']): StreamAppend {
+  const metadata = Buffer.from(JSON.stringify({ requestedBy: '' }));
+  const events = [{ ...jsonEvent(ERASURE_EVENT_TYPE, {}), metadata }];
+  const erasure = { streamId, ranges, reason: `outdated data of server projection "${name}"` };
+  return { streamId: ERASURES_STREAM, events, expectedVersion: ANY, erasure };
+}
+
+/** Removes the streams of states, which begin with `prefix`, and the output within the extent. */
+export async function* clear(store: StoreReads, definition: Definition, prefix: string, extent: Extent): Removals {
+  const { name } = definition;
+  for (let after: string | null = null; ;) {
+    const ids: string[] = (await store.listStreams(prefix, after, STREAMS_AT_ONCE)).map(({ streamId }) => streamId);
+    if (ids.length === 0) break;
+    yield ids.flatMap((streamId) => [deletionPart(streamId, ANY), erasurePart(name, streamId, null)]);
+    after = ids.at(-1) ?? null;
+  }
+  if (extent !== 'states') yield* eraseOutput(store, definition, authorTag(name), extent === 'emitted');
+}
+
+/** Removes the projection's output that has this tag. */
+export async function* eraseOutput(
+  store: StoreReads,
+  definition: Definition,
+  tag: string,
+  keepsResults = false,
+): Removals {
+  const isDue = (event: RecordedEvent): boolean =>
+    isOutputOf(definition, event) &&
+    event.tags.includes(tag) &&
+    !(keepsResults && event.tags.some((one) => one.startsWith(RESULT_TAG)));
+  for (let from = 0; ;) {
+    const firsts = await firstOfStreams(store, tag, from, isDue);
+    if (firsts[0] === undefined) return;
+    from = firsts[0].position;
+    const budget = { events: EVENTS_AT_ONCE };
+    const parts: StreamAppend[] = [];
+    for (const { streamId, revision } of firsts) {
+      if (budget.events <= 0) break;
+      const ranges = await dueRanges(streamChunks(store, streamId, revision), isDue, budget);
+      parts.push(...(await removalOf(store, definition.name, streamId, ranges)));
+    }
+    yield parts;
+  }
+}
+
+type IsDue = (event: RecordedEvent) => boolean;
+type Place = Pick<RecordedEvent, 'streamId' | 'revision' | 'position'>;
+type Ranges = [from: number, to: number][];
+
+/** Finds the next streams that have due events, each with the first of those events. */
+async function firstOfStreams(store: StoreReads, tag: string, from: number, isDue: IsDue): Promise<Place[]> {
+  const firsts = new Map<string, Place>();
+  let found = 0;
+  for await (const chunk of store.readQuery({ items: [{ types: [], tags: [tag] }] }, from, 'forwards')) {
+    for (const { streamId, revision, position } of chunk.flatMap(eventsOf).filter(isDue)) {
+      if (!firsts.has(streamId)) firsts.set(streamId, { streamId, revision, position });
+      found += 1;
+    }
+    if (found >= STREAMS_AT_ONCE) break;
+  }
+  return [...firsts.values()].slice(0, STREAMS_AT_ONCE);
+}
+
+async function dueRanges(
+  chunks: AsyncIterable<readonly RecordedEvent[]>,
+  isDue: IsDue,
+  budget: { events: number },
+): Promise<Ranges> {
+  const ranges: Ranges = [];
+  for await (const chunk of chunks) {
+    for (const { revision } of chunk.filter(isDue)) {
+      const last = ranges.at(-1);
+      if (last?.[1] === revision - 1) last[1] = revision;
+      else ranges.push([revision, revision]);
+    }
+    budget.events -= chunk.length;
+    if (budget.events <= 0 || ranges.length >= limits.erasureRanges) break;
+  }
+  return ranges.slice(0, limits.erasureRanges);
+}
+
+/** Erases the ranges. If the stream begins with the first range, its events also leave the stream. */
+async function removalOf(store: StoreReads, name: string, streamId: string, ranges: Ranges): Promise<StreamAppend[]> {
+  const [first, ...others] = ranges;
+  if (first === undefined) return [];
+  const [from, to] = first;
+  if ((await eventFrom(store, streamId, 0))?.revision !== from) return [erasurePart(name, streamId, ranges)];
+  // Results that a maximum count has hidden cannot be found, but may still be on a disk.
+  const erasure = erasurePart(name, streamId, streamId.startsWith(RESULTS_PREFIX) ? [[0, to], ...others] : ranges);
+  if ((await store.stream(streamId))?.lastRevision === to) {
+    return [deletionPart(streamId, { kind: 'revision', revision: to }), erasure];
+  }
+  const document = await store.metadata(streamId);
+  const truncation: StreamAppend = {
+    streamId: metadataStreamOf(streamId),
+    events: [{ ...jsonEvent(METADATA_EVENT_TYPE, {}), data: withTruncation(document?.data ?? null, String(to + 1)) }],
+    expectedVersion: document === null ? { kind: 'no-stream' } : { kind: 'revision', revision: document.revision },
+    change: 'set',
+  };
+  return [truncation, erasure];
+}

@@ -1,0 +1,230 @@
+/**
+ * The projections while this member leads: the job's instance. It creates and updates projections,
+ * and says how far an erasure has reached them.
+ *
+ * Invariant: without projections, it neither listens to the store nor starts the sandbox.
+ */
+import { randomUUID } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
+import { LEVEL_0_3 } from '../../domain/feature-level.ts';
+import { limits } from '../../domain/limits.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
+import { projectionError } from '../../domain/server-projection.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { dropOldest } from '../../lib/collections/drop-oldest.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+import type { JobInstance } from '../leader-job.ts';
+import { coversResultsOf, validateTarget } from './output.ts';
+import type { Declared } from './output.ts';
+import { OwnerRights } from './owner-rights.ts';
+import { writeFenced } from './progress.ts';
+import { creationParts, firstCheckpoint, readProjections } from './records.ts';
+import type { Checkpoint, Definition, StoredProjection } from './records.ts';
+import { Runner } from './runner.ts';
+import type { RunnerParts } from './runner.ts';
+import type { Script, ScriptDefinition } from './sandbox/script.ts';
+import { SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
+
+/** How far an erasure has reached the projections. */
+export interface ErasureReach {
+  /** The projections that may hold derived data until they are reset. */
+  readonly holding: readonly string[];
+  /** The projections that have not followed the erasure yet. */
+  readonly pending: readonly string[];
+  /** The erasures that the projections have added lie at or below this position. */
+  readonly position: number;
+}
+
+/** The change of a checkpoint that begins a reset. */
+export const RESET: Partial<Checkpoint> = { clearing: { extent: 'output', deletes: false } };
+
+const REACHES_MAX = 1000;
+
+export class Directory implements JobInstance {
+  readonly parts: RunnerParts;
+  readonly #runners = new Map<string, Runner>();
+  /** Creations and updates take turns, because each is checked against all other projections. */
+  readonly #defining = new ConcurrencyLimit(1);
+  readonly #reaches = new Map<number, ErasureReach>();
+  #erasuresEnd = 0;
+  #listeners: (() => void)[] = [];
+
+  private constructor(parts: Omit<RunnerParts, 'erasuresEnd'>) {
+    this.parts = { ...parts, erasuresEnd: () => this.#erasuresEnd };
+    setMaxListeners(0, parts.signal);
+  }
+
+  /** Reads the projections, and runs them. */
+  static async open(parts: Omit<RunnerParts, 'erasuresEnd'>): Promise<Directory> {
+    await parts.store.awaitLinearizable(parts.signal);
+    const directory = new Directory(parts);
+    try {
+      for (const stored of await readProjections(parts.store)) await directory.#add(stored, null);
+    } catch (error) {
+      directory.end();
+      throw error;
+    }
+    return directory;
+  }
+
+  /** All runners, sorted by name. */
+  get runners(): Runner[] {
+    const present = [...this.#runners.values()].filter(({ isGone }) => !isGone);
+    return present.sort((a, b) => (a.definition.name < b.definition.name ? -1 : 1));
+  }
+
+  /** Throws PROJECTION_NOT_FOUND. */
+  runner(name: string): Runner {
+    const runner = this.#runners.get(name);
+    if (runner?.isGone !== false) throw projectionError('PROJECTION_NOT_FOUND', name, 'does not exist');
+    return runner;
+  }
+
+  /** Does nothing if the same request has created the projection before. */
+  create(given: Omit<Definition, 'id' | 'version'>, isStarted: boolean): Promise<void> {
+    return this.#defining.run(async () => {
+      const { name, requestId } = given;
+      const existing = this.#runners.get(name);
+      if (existing?.definition.requestId === requestId) return;
+      if (existing?.isGone === false) {
+        const predicate = existing.status === 'deleting' ? 'is still being deleted' : 'exists already';
+        throw projectionError('PROJECTION_EXISTS', name, predicate);
+      }
+      if (this.runners.length >= limits.projections) {
+        throw invalidArgument('name', 'would be one too many', `${limits.projections} server projections`);
+      }
+      const definition = { ...given, id: randomUUID(), version: 0 };
+      await this.#withScript(definition, async (script) => {
+        const erasuresEnd = await this.#readErasuresEnd();
+        const checkpoint = firstCheckpoint({ isStarted, erasuresEnd, emptyAt: this.parts.store.appliedEnd });
+        const revision = await writeFenced(this.parts, name, creationParts(definition, checkpoint), LEVEL_0_3);
+        await this.#add({ definition, checkpoint, revision }, script);
+      });
+    });
+  }
+
+  /** Replaces the definition with what `revise` makes of it. */
+  update(runner: Runner, revise: (old: Definition) => Definition, resets: boolean): Promise<void> {
+    return this.#defining.run(() => {
+      const revised = revise(runner.definition);
+      const version = revised.version + (isDeepStrictEqual(revised, runner.definition) ? 0 : 1);
+      return this.#withScript(revised, (script) =>
+        runner.change(() => {
+          const { isMixed, handledEvents } = runner.checkpoint;
+          const old = runner.feed?.script.definition;
+          const { source, partitioning } = script.definition;
+          const isAlike = old?.partitioning === partitioning && isDeepStrictEqual(old.source, source);
+          const checkpoint = { isMixed: isMixed || (handledEvents > 0 && !isAlike), ...(resets ? RESET : {}) };
+          return { checkpoint, redefined: { definition: { ...revised, version }, script } };
+        }),
+      );
+    });
+  }
+
+  /** Returns null if there are no projections, or the event at the position is no erasure. */
+  async reachOf(position: number): Promise<ErasureReach | null> {
+    const erasure = this.#runners.size === 0 ? null : await this.#erasureAt(position);
+    if (erasure === null) return null;
+    const holding: string[] = [];
+    const pending: string[] = [];
+    for (const { definition, checkpoint, feed, problem } of this.runners) {
+      const { emptyAt, erasuresEnd, handledEvents, hasEmitted, isMixed, clearing } = checkpoint;
+      if (emptyAt > position) continue;
+      const isBehind = erasuresEnd <= erasure.revision;
+      const mayHaveRead = handledEvents > 0 && (isMixed || (feed?.mayRead(erasure.streamId) ?? true));
+      const isRebuilt = feed?.isPerStream === true && !isBehind && !hasEmitted && !isMixed;
+      if (isBehind && problem === null && clearing === null) pending.push(definition.name);
+      else if (mayHaveRead && !isRebuilt) holding.push(definition.name);
+    }
+    // The position must stand still, or a wait would never end while others go on erasing.
+    const known = this.#reaches.get(position);
+    if (known !== undefined && isDeepStrictEqual([known.holding, known.pending], [holding, pending])) return known;
+    const newest = await this.parts.store.stream(ERASURES_STREAM);
+    const reach = { holding, pending, position: newest?.lastPosition ?? position };
+    this.#reaches.set(position, reach);
+    dropOldest(this.#reaches, REACHES_MAX);
+    return reach;
+  }
+
+  /** There is nothing to save, because every effect is stored with its checkpoint. */
+  drain(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** Stops listening to the store. */
+  end(): void {
+    for (const stop of this.#listeners.splice(0)) stop();
+  }
+
+  async #add(stored: StoredProjection, script: Script | null): Promise<void> {
+    const { store, signal } = this.parts;
+    const { name } = stored.definition;
+    signal.throwIfAborted();
+    const runner = new Runner(this.parts, stored, script);
+    this.#runners.set(name, runner);
+    void runner.run().then(() => {
+      if (this.#runners.get(name) === runner && runner.isGone) this.#runners.delete(name);
+      if (this.#runners.size === 0) this.end();
+    });
+    if (this.#listeners.length > 0) return;
+    this.#listeners = [store.onApplied(this.#applied), store.keepCurrent?.() ?? (() => undefined)];
+    const end = await this.#readErasuresEnd();
+    this.#erasuresEnd = Math.max(this.#erasuresEnd, end);
+    runner.changes.changed();
+  }
+
+  readonly #applied = (appends: readonly StoredAppend[]): void => {
+    const erasure = appends.findLast((append) => append.isSystem && append.streamId === ERASURES_STREAM);
+    if (erasure !== undefined) this.#erasuresEnd = erasure.firstRevision + erasure.count;
+    for (const { changes } of this.#runners.values()) changes.changed();
+  };
+
+  async #readErasuresEnd(): Promise<number> {
+    return ((await this.parts.store.stream(ERASURES_STREAM))?.lastRevision ?? -1) + 1;
+  }
+
+  async #erasureAt(position: number): Promise<{ readonly streamId: string; readonly revision: number } | null> {
+    for await (const [append] of this.parts.store.readAll(position, 'forwards')) {
+      if (append === undefined) continue;
+      if (append.streamId !== ERASURES_STREAM || append.firstPosition > position) break;
+      const { data, revision } = append.event(position - append.firstPosition);
+      const erasure = decodeErasure(data);
+      return erasure && { streamId: erasure.streamId, revision };
+    }
+    return null;
+  }
+
+  /** Loads and checks the script, and passes it to `use`. It is closed again if anything fails. */
+  async #withScript({ name, owner, script: text }: Definition, use: (script: Script) => Promise<void>): Promise<void> {
+    if (name.startsWith(SYSTEM_PREFIX) && SYSTEM_SCRIPTS.get(name) !== text) {
+      throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
+    }
+    const script = await this.parts.sandbox.load(text);
+    try {
+      this.#checkStreams(name, script.definition);
+      await new OwnerRights(name, this.parts.access.actingFor(owner)).checkSource(script.definition);
+      await use(script);
+    } catch (error) {
+      script.close();
+      throw error;
+    }
+  }
+
+  #checkStreams(name: string, script: ScriptDefinition): void {
+    const system = script.source?.streams.find(isSystemStream);
+    if (system !== undefined) throw invalidArgument('script', `reads the system stream "${system}"`, 'other streams');
+    for (const target of [script.resultStream, script.partitionResultStream]) {
+      if (target !== null) validateTarget(name, target, 'script');
+    }
+    for (const { definition, feed } of this.runners) {
+      if (feed === null) continue;
+      const other: Declared = [definition.name, feed.script.definition];
+      if (!coversResultsOf([name, script], other) && !coversResultsOf(other, [name, script])) continue;
+      const problem = `could share result streams with server projection "${definition.name}"`;
+      throw invalidArgument('name', problem, 'another name, or other streams through outputTo');
+    }
+  }
+}

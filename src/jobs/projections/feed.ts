@@ -1,0 +1,105 @@
+/**
+ * Finds what waits for a projection: the events of its source and, with `foreachStream`, the
+ * deletions of streams. It knows nothing of rights.
+ */
+import type { RecordedEvent } from '../../domain/event.ts';
+import { compileFilter } from '../../domain/query/compiled-filter.ts';
+import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { openAll } from '../../pipeline/read/read-plan.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+import { ancestorsOf } from './output.ts';
+import type { Script, ScriptInput } from './sandbox/script.ts';
+
+/**
+ * The stream of `input` was deleted when it had the events below a revision. Every later change of
+ * its metadata says so again, and replaces the event that said it before.
+ */
+export interface Deletion {
+  readonly input: ScriptInput;
+  readonly below: number;
+}
+
+/** The next events, or the next deletion. Nothing else waits below the position `end`. */
+export interface Portion {
+  readonly events: readonly RecordedEvent[];
+  readonly deletion?: Deletion;
+  readonly end: number;
+}
+
+const PORTION_EVENTS = 1000;
+/** For fewer positions than this, a scan costs less than opening an index. */
+const INDEX_FROM = 10_000;
+
+export class Feed {
+  readonly script: Script;
+  /** Whether each stream is a partition. */
+  readonly isPerStream: boolean;
+  readonly #name: string;
+  readonly #store: StoreReads;
+  readonly #index: CompiledFilter | null;
+  readonly #filters: readonly CompiledFilter[];
+
+  constructor(name: string, script: Script, store: StoreReads) {
+    this.script = script;
+    this.isPerStream = script.definition.partitioning === 'stream';
+    this.#name = name;
+    this.#store = store;
+    // An index does not find the deletions.
+    this.#index = script.filter === null || this.isPerStream ? null : compileFilter(script.filter);
+    this.#filters = script.definition.source?.filters.map((filter) => compileFilter(filter)) ?? [];
+  }
+
+  /** Returns whether events of the stream may be in the source, whatever their types and tags. */
+  mayRead(streamId: string): boolean {
+    const { source } = this.script.definition;
+    if (isSystemStream(streamId)) return false;
+    if (source === null || source.streams.includes(streamId)) return true;
+    return this.#filters.some((filter) => filter.scope !== 'stream' || filter.test(streamId));
+  }
+
+  /** Returns whether the script gets the event. */
+  selects(event: RecordedEvent): boolean {
+    return this.script.selects(event) && (event.tags.length === 0 || !ancestorsOf(event).includes(this.#name));
+  }
+
+  /** Yields what waits from a position on, up to the end of the store. Portions may be empty. */
+  async *from(position: number): AsyncGenerator<Portion, void, undefined> {
+    const { appliedEnd } = this.#store;
+    if (position >= appliedEnd) return;
+    const index = appliedEnd - position < INDEX_FROM ? null : this.#index;
+    let end = position;
+    for await (const chunk of openAll(this.#store, index, 'forwards', false, this.isPerStream).open(position)) {
+      let events: RecordedEvent[] = [];
+      for (const append of chunk) {
+        const { firstPosition, count, isSystem } = append;
+        if (firstPosition >= appliedEnd) break;
+        const deletion = isSystem && this.isPerStream ? this.#deletionIn(append) : null;
+        if (deletion !== null) {
+          yield { events, end: firstPosition };
+          events = [];
+          yield { events: [], deletion, end: firstPosition + count };
+        }
+        for (let ordinal = Math.max(0, end - firstPosition); ordinal < count && !isSystem; ordinal++) {
+          const event = append.event(ordinal);
+          if (!this.selects(event) || events.push(event) < PORTION_EVENTS) continue;
+          yield { events, end: event.position + 1 };
+          events = [];
+        }
+        end = firstPosition + count;
+      }
+      yield { events, end };
+    }
+    yield { events: [], end: Math.max(end, appliedEnd) };
+  }
+
+  #deletionIn(append: StoredAppend): Deletion | null {
+    const streamId = subjectOf(append.streamId);
+    if (streamId === null || !this.mayRead(streamId)) return null;
+    const event = append.event(append.count - 1);
+    const below = decodeRetention(event.metadata).forgottenBelow;
+    return below === 0 ? null : { input: { ...event, streamId, revision: below - 1, isDeletion: true }, below };
+  }
+}

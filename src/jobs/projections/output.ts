@@ -1,0 +1,112 @@
+/**
+ * The output of a projection: its emitted events, links and results. They are ordinary events. This
+ * file gives them their streams, ids and tags. Pure, except for the random ids.
+ *
+ * Invariant: the tags of an output event name every projection that has led to it, and none of those
+ * gets the event. So a chain of events ends, however the scripts feed each other.
+ */
+import { randomUUID } from 'node:crypto';
+import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
+import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
+import { SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
+import { invalidArgument, validateStreamId } from '../../domain/validate/validate-text.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
+import type { Definition } from './records.ts';
+import type { Emitted, ScriptDefinition } from './sandbox/script.ts';
+import { partitionHash } from './states.ts';
+
+/** The default result streams of all projections begin with this. */
+export const RESULTS_PREFIX = '$projections-';
+/** Every result has a tag that begins with this, and so has every link to a result. */
+export const RESULT_TAG = '$result';
+
+const TRACKED_TYPE = '$StreamTracked';
+const AUTHOR_TAG = '$projection:';
+const VIA_TAG = '$via:';
+/** The id of an output event ends with this many digits of its projection's id. */
+const MARK_DIGITS = 8;
+
+/** Returns the tag of the projection's own output. */
+export function authorTag(name: string): string {
+  return AUTHOR_TAG + name;
+}
+
+/** Returns the tag of the results of one partition. */
+export function resultTag({ id }: Definition, partition: string): string {
+  return `${RESULT_TAG}:${partitionHash(id, partition)}`;
+}
+
+/** Returns the names of the projections that have led to the event. */
+export function ancestorsOf({ tags }: Pick<RecordedEvent, 'tags'>): string[] {
+  const named = tags.filter((tag) => tag.startsWith(AUTHOR_TAG) || tag.startsWith(VIA_TAG));
+  return named.map((tag) => tag.slice(tag.indexOf(':') + 1));
+}
+
+/**
+ * Returns whether the projection wrote the event. The tag alone would also match the output of an
+ * earlier projection with this name, and the events of an application that copies tags.
+ */
+export function isOutputOf({ id, name }: Definition, event: RecordedEvent): boolean {
+  return event.id.endsWith(id.slice(-MARK_DIGITS)) && event.tags.includes(authorTag(name));
+}
+
+/** Returns the event to store. `cause` is the event that the script was handling. */
+export function outputEvent(
+  { id, name }: Definition,
+  { type, data, metadata }: Omit<Emitted, 'streamId'>,
+  cause: Pick<RecordedEvent, 'id' | 'tags'>,
+  tags: readonly string[],
+): ProposedEvent {
+  const causedBy = { $causedBy: cause.id, ...(metadata === '' ? null : parseObject(metadata)) };
+  return {
+    id: randomUUID().slice(0, -MARK_DIGITS) + id.slice(-MARK_DIGITS),
+    type,
+    data: Buffer.from(data),
+    contentType: type === LINK_TYPE || type === TRACKED_TYPE || data === '' ? '' : 'application/json',
+    metadata: Buffer.from(JSON.stringify(causedBy)),
+    tags: [authorTag(name), ...new Set(ancestorsOf(cause).map((ancestor) => VIA_TAG + ancestor)), ...tags],
+  };
+}
+
+/** Returns the note that the projection has created a stream. */
+export function trackingNote(name: string, streamId: string): Emitted {
+  return { streamId: `${RESULTS_PREFIX}${name}-emittedstreams`, type: TRACKED_TYPE, data: streamId, metadata: '' };
+}
+
+/** Returns the stream that has the results, or with partitions a link to each result. */
+export function resultStream(name: string, script: ScriptDefinition): string {
+  return script.resultStream ?? `${RESULTS_PREFIX}${name}-result`;
+}
+
+/** Returns the stream with the results of a partition. A key that does not fit becomes a hash. */
+export function partitionResultStream({ id, name }: Definition, script: ScriptDefinition, partition: string): string {
+  if (partition === '') return resultStream(name, script);
+  const around = (script.partitionResultStream ?? `${RESULTS_PREFIX}${name}-{0}-result`).split('{0}');
+  const streamId = around.join(partition);
+  const fits = Buffer.byteLength(streamId) <= limits.streamIdBytes && !/[\p{Cc}\p{Cs}]/u.test(partition);
+  return fits ? streamId : around.join(partitionHash(id, partition));
+}
+
+/** Throws INVALID_ARGUMENT unless the projection may have output in a stream of this name. */
+export function validateTarget(name: string, streamId: string, field: string): void {
+  validateStreamId(streamId, () => field);
+  // The scripts of the built-in projections are our own.
+  if (!streamId.startsWith(SYSTEM_PREFIX) || name.startsWith(SYSTEM_PREFIX)) return;
+  if (streamId.startsWith(`${RESULTS_PREFIX}${name}-`)) return;
+  throw invalidArgument(field, `writes to the reserved stream "${streamId}"`, 'a name that does not begin with "$"');
+}
+
+/** A projection's name, and what its script declares. */
+export type Declared = readonly [name: string, script: ScriptDefinition];
+
+/**
+ * Returns whether a default result stream of the first projection can be one of the second. The
+ * partition `b-c` of `a` and the partition `c` of `a-b` would share `$projections-a-b-c-result`.
+ */
+export function coversResultsOf([name, script]: Declared, [otherName, other]: Declared): boolean {
+  const hasDefaults = ({ partitioning, partitionResultStream: pattern }: ScriptDefinition): boolean =>
+    partitioning !== 'none' && pattern === null;
+  if (!script.outputsResults || !other.outputsResults || !otherName.startsWith(`${name}-`)) return false;
+  return hasDefaults(script) && (hasDefaults(other) || other.resultStream === null);
+}

@@ -1,0 +1,113 @@
+/**
+ * The checkpoint of one projection, and the only way in which a projection writes.
+ *
+ * Invariant: every transaction expects the revision of the last checkpoint, so a deposed leader
+ * changes nothing. When the fence fails or an outcome is unknown, the job's instance ends, and the
+ * next one reads what is stored. Unlike `FencedCheckpoint`, it leaves retries to its caller, because
+ * a transaction can also be refused for its output.
+ */
+import type { AppendResult, ExpectedVersion, StreamAppend } from '../../domain/append.ts';
+import { isStoreError, notServing } from '../../domain/errors.ts';
+import type { ErrorCode } from '../../domain/errors.ts';
+import { defined } from '../../lib/assert.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import { checkpointPart, checkpointStream, removalParts } from './records.ts';
+import type { Checkpoint, StoredProjection } from './records.ts';
+
+export interface WriteParts {
+  readonly pipeline: Pick<EventPipeline, 'append'>;
+  readonly store: StoreReads;
+  /** Aborted when the job's instance ends. */
+  readonly signal: AbortSignal;
+  /** Ends the instance. */
+  readonly discard: (reason: Error) => void;
+}
+
+/** After these errors, nothing was written. */
+const REFUSALS = new Set<ErrorCode>([
+  'OVERLOADED',
+  'DISK_FULL',
+  'NOT_SERVING',
+  'MEMBER_OUTDATED',
+  'STREAM_TOMBSTONED',
+  'WRONG_EXPECTED_VERSION',
+]);
+/**
+ * Progress without effects is stored only after this many positions. Checkpoints are events too, so
+ * storing all progress would keep an idle store busy for ever.
+ */
+const UNSTORED_MAX = 10_000;
+
+/**
+ * Appends a transaction that begins with the projection's checkpoint, and waits until reads see it.
+ * Returns the revision of the checkpoint.
+ */
+export async function writeFenced(
+  { pipeline, store, signal, discard }: WriteParts,
+  name: string,
+  streams: readonly StreamAppend[],
+  level?: number,
+): Promise<number> {
+  let results: readonly AppendResult[] | undefined;
+  try {
+    signal.throwIfAborted();
+    results = await pipeline.append({ streams, condition: null, level }, signal);
+    await store.waitForApplied(defined(results.at(-1), 'a result').lastPosition + 1, signal);
+    return defined(results[0], 'a result').lastRevision;
+  } catch (error) {
+    const isRefused = results === undefined && isStoreError(error) && REFUSALS.has(error.code);
+    const isFenced =
+      isRefused && error.is('WRONG_EXPECTED_VERSION') && error.details.streamId === checkpointStream(name);
+    if (isRefused && !isFenced) throw error;
+    const reason = notServing('the server projections are being read again, because the leader may have changed');
+    discard(reason);
+    throw isFenced ? reason : error;
+  }
+}
+
+export class Progress {
+  readonly #parts: WriteParts;
+  readonly #name: string;
+  #stored: Checkpoint;
+  #current: Checkpoint;
+  #revision: number;
+
+  constructor(parts: WriteParts, { definition, checkpoint, revision }: StoredProjection) {
+    this.#parts = parts;
+    this.#name = definition.name;
+    this.#stored = checkpoint;
+    this.#current = checkpoint;
+    this.#revision = revision;
+  }
+
+  /** The stored checkpoint, advanced only over what has no effect. */
+  get current(): Checkpoint {
+    return this.#current;
+  }
+
+  /** Stores a changed checkpoint together with other parts. Calls must not overlap. */
+  async commit(change: Partial<Checkpoint>, others: readonly StreamAppend[] = []): Promise<void> {
+    const next = { ...this.#current, ...change };
+    const streams = [checkpointPart(this.#name, next, this.#fence), ...others];
+    this.#revision = await writeFenced(this.#parts, this.#name, streams);
+    this.#stored = next;
+    this.#current = next;
+  }
+
+  /** Passes over events or erasures that have no effect. */
+  async advance(change: Partial<Pick<Checkpoint, 'end' | 'erasuresEnd'>>): Promise<void> {
+    this.#current = { ...this.#current, ...change };
+    const { end, erasuresEnd } = this.#current;
+    if (Math.max(end - this.#stored.end, erasuresEnd - this.#stored.erasuresEnd) >= UNSTORED_MAX) await this.commit({});
+  }
+
+  /** Deletes the checkpoint and the definition. */
+  async remove(): Promise<void> {
+    await writeFenced(this.#parts, this.#name, removalParts(this.#name, this.#fence));
+  }
+
+  get #fence(): ExpectedVersion {
+    return { kind: 'revision', revision: this.#revision };
+  }
+}

@@ -1,0 +1,272 @@
+/**
+ * The server projections of a store, as the APIs use them. Each method validates its arguments and
+ * checks the caller's rights. On a member that does not lead, it rejects with NOT_LEADER.
+ */
+import { randomUUID } from 'node:crypto';
+import { beyondEnd } from '../../domain/beyond-end.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
+import type { ServerProjection } from '../../domain/server-projection.ts';
+import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import { unlessAborted, withAnySignal } from '../../lib/flow/deadline.ts';
+import { MiB } from '../../lib/sizes.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { Store } from '../../ports/store.ts';
+import type { AccessControl, ProjectionGuard } from '../../security/access-control.ts';
+import { NO_OWNER } from '../../security/owner.ts';
+import type { ProjectionAction } from '../../security/role.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { LeaderJob } from '../leader-job.ts';
+import type { Leadership } from '../leader-job.ts';
+import { Directory, RESET } from './directory.ts';
+import type { ErasureReach } from './directory.ts';
+import type { Checkpoint, Definition, Extent } from './records.ts';
+import type { Runner } from './runner.ts';
+import { Sandbox } from './sandbox/sandbox.ts';
+import { ErasedState, StateCache } from './states.ts';
+import { describe } from './status.ts';
+
+export interface ProjectionsOptions {
+  readonly pipeline: Pick<EventPipeline, 'append'>;
+  readonly store: Store;
+  readonly leadership: Leadership;
+  readonly access: Pick<AccessControl, 'actingFor'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The bytes for cached states and for transactions, besides the sandbox. Default: 64 MiB. */
+  readonly memory?: number;
+}
+
+/** One call of a client. The guard is null without authentication. */
+export interface ProjectionCall {
+  readonly signal: AbortSignal;
+  readonly guard: ProjectionGuard | null;
+}
+
+export interface NewProjection extends Pick<Definition, 'name' | 'script' | 'emit'> {
+  readonly stopped: boolean;
+  /** A UUID by which a repeated request is recognized. */
+  readonly id?: string;
+  readonly tracksStreams?: boolean;
+}
+
+/** What is undefined stays as it is. */
+export interface ProjectionUpdate {
+  readonly script?: string | undefined;
+  readonly emit?: boolean | undefined;
+  readonly reset?: boolean;
+}
+
+/** A partition's state and result as JSON. They include at least the events up to `position`. */
+export interface ProjectionState {
+  readonly state: string | null;
+  readonly result: string | null;
+  readonly position: number | null;
+}
+
+/** A call waits this long for the end of a reset or deletion, which then goes on without it. */
+const CLEARING_MILLIS = 3000;
+/** The usual memory of a step, with its events, states and transaction. */
+const STEP_BYTES = 8 * MiB;
+const STATE_READS_MAX = 16;
+
+export class Projections {
+  readonly #options: ProjectionsOptions;
+  readonly #sandbox = new Sandbox();
+  readonly #job: LeaderJob<Directory>;
+  readonly #stateReads = new ConcurrencyLimit(STATE_READS_MAX);
+  /** The newest instance that has started. */
+  #started: Directory | null = null;
+
+  constructor(options: ProjectionsOptions) {
+    const { leadership, clock } = options;
+    this.#options = options;
+    this.#job = new LeaderJob({ leadership, clock, starts: 'at-once', start: (signal) => this.#open(signal) });
+  }
+
+  /** Rejects with PROJECTION_EXISTS, and with INVALID_ARGUMENT for a script that cannot run. */
+  async create(projection: NewProjection, call: ProjectionCall): Promise<void> {
+    const { name, script, emit, stopped, id = '', tracksStreams = false } = projection;
+    const requestId = id === '' ? randomUUID() : validateEventId(id, () => 'id');
+    const directory = await this.#directoryFor('projection-admin', name, call);
+    const owner = call.guard?.owner() ?? NO_OWNER;
+    await directory.create({ name, script, emit, requestId, tracksStreams, owner }, !stopped);
+  }
+
+  /** The caller becomes the owner, so nobody can run a script with the rights of someone else. */
+  async update(name: string, { script, emit, reset = false }: ProjectionUpdate, call: ProjectionCall): Promise<void> {
+    const directory = await this.#directoryFor('projection-admin', name, call);
+    const runner = directory.runner(name);
+    const owner = call.guard?.owner() ?? NO_OWNER;
+    const revise = (old: Definition): Definition => {
+      return { ...old, script: script ?? old.script, emit: emit ?? old.emit, owner };
+    };
+    await directory.update(runner, revise, reset);
+    if (reset) await this.#untilCleared(directory, runner, call);
+  }
+
+  /** A faulted projection tries its event again. */
+  start(name: string, call: ProjectionCall): Promise<void> {
+    return this.#change(name, { isStarted: true }, call);
+  }
+
+  stop(name: string, call: ProjectionCall): Promise<void> {
+    return this.#change(name, { isStarted: false }, call);
+  }
+
+  /** Erases the states and the output. A stopped projection stays stopped. */
+  reset(name: string, call: ProjectionCall): Promise<void> {
+    return this.#change(name, RESET, call);
+  }
+
+  delete(name: string, extent: Extent, call: ProjectionCall): Promise<void> {
+    return this.#change(name, { clearing: { extent, deletes: true } }, call);
+  }
+
+  /** Goes on after the event of the fault. The position keeps a repeated call from skipping more. */
+  async skip(name: string, position: number, call: ProjectionCall): Promise<void> {
+    const directory = await this.#directoryFor('projection-admin', name, call);
+    const runner = directory.runner(name);
+    // A new leader may not have met the fault yet.
+    const end = Math.min(position + 1, this.#options.store.appliedEnd);
+    await until(directory, runner, call, () => runner.status !== 'running' || runner.checkpoint.end >= end);
+    await runner.change(() => {
+      if (runner.fault?.position === position) return { checkpoint: { end: position + 1, skipped: position } };
+      if (runner.checkpoint.skipped === position) return null;
+      const actual = runner.fault === null ? runner.status : `faulted at position ${runner.fault.position}`;
+      throw invalidArgument('position', `server projection "${name}" is ${actual}`, 'the position of its fault');
+    });
+  }
+
+  async get(name: string, call: ProjectionCall): Promise<ServerProjection> {
+    const directory = await this.#directoryFor('projection-read', name, call);
+    return describe(directory.runner(name), this.#options);
+  }
+
+  /** Returns the projections that the caller may read, without their scripts and logs. */
+  async list({ signal, guard }: ProjectionCall): Promise<ServerProjection[]> {
+    const { runners } = await this.#directory(signal);
+    return this.#summaries(runners.filter(({ definition }) => guard?.may('projection-read', definition.name) ?? true));
+  }
+
+  /** Like {@link list}, for metrics: it waits for no other member. Only the leader has any. */
+  measure(): Promise<ServerProjection[]> {
+    return this.#summaries(this.#started?.parts.signal.aborted === false ? this.#started.runners : []);
+  }
+
+  /**
+   * Returns a partition's state, once it includes the wanted position. Rejects with
+   * PROJECTION_NOT_READY if the projection will not get there by itself.
+   */
+  async state(
+    name: string,
+    partition: string,
+    wanted: number | 'end' | null,
+    call: ProjectionCall,
+  ): Promise<ProjectionState> {
+    const directory = await this.#directoryFor('projection-read', name, call);
+    const runner = directory.runner(name);
+    const { appliedEnd } = this.#options.store;
+    const atLeast = wanted === 'end' ? appliedEnd - 1 : wanted;
+    if (atLeast !== null && atLeast >= appliedEnd) throw beyondEnd(null, atLeast, appliedEnd);
+    // Erased content leaves all other reads at once, so a state must not show it either.
+    const erasuresEnd = directory.parts.erasuresEnd();
+    const hasErased = (): boolean => runner.hasFollowed(erasuresEnd);
+    for (;;) {
+      call.signal.throwIfAborted();
+      await until(directory, runner, call, () => (atLeast === null || hasReached(runner, atLeast)) && hasErased());
+      call.guard?.check('projection-read', name);
+      const { end, clearing, emptyAt } = runner.checkpoint;
+      if (clearing !== null) return { state: null, result: null, position: null };
+      try {
+        const { state, result } = await this.#stateReads.run(() => runner.states.read(partition));
+        const wasReset = runner.checkpoint.clearing !== null || runner.checkpoint.emptyAt !== emptyAt;
+        if (!wasReset) return { state, result, position: end === 0 ? null : end - 1 };
+      } catch (error) {
+        if (!(error instanceof ErasedState)) throw error;
+        await runner.repair(partition);
+      }
+    }
+  }
+
+  /** Says how far the erasure at this position has reached the projections. */
+  async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach | null> {
+    return (await this.#directory(signal)).reachOf(position);
+  }
+
+  /** Ends the job and the sandbox for good. */
+  async close(): Promise<void> {
+    await this.#job.stop();
+    await this.#sandbox.close();
+  }
+
+  async #open(signal: AbortSignal): Promise<Directory> {
+    const { store, logger, memory = 64 * MiB } = this.#options;
+    try {
+      const directory = await Directory.open({
+        ...this.#options,
+        signal,
+        sandbox: this.#sandbox,
+        cache: new StateCache(memory / 2),
+        turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
+        refuseEvents: () => store.refuseAppend(0, 'events'),
+        discard: (reason) => this.#job.discard(signal, reason),
+      });
+      if (!signal.aborted) this.#started = directory;
+      return directory;
+    } catch (error) {
+      if (!isStoreError(error) || !error.retryable) logger.warn('cannot read the server projections', { error });
+      throw error;
+    }
+  }
+
+  /** Returns the instance, after making sure that this member still leads. */
+  async #directory(signal: AbortSignal): Promise<Directory> {
+    const directory = await unlessAborted(signal, () => this.#job.current());
+    await this.#options.store.awaitLinearizable(signal);
+    directory.parts.signal.throwIfAborted();
+    return directory;
+  }
+
+  async #directoryFor(action: ProjectionAction, name: string, { signal, guard }: ProjectionCall): Promise<Directory> {
+    validateProjectionName(name);
+    const directory = await this.#directory(signal);
+    guard?.check(action, name);
+    return directory;
+  }
+
+  async #change(name: string, checkpoint: Partial<Checkpoint>, call: ProjectionCall): Promise<void> {
+    const directory = await this.#directoryFor('projection-admin', name, call);
+    const runner = directory.runner(name);
+    await runner.change(() => ({ checkpoint }));
+    if (checkpoint.clearing !== undefined) await this.#untilCleared(directory, runner, call);
+  }
+
+  #untilCleared(directory: Directory, runner: Runner, call: ProjectionCall): Promise<void> {
+    const { clock } = this.#options;
+    const deadline = clock.monotonicMillis() + CLEARING_MILLIS;
+    const isOver = (): boolean =>
+      runner.isGone || runner.checkpoint.clearing === null || clock.monotonicMillis() > deadline;
+    return until(directory, runner, call, isOver);
+  }
+
+  async #summaries(runners: readonly Runner[]): Promise<ServerProjection[]> {
+    const found: ServerProjection[] = [];
+    for (const runner of runners) found.push({ ...(await describe(runner, this.#options)), script: '', logs: [] });
+    return found;
+  }
+}
+
+/** Waits until a condition on the runner holds. Rejects when the call or the instance ends. */
+async function until({ parts }: Directory, runner: Runner, call: ProjectionCall, holds: () => boolean): Promise<void> {
+  await withAnySignal([call.signal, parts.signal], (signal) => runner.changes.until(() => holds() || null, signal));
+}
+
+/** Throws if waiting would not help. */
+function hasReached({ checkpoint, status, definition }: Runner, position: number): boolean {
+  if (checkpoint.clearing === null && checkpoint.end > position) return true;
+  if (status === 'running' || status === 'resetting') return false;
+  throw projectionError('PROJECTION_NOT_READY', definition.name, `is ${status}, and lacks position ${position}`);
+}

@@ -1,0 +1,125 @@
+/**
+ * The stored definition and checkpoint of a projection. The formats are in
+ * docs/internals/projection-format.md.
+ *
+ * Invariant: neither has the content of an event, because no erasure reaches them.
+ */
+import type { ExpectedVersion, StreamAppend } from '../../domain/append.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import type { Owner } from '../../security/owner.ts';
+import { jsonEvent, keepNewest } from '../job-events.ts';
+import { newestEvent } from './store-events.ts';
+
+export interface Definition {
+  readonly name: string;
+  /** A UUID of the server's choice. It tells this projection from earlier ones of the same name. */
+  readonly id: string;
+  /** The id of the request that created the projection. */
+  readonly requestId: string;
+  readonly version: number;
+  readonly script: string;
+  readonly emit: boolean;
+  /** Whether the projection lists the streams that it creates, for KurrentDB's clients. */
+  readonly tracksStreams: boolean;
+  readonly owner: Owner;
+}
+
+/** What is erased: the states, also the emitted events, or the results too. */
+export type Extent = 'states' | 'emitted' | 'output';
+
+export interface Checkpoint {
+  readonly isStarted: boolean;
+  /** The effects of all events below this position are stored. */
+  readonly end: number;
+  readonly handledEvents: number;
+  /** The position of the event that was skipped last. */
+  readonly skipped: number | null;
+  /** The erasures below this revision of `$erasures` are followed. */
+  readonly erasuresEnd: number;
+  /** The end of the store when the projection last had no states and no output. */
+  readonly emptyAt: number;
+  readonly hasEmitted: boolean;
+  /**
+   * Whether it may hold data of streams outside its source, or outside their own partitions. That
+   * happens through links, the output of other projections, and earlier scripts.
+   */
+  readonly isMixed: boolean;
+  /** The reset or deletion that is under way. */
+  readonly clearing: { readonly extent: Extent; readonly deletes: boolean } | null;
+}
+
+/** A projection as the store has it. `revision` is that of the checkpoint. */
+export interface StoredProjection {
+  readonly definition: Definition;
+  readonly checkpoint: Checkpoint;
+  readonly revision: number;
+}
+
+export const ANY: ExpectedVersion = { kind: 'any' };
+
+const DEFINITIONS = '$graveyar-projection:';
+const DEFINITION_TYPE = '$projection-defined';
+const CHECKPOINT_TYPE = '$projection-checkpoint';
+
+/** Returns the stream whose revision fences every write of the projection. */
+export function checkpointStream(name: string): string {
+  return `$graveyar-projection-checkpoint:${name}`;
+}
+
+/** Returns the checkpoint of a projection that has handled nothing. */
+export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' | 'erasuresEnd'>): Checkpoint {
+  return { ...known, end: 0, handledEvents: 0, skipped: null, hasEmitted: false, isMixed: false, clearing: null };
+}
+
+/** Returns the part that replaces the definition. */
+export function definitionPart(definition: Definition): StreamAppend {
+  const events = [jsonEvent(DEFINITION_TYPE, definition)];
+  return { streamId: DEFINITIONS + definition.name, events, expectedVersion: ANY };
+}
+
+/** Returns the part that replaces the checkpoint. */
+export function checkpointPart(name: string, checkpoint: Checkpoint, expectedVersion: ExpectedVersion): StreamAppend {
+  return { streamId: checkpointStream(name), events: [jsonEvent(CHECKPOINT_TYPE, checkpoint)], expectedVersion };
+}
+
+/** Returns the parts that create a projection, beginning with the checkpoint. */
+export function creationParts(definition: Definition, checkpoint: Checkpoint): StreamAppend[] {
+  const parts = [checkpointPart(definition.name, checkpoint, { kind: 'no-stream' }), definitionPart(definition)];
+  return [...parts, ...parts.map(({ streamId }) => keepNewest(streamId))];
+}
+
+/** Returns the parts that delete the checkpoint and the definition. */
+export function removalParts(name: string, fence: ExpectedVersion): StreamAppend[] {
+  return [deletionPart(checkpointStream(name), fence), deletionPart(DEFINITIONS + name, ANY)];
+}
+
+/** Returns the part that deletes a stream until its next append. */
+export function deletionPart(streamId: string, expectedVersion: ExpectedVersion): StreamAppend {
+  const events = [jsonEvent(METADATA_EVENT_TYPE, {})];
+  return { streamId: metadataStreamOf(streamId), events, expectedVersion, change: 'delete' };
+}
+
+/** Reads all projections from what this member has applied. */
+export async function readProjections(store: StoreReads): Promise<StoredProjection[]> {
+  const found: StoredProjection[] = [];
+  for (const { streamId } of await store.listStreams(DEFINITIONS, null, limits.pageSize)) {
+    // The checkpoint is read first, so that the fence also catches a change between the two reads.
+    const checkpoint = await newestEvent(store, checkpointStream(streamId.slice(DEFINITIONS.length)));
+    const definition = await newestEvent(store, streamId);
+    // Other events are inherited from a release without system streams.
+    if (checkpoint?.type !== CHECKPOINT_TYPE || definition?.type !== DEFINITION_TYPE) continue;
+    found.push({
+      definition: jsonOf(definition) as Definition,
+      checkpoint: jsonOf(checkpoint) as Checkpoint,
+      revision: checkpoint.revision,
+    });
+  }
+  return found;
+}
+
+function jsonOf({ data }: RecordedEvent): unknown {
+  return JSON.parse(new TextDecoder().decode(data));
+}

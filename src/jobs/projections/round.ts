@@ -1,0 +1,258 @@
+/**
+ * A round is the work for one transaction: it passes events to the script, checks what the script
+ * wants to write, and collects that. It changes nothing, so a round that fails is simply dropped.
+ *
+ * Invariant: the transaction has all effects of the events below {@link Round.end}, and no others.
+ */
+import { isStoreError, streamTombstoned } from '../../domain/errors.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import type { ServerProjectionFault } from '../../domain/server-projection.ts';
+import { validateEvent } from '../../domain/validate/validate-append.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
+import { MiB } from '../../lib/sizes.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import type { Deletion, Feed } from './feed.ts';
+import { ancestorsOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';
+import { RESULT_TAG, validateTarget } from './output.ts';
+import type { OwnerRights } from './owner-rights.ts';
+import type { Definition } from './records.ts';
+import type { FoldHost, ScriptFault, ScriptInput, Step } from './sandbox/script.ts';
+import { stateBytes } from './states.ts';
+import type { PartitionState, States } from './states.ts';
+import { eventFrom, streamChunks } from './store-events.ts';
+import { Transaction } from './transaction.ts';
+import type { Output } from './transaction.ts';
+
+/** An event that cannot be handled. The message may quote the event, so it is never stored. */
+export type Fault = ServerProjectionFault & ScriptFault;
+
+export interface RoundParts {
+  readonly definition: Definition;
+  readonly feed: Feed;
+  readonly states: States;
+  readonly store: StoreReads;
+  readonly rights: OwnerRights;
+  /** The stream because of whose tombstone an earlier transaction was refused. */
+  readonly tombstoned: string | null;
+  readonly signal: AbortSignal;
+}
+
+/** The messages of `log` that a projection keeps. */
+export const LOGS_MAX = 20;
+/** The states for one call of the script are loaded in groups, until they take this much. */
+const LOADED_BYTES = 4 * MiB;
+const LOADS_AT_ONCE = 16;
+
+export class Round {
+  readonly transaction = new Transaction();
+  end: number;
+  handledEvents = 0;
+  /** These two are as in the checkpoint, for this round alone. */
+  hasEmitted = false;
+  isMixed = false;
+  logs: readonly string[] = [];
+  /** The round has ended before this event. */
+  fault: Fault | null = null;
+  readonly #parts: RoundParts;
+  /** The stored states that the script's current call has got. */
+  readonly #loaded = new Map<string, PartitionState>();
+  readonly #writable = new Set<string>();
+
+  constructor(parts: RoundParts, from: number) {
+    this.#parts = parts;
+    this.end = from;
+  }
+
+  /** Handles events until none waits, the transaction is full, one fails or `isLate` says so. */
+  async run(isLate: () => boolean): Promise<void> {
+    const { feed, rights, signal } = this.#parts;
+    await rights.checkSource(feed.script.definition);
+    const from = this.end;
+    for await (const { events, deletion, end } of feed.from(from)) {
+      signal.throwIfAborted();
+      const isDone = await (deletion === undefined ? this.#fold(events, isLate) : this.#delete(deletion));
+      if (!isDone) return;
+      this.end = end;
+      if (this.transaction.isFull || (end > from && isLate())) return;
+    }
+  }
+
+  /**
+   * Folds the events of a stream below {@link end} into a new state for its partition. Nothing is
+   * emitted again. An event that fails is left out: it was skipped, or it needs an erased event.
+   */
+  async refold(streamId: string): Promise<PartitionState> {
+    const { feed, store, rights, signal } = this.#parts;
+    await rights.checkSource(feed.script.definition);
+    let last: PartitionState = { state: null, result: null, from: 0 };
+    const host: FoldHost = { ...this.#host, states: () => Promise.resolve([last.state]) };
+    for await (const chunk of streamChunks(store, streamId, 0)) {
+      let events = await rights.visible(chunk.filter((event) => event.position < this.end && feed.selects(event)));
+      while (events.length > 0) {
+        signal.throwIfAborted();
+        const { consumed, steps, fault } = await feed.script.fold(events, host);
+        for (const step of steps) last = stateAfter(last, step, defined(events[step.index], 'the event of a step'));
+        events = events.slice(fault === null ? consumed : consumed + 1);
+      }
+      if (chunk.some(({ position }) => position >= this.end)) break;
+    }
+    return last;
+  }
+
+  /** Replaces a partition's state after a removal. A result that is refused must not prevent that. */
+  async replace(
+    partition: string,
+    before: PartitionState,
+    after: PartitionState,
+    cause: Output['cause'],
+  ): Promise<void> {
+    this.transaction.setState(partition, before, after);
+    const result = this.#resultOf(partition, before, after.result, cause);
+    if (result !== null && (await this.#refusalOf([result])) === null) this.transaction.add(result);
+  }
+
+  /** Returns whether all inputs are done. Otherwise {@link end} is at the first that is not. */
+  async #fold(all: readonly ScriptInput[], isLate: () => boolean): Promise<boolean> {
+    const { feed, rights } = this.#parts;
+    for (let inputs = await rights.visible(all); inputs.length > 0;) {
+      const { consumed, steps, fault } = await feed.script.fold(inputs, this.#host);
+      for (const step of steps) {
+        const input = defined(inputs[step.index], 'the input of a step');
+        if (this.transaction.isFull) return this.#endBefore(input, null);
+        const before = this.#stateOf(step.partition);
+        const output = this.#outputOf(step, before, input);
+        const refusal = output.length === 0 ? null : await this.#refusalOf(output);
+        if (refusal !== null) return this.#endBefore(input, { message: refusal, line: null });
+        this.#take(step, before, input, output);
+      }
+      inputs = inputs.slice(consumed);
+      if (inputs[0] !== undefined && (fault !== null || isLate())) return this.#endBefore(inputs[0], fault);
+    }
+    return true;
+  }
+
+  #take(step: Step, before: PartitionState, input: ScriptInput, output: readonly Output[]): void {
+    const after = stateAfter(before, step, input);
+    if (after !== before) this.transaction.setState(step.partition, before, after);
+    for (const one of output) this.transaction.add(one);
+    this.handledEvents += 1;
+    this.hasEmitted ||= step.emitted.length > 0;
+    this.isMixed ||= input.tags.length > 0 && ancestorsOf(input).length > 0;
+    if (step.logs.length > 0) this.logs = [...this.logs, ...step.logs].slice(-LOGS_MAX);
+  }
+
+  #endBefore({ position, streamId, revision }: ScriptInput, fault: ScriptFault | null): false {
+    this.end = position;
+    this.fault = fault && { ...fault, position, streamId, revision };
+    return false;
+  }
+
+  async #delete({ input, below }: Deletion): Promise<boolean> {
+    const { streamId } = input;
+    await this.#host.states([streamId]);
+    const before = this.#stateOf(streamId);
+    if (before.state === null || before.from >= below) return true;
+    // If this only repeats a deletion that the projection has missed, the stream has newer events.
+    const rebuilt = await this.refold(streamId);
+    if (rebuilt.state !== null || !this.#parts.feed.script.definition.handlesDeleted) {
+      await this.replace(streamId, before, rebuilt, input);
+      return true;
+    }
+    if (!(await this.#fold([input], () => false))) return false;
+    this.transaction.setState(streamId, before, { ...this.#stateOf(streamId), from: below });
+    return true;
+  }
+
+  #stateOf(partition: string): PartitionState {
+    return defined(this.transaction.states.get(partition) ?? this.#loaded.get(partition), 'a loaded state');
+  }
+
+  readonly #host: FoldHost = {
+    states: async (partitions) => {
+      const { states } = this.#parts;
+      const found: (string | null)[] = [];
+      this.#loaded.clear();
+      for (let bytes = 0; found.length < partitions.length && bytes < LOADED_BYTES;) {
+        const group = partitions.slice(found.length, found.length + LOADS_AT_ONCE);
+        const load = async (partition: string): Promise<void> => {
+          const state = states.cached(partition) ?? (await states.read(partition));
+          states.remember(partition, state);
+          this.#loaded.set(partition, state);
+          bytes += stateBytes(state);
+        };
+        // No load may outlast the round, or it could put an outdated state into the cache.
+        const loads = await Promise.allSettled(group.filter((key) => !this.transaction.states.has(key)).map(load));
+        for (const loaded of loads) if (loaded.status === 'rejected') throw loaded.reason;
+        for (const partition of group) found.push(this.#stateOf(partition).state);
+      }
+      return found;
+    },
+    linked: async (streamId, revision) => {
+      const { store, rights, definition } = this.#parts;
+      const event = isSystemStream(streamId) ? null : await eventFrom(store, streamId, revision);
+      if (event?.revision !== revision || ancestorsOf(event).includes(definition.name)) return null;
+      this.isMixed = true;
+      return (await rights.visible([event]))[0] ?? null;
+    },
+  };
+
+  #outputOf({ emitted, partition, result }: Step, before: PartitionState, { id, tags }: ScriptInput): Output[] {
+    const cause = { id, tags };
+    const output = emitted.map((one) => {
+      return { streamId: one.streamId, event: outputEvent(this.#parts.definition, one, cause, []), cause };
+    });
+    const published = this.#resultOf(partition, before, result, cause);
+    return published === null ? output : [...output, published];
+  }
+
+  #resultOf(partition: string, before: PartitionState, result: string | null, cause: Output['cause']): Output | null {
+    const { definition, feed } = this.#parts;
+    const script = feed.script.definition;
+    if (!script.outputsResults || (result ?? before.result) === null) return null;
+    const type = result === null ? 'ResultRemoved' : 'Result';
+    const content = { type, data: result ?? '', metadata: partition === '' ? '' : JSON.stringify({ partition }) };
+    const tag = feed.isPerStream ? resultTag(definition, partition) : RESULT_TAG;
+    return {
+      streamId: partitionResultStream(definition, script, partition),
+      event: outputEvent(definition, content, cause, [tag]),
+      cause,
+      listedIn: resultStream(definition.name, script),
+    };
+  }
+
+  /** Returns why the output of one event cannot be stored, or null if it can. */
+  async #refusalOf(output: readonly Output[]): Promise<string | null> {
+    const { definition, rights, tombstoned } = this.#parts;
+    try {
+      for (const [index, { streamId, event, listedIn }] of output.entries()) {
+        if (listedIn === undefined && !definition.emit) {
+          throw invalidArgument('emit', 'is off, but the script calls emit or linkTo; update the projection');
+        }
+        validateEvent(event, 'emitted ', index);
+        for (const target of [streamId, listedIn ?? streamId]) {
+          if (this.#writable.has(target)) continue;
+          validateTarget(definition.name, target, 'script');
+          if (target === tombstoned) throw streamTombstoned(target);
+          await rights.checkAppend(target);
+          this.#writable.add(target);
+        }
+      }
+      return null;
+    } catch (error) {
+      if (!isStoreError(error) || !REFUSALS.has(error.code)) throw error;
+      return error.message;
+    }
+  }
+}
+
+const REFUSALS: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'STREAM_TOMBSTONED', 'PERMISSION_DENIED']);
+
+/** Returns `before` itself if there is nothing to store. */
+function stateAfter(before: PartitionState, step: Step, input: RecordedEvent): PartitionState {
+  const { state, result, isChanged } = step;
+  if (before.state !== null)
+    return isChanged || result !== before.result ? { state, result, from: before.from } : before;
+  return { state, result, from: input.revision };
+}

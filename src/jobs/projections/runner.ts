@@ -1,0 +1,344 @@
+/**
+ * Runs one projection on the leader: its rounds, the erasures that concern it, and its resets.
+ *
+ * Invariants: one step or change runs at a time. Erasures are followed even while the projection is
+ * stopped, faulted or behind. A fault is kept only in memory, and the next leader meets it again.
+ */
+import { randomUUID } from 'node:crypto';
+import type { StreamAppend } from '../../domain/append.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import type { StoreError } from '../../domain/errors.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { projectionError } from '../../domain/server-projection.ts';
+import type { ServerProjectionStatus } from '../../domain/server-projection.ts';
+import { isSystemEvent } from '../../domain/system-events.ts';
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
+import type { AccessControl } from '../../security/access-control.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { clear, eraseOutput, erasurePart } from './clearing.ts';
+import type { Removals } from './clearing.ts';
+import { Feed } from './feed.ts';
+import { resultTag } from './output.ts';
+import { OwnerRights } from './owner-rights.ts';
+import { Progress } from './progress.ts';
+import type { WriteParts } from './progress.ts';
+import { definitionPart, firstCheckpoint } from './records.ts';
+import type { Checkpoint, Definition, StoredProjection } from './records.ts';
+import { LOGS_MAX, Round } from './round.ts';
+import type { Fault } from './round.ts';
+import type { Sandbox } from './sandbox/sandbox.ts';
+import type { Script } from './sandbox/script.ts';
+import { ErasedState, States } from './states.ts';
+import type { StateCache } from './states.ts';
+import { streamChunks } from './store-events.ts';
+
+/** What the runners of one instance share. */
+export interface RunnerParts extends WriteParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly access: Pick<AccessControl, 'actingFor'>;
+  readonly sandbox: Sandbox;
+  readonly cache: StateCache;
+  /** Bounds the steps in progress, and so their memory. */
+  readonly turns: ConcurrencyLimit;
+  /** Returns why the disks have no room for new events, or null. */
+  readonly refuseEvents: () => StoreError | null;
+  /** Returns the next revision of `$erasures`. */
+  readonly erasuresEnd: () => number;
+}
+
+/** A change by a user. The runner takes over the script. */
+export interface Change {
+  readonly checkpoint: Partial<Checkpoint>;
+  readonly redefined?: { readonly definition: Definition; readonly script: Script };
+}
+
+/** A step ends after about this time, so that others get their turn. */
+const STEP_MILLIS = 250;
+/** While a projection keeps up, its rounds begin at most this often. That bounds their fixed cost. */
+const PACE_MILLIS = 15;
+/** The pause after a failed step grows by this much each time, up to {@link FAILURES_MAX} times. */
+const RETRY_MILLIS = 200;
+/** A failure that usually passes counts as a problem after so many steps in a row. */
+const FAILURES_MAX = 5;
+
+export class Runner {
+  readonly states: States;
+  /** Wakes whoever waits for the store, or for a change of this runner. */
+  readonly changes = new ConditionWaiters();
+  definition: Definition;
+  /** It is null until the script is loaded. */
+  feed: Feed | null;
+  fault: Fault | null = null;
+  /** Why the steps fail. */
+  problem: string | null = null;
+  logs: readonly string[] = [];
+  /** Whether the projection is deleted. */
+  isGone = false;
+  readonly #parts: RunnerParts;
+  readonly #progress: Progress;
+  readonly #alone = new ConcurrencyLimit(1);
+  #removals: Removals | null = null;
+  #tombstoned: string | null = null;
+  #failures = 0;
+
+  constructor(parts: RunnerParts, stored: StoredProjection, script: Script | null) {
+    this.#parts = parts;
+    this.#progress = new Progress(parts, stored);
+    this.definition = stored.definition;
+    this.states = new States(stored.definition.id, parts.store, parts.cache);
+    this.feed = script && new Feed(stored.definition.name, script, parts.store);
+  }
+
+  get checkpoint(): Checkpoint {
+    return this.#progress.current;
+  }
+
+  get status(): ServerProjectionStatus {
+    const { clearing, isStarted } = this.checkpoint;
+    if (clearing !== null) return clearing.deletes ? 'deleting' : 'resetting';
+    if (!isStarted) return 'stopped';
+    if (this.fault !== null) return 'faulted';
+    return this.problem === null ? 'running' : 'blocked';
+  }
+
+  /** Returns whether no erasure below this revision of `$erasures` will still change a state. */
+  hasFollowed(erasuresEnd: number): boolean {
+    const { checkpoint, feed } = this;
+    return checkpoint.erasuresEnd >= erasuresEnd || checkpoint.clearing !== null || feed?.isPerStream === false;
+  }
+
+  /** Works until the projection is gone, or the instance ends. It never rejects. */
+  async run(): Promise<void> {
+    const { signal, turns, clock } = this.#parts;
+    while (!signal.aborted && !this.isGone) {
+      let pauseMillis: number;
+      try {
+        await this.changes.until(() => this.#hasWork() || null, signal);
+        const began = clock.monotonicMillis();
+        await turns.run(() => this.#alone.run(() => this.#step()));
+        this.problem = null;
+        this.#failures = 0;
+        pauseMillis = began + PACE_MILLIS - clock.monotonicMillis();
+      } catch (error) {
+        this.#failed(error);
+        pauseMillis = this.#failures * RETRY_MILLIS;
+      }
+      this.changes.changed();
+      // Only the end of the instance rejects the delay, and that also ends the loop.
+      if (pauseMillis > 0) await delay(clock, pauseMillis, signal).catch(() => undefined);
+    }
+    await this.#alone.run(() => Promise.resolve(this.feed?.script.close()));
+  }
+
+  /** Stores what `decide` returns, between two steps. A faulted projection then tries again. */
+  change(decide: () => Change | null): Promise<void> {
+    return this.#alone.run(async () => {
+      const { name } = this.definition;
+      if (this.status === 'deleting') throw projectionError('PROJECTION_NOT_FOUND', name, 'is being deleted');
+      const change = decide();
+      if (change === null) return;
+      const { checkpoint, redefined } = change;
+      await this.#progress.commit(checkpoint, redefined === undefined ? [] : [definitionPart(redefined.definition)]);
+      if (redefined !== undefined) {
+        this.feed?.script.close();
+        this.definition = redefined.definition;
+        this.feed = new Feed(name, redefined.script, this.#parts.store);
+      }
+      this.#removals = null;
+      this.fault = null;
+      this.problem = null;
+      this.changes.changed();
+    });
+  }
+
+  /**
+   * Makes an erased state readable again. Rejects with PROJECTION_NOT_READY if only a reset can, or
+   * if the owner lacks the rights.
+   */
+  repair(partition: string): Promise<void> {
+    return this.#alone.run(async () => {
+      try {
+        // The reader may only have met the old state of a rebuild or reset that was being applied.
+        if (this.checkpoint.clearing === null) await this.states.read(partition);
+      } catch (error) {
+        if (!(error instanceof ErasedState)) throw error;
+        const notReady = projectionError(
+          'PROJECTION_NOT_READY',
+          this.definition.name,
+          `cannot answer: ${error.message}`,
+        );
+        if (this.feed?.isPerStream !== true) throw notReady;
+        await this.#rebuild(this.feed, partition, randomUUID()).catch((failure: unknown) => {
+          throw isStoreError(failure) && failure.is('PERMISSION_DENIED') ? notReady : failure;
+        });
+      }
+    });
+  }
+
+  get #isActive(): boolean {
+    return this.checkpoint.isStarted && this.fault === null;
+  }
+
+  #hasWork(): boolean {
+    const { clearing, end, erasuresEnd } = this.checkpoint;
+    if (clearing !== null || this.feed === null || this.#failures > 0) return true;
+    return erasuresEnd < this.#parts.erasuresEnd() || (this.#isActive && end < this.#parts.store.appliedEnd);
+  }
+
+  async #step(): Promise<void> {
+    const { sandbox, store, signal } = this.#parts;
+    const { clearing } = this.checkpoint;
+    signal.throwIfAborted();
+    if (clearing !== null) return this.#clear(clearing);
+    this.feed ??= new Feed(this.definition.name, await sandbox.load(this.definition.script), store);
+    // Later erasures wait for the next round, so that `$deleted` runs for a stream that is erased.
+    const erasuresEnd = this.#parts.erasuresEnd();
+    try {
+      if (this.#isActive) await this.#fold(this.feed);
+    } catch (error) {
+      if (!(error instanceof ErasedState) || !this.feed.isPerStream) throw error;
+      await this.#rebuild(this.feed, error.partition, randomUUID());
+    } finally {
+      if (!signal.aborted) await this.#followErasures(this.feed, erasuresEnd);
+    }
+  }
+
+  async #fold(feed: Feed): Promise<void> {
+    const round = this.#newRound(feed);
+    await round.run(this.#timer());
+    const { end, handledEvents, hasEmitted, isMixed, fault } = round;
+    const before = this.checkpoint;
+    if (handledEvents === 0 && round.transaction.states.size === 0) {
+      await this.#progress.advance({ end });
+    } else {
+      // States are system events, and would otherwise use up the reserve that deletions need.
+      const refusal = this.#parts.refuseEvents();
+      if (refusal !== null) throw refusal;
+      await this.#commit(round, {
+        end,
+        handledEvents: before.handledEvents + handledEvents,
+        hasEmitted: before.hasEmitted || hasEmitted,
+        isMixed: before.isMixed || isMixed,
+      });
+    }
+    this.logs = [...this.logs, ...round.logs].slice(-LOGS_MAX);
+    this.fault = fault;
+    if (fault === null) return;
+    const fields = { projection: this.definition.name, position: fault.position, line: fault.line };
+    this.#parts.logger.warn('a server projection cannot handle an event; see "graveyar projections show"', fields);
+  }
+
+  async #commit({ transaction }: Round, change: Partial<Checkpoint>, first: StreamAppend[] = []): Promise<void> {
+    const parts = await transaction.parts(this.definition, this.states, this.#parts.store);
+    await this.#progress.commit(change, [...first, ...parts]);
+    for (const [partition, state] of transaction.states) this.states.remember(partition, state);
+  }
+
+  async #followErasures(feed: Feed, end: number): Promise<void> {
+    const { store } = this.#parts;
+    if (this.checkpoint.erasuresEnd >= end) return;
+    const isLate = this.#timer();
+    for await (const chunk of streamChunks(store, ERASURES_STREAM, this.checkpoint.erasuresEnd)) {
+      for (const event of chunk.filter(({ revision }) => revision < end)) {
+        const streamId = isSystemEvent(event) ? decodeErasure(event.data)?.streamId : undefined;
+        const followed = { erasuresEnd: event.revision + 1 };
+        if (streamId !== undefined && !isSystemStream(streamId)) {
+          // Both may quote what is erased. If the fault's cause remains, the next round finds it.
+          this.fault = null;
+          this.logs = [];
+          if (feed.isPerStream && (await store.stream(this.states.streamOf(streamId))) !== null) {
+            await this.#rebuild(feed, streamId, event.id, followed);
+          }
+        }
+        await this.#progress.advance(followed);
+        if (isLate()) return;
+      }
+    }
+    await this.#progress.advance({ erasuresEnd: end });
+  }
+
+  /** Erases the states and results of a stream's partition, and folds what the stream still has. */
+  async #rebuild(feed: Feed, streamId: string, causeId: string, change: Partial<Checkpoint> = {}): Promise<void> {
+    const { store, cache } = this.#parts;
+    const { definition } = this;
+    for await (const parts of eraseOutput(store, definition, resultTag(definition, streamId))) {
+      await this.#progress.commit({}, parts);
+    }
+    const erasure = erasurePart(definition.name, this.states.streamOf(streamId), null);
+    const round = this.#newRound(feed);
+    try {
+      // The old result is gone by now, but subscribers may still have it.
+      const before = { state: '', result: '', from: 0 };
+      await round.replace(streamId, before, await round.refold(streamId), { id: causeId, tags: [] });
+      await this.#commit(round, change, [erasure]);
+    } catch (error) {
+      const isRefused = isStoreError(error) && (error.is('PERMISSION_DENIED') || error.is('DISK_FULL'));
+      if (!isRefused || change.erasuresEnd === undefined) throw error;
+      // The erasure must not wait. The partition is rebuilt when it is needed.
+      await this.#progress.commit(change, [erasure]);
+      cache.clear();
+    }
+  }
+
+  async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
+    const { store, cache, erasuresEnd } = this.#parts;
+    this.logs = [];
+    this.#removals ??= clear(store, this.definition, this.states.prefix, extent);
+    const next = await this.#removals.next();
+    if (next.done !== true) return this.#progress.commit({}, next.value);
+    cache.clear();
+    if (deletes) {
+      await this.#progress.remove();
+      this.isGone = true;
+    } else {
+      const { isStarted } = this.checkpoint;
+      await this.#progress.commit(
+        firstCheckpoint({ isStarted, emptyAt: store.appliedEnd, erasuresEnd: erasuresEnd() }),
+      );
+    }
+  }
+
+  #newRound(feed: Feed): Round {
+    const { store, access, signal } = this.#parts;
+    const { definition, states } = this;
+    const rights = new OwnerRights(definition.name, access.actingFor(definition.owner));
+    const tombstoned = this.#tombstoned;
+    return new Round({ definition, feed, states, store, rights, tombstoned, signal }, this.checkpoint.end);
+  }
+
+  #timer(): () => boolean {
+    const { clock } = this.#parts;
+    const end = clock.monotonicMillis() + STEP_MILLIS;
+    return () => clock.monotonicMillis() >= end;
+  }
+
+  #failed(error: unknown): void {
+    const { logger, signal } = this.#parts;
+    // The transaction that the removals have yielded last may not be stored.
+    this.#removals = null;
+    this.#failures = Math.min(this.#failures + 1, FAILURES_MAX);
+    if (error === signal.reason) return;
+    if (isStoreError(error)) {
+      if (error.is('STREAM_TOMBSTONED')) this.#tombstoned = error.details.streamId;
+      if ((error.retryable || PASSING.has(error.code)) && this.#failures < FAILURES_MAX) return;
+    }
+    // Errors of the storage name files of the server, which only its log may do.
+    const isShown = error instanceof ErasedState || (isStoreError(error) && !error.code.startsWith('STORAGE_'));
+    const problem = isShown ? errorMessage(error) : "internal error; see the server's log";
+    if (this.problem === null) {
+      const projection = this.definition.name;
+      if (isShown) logger.warn('a server projection is blocked, and keeps trying', { projection, problem });
+      else logger.error('a server projection has failed, and keeps trying', { projection, error });
+    }
+    this.problem = problem;
+  }
+}
+
+/** The next step takes the cause of these errors into account. */
+const PASSING: ReadonlySet<string> = new Set(['STREAM_TOMBSTONED', 'WRONG_EXPECTED_VERSION']);

@@ -1,0 +1,127 @@
+/**
+ * The stored states of partitions. Each partition has a system stream that keeps only its newest
+ * event, so the store reclaims the older states.
+ *
+ * Invariant: the cache has only states that are committed.
+ */
+import { hash, randomUUID } from 'node:crypto';
+import type { StreamAppend } from '../../domain/append.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import { keepNewest } from '../job-events.ts';
+import { ANY } from './records.ts';
+import { newestEvent } from './store-events.ts';
+
+export interface PartitionState {
+  /** JSON. It is null after the partition was removed. */
+  readonly state: string | null;
+  /** JSON. It is also null if `filterBy` has refused the state. */
+  readonly result: string | null;
+  /** With `foreachStream`: deletions of the stream's events below this revision are followed. */
+  readonly from: number;
+}
+
+/** Stands for a partition that has no stream yet. */
+export const NEVER_STORED: PartitionState = { state: null, result: null, from: 0 };
+
+/** A state was erased and not replaced. For example, a restore applies the later erasures. */
+export class ErasedState extends Error {
+  readonly partition: string;
+
+  constructor(partition: string) {
+    super('a state was erased, and could not be rebuilt; reset the projection');
+    this.partition = partition;
+  }
+}
+
+/** The estimated memory of an entry of the cache, besides its text. */
+const ENTRY_BYTES = 256;
+const NO_BYTES = new Uint8Array(0);
+/** Takes the place of a result that equals its state. */
+const SAME = '=';
+
+/** Returns the estimated memory of a state. */
+export function stateBytes({ state, result }: PartitionState): number {
+  return ENTRY_BYTES + 2 * ((state?.length ?? 0) + (result === state ? 0 : (result?.length ?? 0)));
+}
+
+/** Returns a short name for a partition. A key may be personal data, and stream ids stay forever. */
+export function partitionHash(projectionId: string, partition: string): string {
+  return hash('sha256', projectionId + JSON.stringify(partition), 'base64url').slice(0, 32);
+}
+
+/** The states of all projections that are in memory. It begins anew when it is full. */
+export class StateCache {
+  readonly #limit: number;
+  readonly #projections = new Map<string, Map<string, PartitionState>>();
+  #used = 0;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  get(id: string, partition: string): PartitionState | undefined {
+    return this.#projections.get(id)?.get(partition);
+  }
+
+  set(id: string, partition: string, state: PartitionState): void {
+    const states = this.#projections.get(id) ?? new Map<string, PartitionState>();
+    const old = states.get(partition);
+    // The key is also a part of the text from which the state was cut.
+    this.#used += stateBytes(state) + (old === undefined ? 4 * partition.length : -stateBytes(old));
+    this.#projections.set(id, states.set(partition, state));
+    if (this.#used > this.#limit) this.clear();
+  }
+
+  clear(): void {
+    this.#projections.clear();
+    this.#used = 0;
+  }
+}
+
+/** The states of one projection. */
+export class States {
+  /** The ids of its streams begin with this. */
+  readonly prefix: string;
+  readonly #id: string;
+  readonly #store: StoreReads;
+  readonly #cache: StateCache;
+
+  constructor(projectionId: string, store: StoreReads, cache: StateCache) {
+    this.prefix = `$graveyar-state:${projectionId}:`;
+    this.#id = projectionId;
+    this.#store = store;
+    this.#cache = cache;
+  }
+
+  streamOf(partition: string): string {
+    return this.prefix + partitionHash(this.#id, partition);
+  }
+
+  cached(partition: string): PartitionState | undefined {
+    return this.#cache.get(this.#id, partition);
+  }
+
+  /** Caches a committed state. Only the projection's runner may call it. */
+  remember(partition: string, state: PartitionState): void {
+    this.#cache.set(this.#id, partition, state);
+  }
+
+  /** Reads a state from the store. Rejects with {@link ErasedState}. */
+  async read(partition: string): Promise<PartitionState> {
+    const event = await newestEvent(this.#store, this.streamOf(partition));
+    if (event === null) return NEVER_STORED;
+    if (event.erased === true) throw new ErasedState(partition);
+    const [, from, state = '', result = ''] = new TextDecoder().decode(event.data).split('\n');
+    return { state: state || null, result: (result === SAME ? state : result) || null, from: Number(from) };
+  }
+
+  /** Returns the parts that store a state. JSON from a script never contains a line break. */
+  parts(partition: string, { state, result, from }: PartitionState, isFirst: boolean): StreamAppend[] {
+    const streamId = this.streamOf(partition);
+    const lines = [JSON.stringify(partition), from, state ?? '', result === state ? SAME : (result ?? '')];
+    const data = Buffer.from(lines.join('\n'));
+    const event = { id: randomUUID(), type: '$projection-state', data, contentType: '', metadata: NO_BYTES, tags: [] };
+    const part = { streamId, events: [event], expectedVersion: ANY };
+    return isFirst ? [part, keepNewest(streamId)] : [part];
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * Reads decoded events from what this member has applied. Projections read the store itself,
+ * because they must also know how far a read has looked without a match.
+ */
+import { isStoreError } from '../../domain/errors.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+
+/** Returns all events of the append. */
+export function eventsOf(append: StoredAppend): RecordedEvent[] {
+  return Array.from({ length: append.count }, (_, ordinal) => append.event(ordinal));
+}
+
+/** Yields the events of a stream from a revision on, in chunks. A tombstoned stream has none. */
+export async function* streamChunks(
+  store: StoreReads,
+  streamId: string,
+  from: number,
+): AsyncGenerator<RecordedEvent[]> {
+  try {
+    for await (const chunk of store.readStream(streamId, from, 'forwards')) {
+      yield chunk.flatMap(eventsOf).filter(({ revision }) => revision >= from);
+    }
+  } catch (error) {
+    nullIfTombstoned(error);
+  }
+}
+
+/** Returns the last event of a stream, or null if it has none. */
+export async function newestEvent(store: StoreReads, streamId: string): Promise<RecordedEvent | null> {
+  const loaded = await store.loadStream({ streamId, direction: 'backwards', fromRevision: null, limit: 1 });
+  if (loaded !== null && loaded.lastRevision < 0) return null;
+  let newest = loaded?.appends[0];
+  if (newest === undefined) {
+    for await ([newest] of store.readStream(streamId, Number.MAX_SAFE_INTEGER, 'backwards')) {
+      if (newest !== undefined) break;
+    }
+  }
+  return newest?.event(newest.count - 1) ?? null;
+}
+
+/** Returns the first event of a stream at or after a revision, or null if there is none. */
+export async function eventFrom(store: StoreReads, streamId: string, from: number): Promise<RecordedEvent | null> {
+  const load = { streamId, direction: 'forwards', fromRevision: from, limit: 1 } as const;
+  const append = (await store.loadStream(load).catch(nullIfTombstoned))?.appends[0];
+  if (append !== undefined && from < append.firstRevision + append.count) {
+    return append.event(Math.max(0, from - append.firstRevision));
+  }
+  for await (const [first] of streamChunks(store, streamId, from)) if (first !== undefined) return first;
+  return null;
+}
+
+/** Throws every other error again. */
+export function nullIfTombstoned(error: unknown): null {
+  if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return null;
+  throw error;
+}

@@ -1,0 +1,67 @@
+/**
+ * Faults in how server projections store, repeat and erase.
+ */
+import type { PlantedFault } from '../fault.ts';
+
+const ONCE = { scenario: 'server projections handle each event once' } as const;
+const REST = { scenario: 'server projections come to rest' } as const;
+const FORGET = { scenario: 'server projections forget erased events' } as const;
+
+export const PROJECTION_FAULTS: readonly PlantedFault[] = [
+  {
+    name: 'projection-unfenced',
+    mistake: 'a deposed leader can still store what a projection has emitted',
+    find: 'checkpointPart(this.#name, next, this.#fence)',
+    replace: "checkpointPart(this.#name, next, { kind: 'any' })",
+    caughtBy: ONCE,
+  },
+  {
+    name: 'projection-output-apart',
+    mistake: 'the checkpoint of a projection is stored before its output',
+    find: 'await this.#progress.commit(change, [...first, ...parts]);',
+    replace: 'await this.#progress.commit(change); await this.#progress.commit({}, [...first, ...parts]);',
+    caughtBy: ONCE,
+  },
+  {
+    name: 'projection-cache-outdated',
+    mistake: 'the cache keeps a state that a transaction has replaced',
+    find: 'for (const [partition, state] of transaction.states) this.states.remember(partition, state);',
+    replace: '',
+    caughtBy: ONCE,
+  },
+  {
+    name: 'projections-feed-each-other',
+    mistake: 'output names only its author, so two projections answer each other for ever',
+    find: 'tag.startsWith(AUTHOR_TAG) || tag.startsWith(VIA_TAG)',
+    replace: 'tag.startsWith(AUTHOR_TAG)',
+    caughtBy: REST,
+  },
+  {
+    name: 'projection-checkpoint-feeds-itself',
+    mistake: 'a projection stores that it has passed its own checkpoint',
+    find: 'const UNSTORED_MAX = 10_000;',
+    replace: 'const UNSTORED_MAX = 1;',
+    caughtBy: REST,
+  },
+  {
+    name: 'projection-rebuild-keeps-old-states',
+    mistake: 'a rebuilt partition only supersedes the states with erased data',
+    find: 'await this.#commit(round, change, [erasure]);',
+    replace: 'await this.#commit(round, change);',
+    caughtBy: FORGET,
+  },
+  {
+    name: 'projection-rebuild-runs-ahead',
+    mistake: 'a rebuilt partition has events that the projection will handle again',
+    find: 'event.position < this.end && feed.selects(event)',
+    replace: 'feed.selects(event)',
+    caughtBy: FORGET,
+  },
+  {
+    name: 'projection-reset-erases-foreign-events',
+    mistake: "a reset erases an application's event that has copied a tag",
+    find: 'event.id.endsWith(id.slice(-MARK_DIGITS)) && ',
+    replace: '',
+    caughtBy: FORGET,
+  },
+];

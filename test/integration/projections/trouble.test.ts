@@ -1,0 +1,107 @@
+// Server projections when something around them goes wrong. The rules that planted faults must
+// break are in test/faults/projection-scenarios.ts.
+import { expect, it, vi } from 'vitest';
+import { appendEvents } from '../../../src/domain/append-size.ts';
+import { diskFull } from '../../../src/domain/errors.ts';
+import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
+import { limits } from '../../../src/domain/limits.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { Scene } from '../../support/projections/scene.ts';
+import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
+import { startSecured } from '../../support/security/secured-service.ts';
+
+it('stays within a transaction and a small cache, and keeps only the newest states', async () => {
+  await using scene = await Scene.open();
+  const leader = await scene.lead({ memory: 20_000 });
+  const { client } = leader;
+  let largest = 0;
+  leader.intercept = (store, append) => {
+    largest = Math.max(largest, appendEvents(append));
+    return store();
+  };
+  await add(client, 'in', ...Array.from({ length: 3000 }, (_, n) => n));
+  const burst = 'if (e.data.v < 11) for (let n = 0; n < 1000; n++) emit("out", "T", {})';
+  const script = collecting('fromStream("in").partitionBy((e) => `p${e.data.v % 1500}`)', burst);
+  await client.serverProjections.create('p', script, { emit: true });
+  for (const n of [0, 700, 1499]) expect(await collected(client, 'p', `p${n}`)).toEqual([n, n + 1500]);
+  expect(await texts(client, 'out')).toHaveLength(11_000);
+  expect(largest).toBeLessThanOrEqual(limits.eventsPerAppend);
+  const filter = { kind: 'type-prefix', prefix: '$projection-' } as const;
+  expect(await client.readAll({ filter, includeSystem: true }).toArray()).toHaveLength(1500 + 2);
+});
+
+it('waits for old members and for room on the disk, and shows its lag while it is stuck', async () => {
+  await using scene = await Scene.open();
+  const leader = await scene.lead();
+  const { client } = leader;
+  const create = (): Promise<void> => client.serverProjections.create('p', collecting('fromAll()'), { stopped: true });
+  vi.spyOn(scene.store, 'refusalAtLevel').mockImplementationOnce((level) =>
+    level >= LEVEL_0_3 ? memberOutdated(2, 'old') : null,
+  );
+  await expect(create()).rejects.toThrow('older version');
+  await create();
+  await add(client, 'in', 1);
+  const full = diskFull({ member: 'm', path: '/data', freeBytes: 0, neededBytes: 1 });
+  const disk = vi.spyOn(scene.store, 'refuseAppend').mockImplementation((_, kind) => (kind === 'events' ? full : null));
+  await client.serverProjections.start('p');
+  expect(await inStatus(client, 'p', 'blocked')).toMatchObject({ error: full.message, handledEvents: 0 });
+  disk.mockRestore();
+  await inStatus(client, 'p', 'running');
+
+  const held = Promise.withResolvers<null>();
+  leader.intercept = (store) => held.promise.then(store);
+  await add(client, 'in', 2);
+  await expect.poll(async () => (await leader.job.measure())[0]?.lagMillis).toBeGreaterThan(50);
+  held.resolve(null);
+  expect(await collected(client, 'p')).toEqual([1, 2]);
+  expect(await leader.job.measure()).toMatchObject([{ lagMillis: 0, lagPositions: 0 }]);
+});
+
+it('keeps the content of events out of the store and the log when a script quotes it', async () => {
+  await using scene = await Scene.open();
+  const warn = vi.fn<typeof silentLogger.warn>();
+  const { client } = await scene.lead({ logger: { ...silentLogger, warn } });
+  await add(client, 'in', 'Ann Smith', 'Ann Smith');
+  const script =
+    'fromAll().when({ $any(s, e) { log(e.data.v); if (e.sequenceNumber > 0) throw new Error(e.data.v) } })';
+  await client.serverProjections.create('p', script);
+  expect((await inStatus(client, 'p', 'faulted')).logs).toEqual(['Ann Smith']);
+  await client.eraseEvents('in', 'all', { reason: 'request' });
+  expect(JSON.stringify([await inStatus(client, 'p', 'running'), warn.mock.calls])).not.toContain('Ann Smith');
+  expect(warn).toHaveBeenCalledOnce();
+  expect(await scene.holds('Ann Smith')).toBe(false);
+});
+
+it("runs with its owner's current rights", async () => {
+  const service = await startSecured();
+  const admin = service.as();
+  const grant = (...actions: string[]): Promise<void> => admin.access.setRole('shop', [{ actions, streams: 'shop-*' }]);
+  await grant('read', 'projection-admin');
+  await admin.access.setUser('ann', { password: 'password of ann', roles: ['shop'] });
+  const own = service.as({ username: 'ann', password: 'password of ann' }).serverProjections;
+  const script = collecting('fromCategory("shop").foreachStream()', 'emit("shop-out", "T", e.data)');
+  await admin.serverProjections.create('secret', collecting('fromAll()'));
+  for (const name of ['secret', 'missing']) await expect(own.state(name)).rejects.toThrow('"projection-read"');
+  await expect(own.create('other', script)).rejects.toThrow('"projection-admin"');
+  await expect(own.create('shop-p', collecting('fromAll()'))).rejects.toThrow('the whole source');
+  await own.create('shop-p', script, { emit: true });
+  expect(await own.list()).toMatchObject([{ name: 'shop-p', owner: 'ann' }]);
+
+  await admin.setStreamMetadata('shop-hidden', { acl: { read: ['admin'] } });
+  await add(admin, 'shop-hidden', 'hidden');
+  await add(admin, 'payroll', 'linked');
+  await admin.append('shop-1', [{ type: '$>', data: Buffer.from('0@payroll') }]);
+  await add(admin, 'shop-1', 1, 2);
+  expect((await inStatus(admin, 'shop-p', 'faulted')).error).toContain('"append" on stream "shop-out"');
+  await grant('read', 'append', 'projection-admin');
+  await own.start('shop-p');
+  expect(await collected(admin, 'shop-p', 'shop-1')).toEqual([1, 2]);
+  expect(await texts(admin, 'shop-out')).toEqual(['{"v":1}', '{"v":2}']);
+
+  await admin.access.removeUser('ann');
+  expect((await inStatus(admin, 'shop-p', 'blocked')).error).toContain('was removed');
+  await admin.eraseEvents('shop-1', [1], { reason: 'request' });
+  await expect(admin.serverProjections.state('shop-p', { partition: 'shop-1' })).rejects.toThrow('was erased');
+  await admin.serverProjections.update('shop-p', {});
+  expect(await collected(admin, 'shop-p', 'shop-1')).toEqual([2]);
+});

@@ -31,6 +31,7 @@ const SYSTEM = [
 /** These lie among the quick files, but wait for real timeouts or start many processes. */
 const WAITING = [
   'test/contract/client/{connecting,cut-off-member,deadlines,unreachable-servers}',
+  'test/contract/search/engines',
   'test/contract/security/jwt',
   'test/docs/examples',
   'test/integration/grpc/{idle-subscribers,upload-windows,workers}',

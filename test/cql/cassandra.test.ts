@@ -7,6 +7,7 @@ import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts'
 import { appendContract } from '../contract/append.contract.ts';
 import { consumerGroupsContract } from '../contract/consumer-groups.contract.ts';
 import { readContract } from '../contract/read.contract.ts';
+import { searchContract } from '../contract/search/search.contract.ts';
 import { storeContract } from '../contract/store/store.contract.ts';
 import {
   forgottenIdsContract,
@@ -103,6 +104,7 @@ const open = () => leaderAndFollower(databaseTables(session, randomUUID()));
 
 appendContract('Cassandra', open);
 readContract('Cassandra', open);
+searchContract('Cassandra', open);
 subscriptionContract('Cassandra', open);
 const reclaiming = () => livingStore(databaseTables(session, randomUUID()), 'reclaims');
 streamLifeContract('Cassandra', reclaiming, 5);

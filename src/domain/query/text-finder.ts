@@ -23,8 +23,9 @@ export class TextFinder {
   readonly #wanted: Int32Array;
   /** For each number of matched characters, how many still match if the next character does not. */
   readonly #fallback: Int32Array;
-  /** Has a 1 for each byte that can begin neither a match nor an escape. */
-  readonly #skipped = new Uint8Array(256);
+  /** The bytes with which the first and the second character of a match may begin. */
+  readonly #first: Uint8Array;
+  readonly #second: Uint8Array;
   #start = 0;
   #end = 0;
   #at = 0;
@@ -39,9 +40,8 @@ export class TextFinder {
     for (let at = 1; at < this.#wanted.length; at += 1) {
       this.#fallback[at + 1] = this.#extend(this.#fallback[at] ?? 0, this.#wanted[at] ?? 0);
     }
-    for (let byte = 0; byte < 0x80; byte += 1) {
-      if (byte !== BACKSLASH && foldCase(byte) !== this.#wanted[0]) this.#skipped[byte] = 1;
-    }
+    this.#first = leadingBytes(this.#wanted[0]);
+    this.#second = leadingBytes(this.#wanted[1]);
   }
 
   /** Sets the range that {@link proceed} examines. */
@@ -59,6 +59,7 @@ export class TextFinder {
    * `bytesMax` more bytes. This never happens for a range of at most that length.
    */
   proceed(bytes: Uint8Array, bytesMax: number): boolean | null {
+    if (this.#end - this.#start < this.#wanted.length) return false;
     if (this.#scan(bytes, Math.min(this.#end, this.#at + bytesMax))) return true;
     if (this.#at < this.#end) return null;
     if (this.#resolvesEscapes || !this.#hasBackslash) return false;
@@ -68,18 +69,24 @@ export class TextFinder {
   }
 
   #scan(bytes: Uint8Array, stop: number): boolean {
-    const skipped = this.#skipped;
     while (this.#at < stop) {
-      if (this.#matched === 0) {
-        let at = this.#at;
-        while (at < stop && skipped[bytes[at] ?? 0] === 1) at += 1;
-        this.#at = at;
-        if (at === stop) break;
-      }
+      if (this.#matched === 0) this.#at = this.#skip(bytes, stop);
+      if (this.#at === stop) break;
       this.#matched = this.#extend(this.#matched, foldCase(this.#takeCharacter(bytes)));
       if (this.#matched === this.#wanted.length) return true;
     }
     return false;
+  }
+
+  /** Returns the next offset at which a match or an escape may begin. Most time is spent here. */
+  #skip(bytes: Uint8Array, stop: number): number {
+    const first = this.#first;
+    for (let at = this.#at; at < stop; at += 1) {
+      const byte = bytes[at] ?? 0;
+      if (first[byte] === 0) continue;
+      if (!isPlain(byte) || at + 1 === stop || this.#second[bytes[at + 1] ?? 0] === 1) return at;
+    }
+    return stop;
   }
 
   /** Returns how many characters match after one more character. */
@@ -125,6 +132,16 @@ export class TextFinder {
     this.#at += UNICODE_ESCAPE_BYTES;
     return 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
   }
+}
+
+/** Returns whether the byte is a whole character in both readings. */
+function isPlain(byte: number): boolean {
+  return byte < 0x80 && byte !== BACKSLASH;
+}
+
+/** Marks the bytes with which the character may begin. After the end of the text, any byte may. */
+function leadingBytes(code: number | undefined): Uint8Array {
+  return new Uint8Array(256).map((_, byte) => Number(code === undefined || !isPlain(byte) || foldCase(byte) === code));
 }
 
 /** Returns the code unit of an escape such as `\u00fc` at `start`, or INVALID if there is none. */

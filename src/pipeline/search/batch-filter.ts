@@ -8,7 +8,7 @@ import type { Search } from '../../domain/query/search.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
 import { EVENT_ID_LENGTH, ID, POSITION, REVISION } from '../../record/event-fields.ts';
 import type { EventBatch } from '../event-pipeline.ts';
-import { BYTES_AT_ONCE, numberOf, testOf } from './event-tests.ts';
+import { BYTES_AT_ONCE, numberOf, testsOf } from './event-tests.ts';
 import type { EventTest, Pause } from './event-tests.ts';
 
 /** Filters one batch at a time. */
@@ -18,8 +18,8 @@ export class BatchFilter {
   readonly #pause: Pause;
 
   /** Throws INVALID_ARGUMENT for an invalid regular expression. */
-  constructor({ conditions }: Search, pause: Pause) {
-    this.#tests = conditions.map((condition, at) => testOf(condition, `filter.search.conditions[${at}]`, pause));
+  constructor(search: Search, pause: Pause) {
+    this.#tests = testsOf(search, pause);
     this.#noticeTests = this.#tests.filter(({ isOfStream }) => isOfStream === true);
     this.#pause = pause;
   }

@@ -5,7 +5,7 @@
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { hasMetadataValue } from '../../domain/query/metadata-value.ts';
-import type { SearchCondition } from '../../domain/query/search.ts';
+import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import { TextFinder } from '../../domain/query/text-finder.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
 import { KiB } from '../../lib/sizes.ts';
@@ -32,8 +32,15 @@ export interface EventTest {
 /** Parsing JSON takes this much longer than finding a text in it. */
 const JSON_COST = 8;
 
-/** Throws INVALID_ARGUMENT, with `field` as its path, for an invalid regular expression. */
-export function testOf(condition: SearchCondition, field: string, pause: Pause): EventTest {
+/**
+ * Returns a test for each condition. Without `pause`, no test returns a promise. Throws
+ * INVALID_ARGUMENT for an invalid regular expression.
+ */
+export function testsOf({ conditions }: Search, pause: Pause | null): EventTest[] {
+  return conditions.map((condition, at) => testOf(condition, `filter.search.conditions[${at}]`, pause));
+}
+
+function testOf(condition: SearchCondition, field: string, pause: Pause | null): EventTest {
   switch (condition.kind) {
     case 'stream-id':
       return { matches: fieldEquals(STREAM_ID, condition.streamId), isOfStream: true, cost: 1 };
@@ -100,7 +107,7 @@ function hasMetadata(keys: readonly string[], value: string): EventTest['matches
   };
 }
 
-function hasText(text: string, pause: Pause): EventTest['matches'] {
+function hasText(text: string, pause: Pause | null): EventTest['matches'] {
   const finder = new TextFinder(text);
   // Only a whole id matches, because a short number is part of many random ids.
   const id = Buffer.from(text.toLowerCase());
@@ -111,14 +118,14 @@ function hasText(text: string, pause: Pause): EventTest['matches'] {
       if (tag === ID && equals(wire, field, id)) return true;
       if (tag !== DATA && tag !== METADATA && tag !== STREAM_ID && tag !== TYPE && tag !== TAGS) continue;
       finder.begin(field.start, field.end);
-      const isFound = finder.proceed(wire, BYTES_AT_ONCE);
+      const isFound = finder.proceed(wire, pause === null ? end : BYTES_AT_ONCE);
       if (isFound !== false) return isFound ?? finishLargeField(wire, field.end, end);
     }
     return false;
   };
   const finishLargeField = async (wire: Uint8Array, nextField: number, end: number): Promise<boolean> => {
     for (;;) {
-      await pause();
+      await pause?.();
       const isFound = finder.proceed(wire, BYTES_AT_ONCE);
       if (isFound !== null) return isFound || matches(wire, nextField, end);
     }

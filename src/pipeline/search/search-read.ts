@@ -30,8 +30,8 @@ export interface SearchParts extends ConsistencyParts {
 }
 
 interface SearchPlan {
-  readonly scan: ScanPlan;
-  readonly limit: number;
+  /** It is null if there is nothing to read. */
+  readonly scan: ScanPlan | null;
   /** The positions that are scanned, and those that the progress counts. */
   readonly span: Span;
   readonly counted: Span;
@@ -50,51 +50,56 @@ export async function* searchRead(
   let steps: Steps | undefined;
   try {
     const plan = await planSearch(parts, read, search, signal);
-    if (plan === null) {
-      yield finished(0);
+    if (plan.scan === null) {
+      yield finished(sizeOf(plan.counted));
       return;
     }
     steps = parts.scan(plan.scan, signal);
-    yield* matches(plan, steps, running, parts.clock);
+    yield* matches(read, plan, steps, running, parts.clock);
   } finally {
     running.end();
     await steps?.return();
   }
 }
 
-/** Resolves to null when there is nothing to read. */
-async function planSearch(
-  parts: SearchParts,
-  read: AllRead,
-  search: Search,
-  signal: AbortSignal,
-): Promise<SearchPlan | null> {
-  const plan = await planAllRead(parts, read, indexedFilter(search), signal);
-  if (plan === null) return null;
+async function planSearch(parts: SearchParts, read: AllRead, search: Search, signal: AbortSignal): Promise<SearchPlan> {
+  const { direction } = read;
+  const index = indexedFilter(search);
+  const plan = await planAllRead(parts, read, index, signal);
   const whole = { first: 0, end: parts.store.appliedEnd };
   const byTime = await spanOf(parts.store, search, read);
-  const span = { first: byTime?.first ?? 0, end: Math.min(byTime?.end ?? Infinity, whole.end) };
-  const from = read.direction === 'forwards' ? Math.max(plan.from, span.first) : Math.min(plan.from, span.end - 1);
-  if (from < span.first || from >= span.end) return null;
-  const isNarrowed = plan.isIndexed || byTime !== null || read.from?.kind === 'time';
+  const bounds = { first: byTime?.first ?? 0, end: Math.min(byTime?.end ?? Infinity, whole.end) };
+  const span = plan === null ? { first: 0, end: 0 } : startingAt(bounds, plan.from, direction);
+  const from = direction === 'forwards' ? span.first : span.end - 1;
+  const scan = plan === null || sizeOf(span) === 0 ? null : { ...plan, from, untilPosition: span.end, limit: null };
+  const isNarrowed = index !== null || byTime !== null || read.from?.kind === 'time';
   const hidesPlace = isNarrowed && !(await seesAll(read.visibility));
-  const scan = { ...plan, from, untilPosition: span.end, limit: null };
-  return { scan, limit: read.limit ?? Infinity, span, counted: hidesPlace ? whole : span, hidesPlace };
+  const asked = read.from?.kind === 'position' ? startingAt(whole, read.from.position, direction) : whole;
+  return { scan, span, counted: hidesPlace ? asked : span, hidesPlace };
+}
+
+/** Returns the part of the span that a read from this position covers. */
+function startingAt({ first, end }: Span, from: number, direction: AllRead['direction']): Span {
+  return direction === 'forwards' ? { first: Math.max(first, from), end } : { first, end: Math.min(end, from + 1) };
+}
+
+function sizeOf({ first, end }: Span): number {
+  return Math.max(0, end - first);
 }
 
 async function* matches(
-  { scan, limit, span, counted, hidesPlace }: SearchPlan,
+  { direction, limit }: AllRead,
+  { span, counted, hidesPlace }: SearchPlan,
   steps: Steps,
   running: RunningSearch,
   clock: Clock,
 ): AsyncGenerator<EventBatch, void, undefined> {
-  const sign = scan.direction === 'forwards' ? 1 : -1;
-  const after = (position: number, { first, end }: Span): number =>
-    Math.max(0, sign > 0 ? end - 1 - position : position - first);
-  let reported = scan.from - sign;
+  const sign = direction === 'forwards' ? 1 : -1;
+  const after = (position: number, within: Span): number => sizeOf(startingAt(within, position + sign, direction));
+  const total = sizeOf(counted);
+  let reported = direction === 'forwards' ? span.first - 1 : span.end;
   let reportedAt = -Infinity;
-  let total = hidesPlace ? undefined : after(reported, counted);
-  let left = limit;
+  let left = limit ?? Infinity;
   const take = async (): Promise<(ScanStep & { readonly found: EventBatch | null }) | null> => {
     const next = await steps.next();
     if (next.done === true) return null;
@@ -106,11 +111,10 @@ async function* matches(
     left -= found?.count ?? 0;
     const reached = hidesPlace ? (batch?.lastPosition ?? reported) : looked;
     const last = found !== null && left === 0 ? found.lastPosition : reached;
-    // A backwards scan overshoots its span only if the span has events, be they hidden ones.
+    // A backwards scan overshoots its span. To report that would tell that the span has events.
     const isNews = last !== reported && last >= span.first;
     if (found !== null || (isNews && clock.monotonicMillis() - reportedAt >= PROGRESS_MILLIS)) {
       const remaining = after(last, counted);
-      total ??= remaining + (found?.count ?? 0);
       const nextPosition = remaining === 0 ? undefined : last + sign;
       yield { ...(found ?? NO_EVENTS), progress: { nextPosition, examined: total - remaining, remaining } };
       if (left === 0 || remaining === 0) return;
@@ -119,7 +123,7 @@ async function* matches(
     }
     if (after(looked, span) === 0) break;
   }
-  yield finished(total ?? 0);
+  yield finished(total);
 }
 
 function finished(examined: number): EventBatch {

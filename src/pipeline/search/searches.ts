@@ -17,7 +17,7 @@ import { BatchFilter } from './batch-filter.ts';
 /** Under a full load of appends, searches rest this many times as long as their steps take. */
 const REST_FACTOR = 6;
 /** Each appended event justifies this much rest, so a few appends hardly slow a search. */
-const REST_MILLIS_PER_EVENT = 2;
+const REST_MILLIS_PER_EVENT = 5;
 const REST_MILLIS_MAX = 1000;
 
 /** One search in progress. */

@@ -1,0 +1,29 @@
+/**
+ * Tests events that come from no server, such as those of an archive.
+ *
+ * Invariant: the filter passes through the code of the SDK and of the server, so it means the same.
+ */
+import { readFilterMessage } from '../../client/read/read-requests.ts';
+import type { ReadFilter } from '../../client/read/read-requests.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { compileFilter, matchesFilter } from '../../domain/query/compiled-filter.ts';
+import { toReadFilter } from '../../grpc/native/search-request.ts';
+import { testsOf } from '../../pipeline/search/event-tests.ts';
+import { eventLength, writeEvent } from '../../record/write-event.ts';
+
+/** Returns the test. A null filter matches all events. Throws INVALID_ARGUMENT. */
+export function localFilter(given: ReadFilter | null): (event: RecordedEvent) => boolean {
+  const filter = toReadFilter(readFilterMessage(given), 'filter');
+  if (filter?.kind !== 'search') {
+    const compiled = filter === null ? null : compileFilter(filter);
+    return (event) => compiled === null || matchesFilter(compiled, event);
+  }
+  const tests = testsOf(filter, null);
+  return (event) => {
+    const { streamId, revision, position, createdAt } = event;
+    const place = { streamId, streamIdLength: Buffer.byteLength(streamId), revision, position, createdAt };
+    const wire = Buffer.allocUnsafe(eventLength(event, place));
+    writeEvent(wire, 0, event, place);
+    return tests.every(({ matches }) => matches(wire, 0, wire.length) === true);
+  };
+}

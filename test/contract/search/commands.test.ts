@@ -1,0 +1,64 @@
+// The search flags of read and tail.
+import { PassThrough } from 'node:stream';
+import { expect, it } from 'vitest';
+import { runProgram } from '../../../src/cli/program.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { eventId } from '../../support/events.ts';
+import { eventually } from '../../support/eventually.ts';
+import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
+
+/** Returns the printed positions. With `interrupts`, the user presses Ctrl-C at the first event. */
+async function run(
+  address: string,
+  line: string,
+  interrupts = false,
+): Promise<{ positions: number[]; errors: string }> {
+  const interrupt = new AbortController();
+  let [output, errors] = ['', ''];
+  const stdout = new PassThrough().on('data', (chunk: Buffer) => {
+    output += chunk.toString();
+    if (interrupts) interrupt.abort();
+  });
+  const stderr = new PassThrough().on('data', (chunk: Buffer) => (errors += chunk.toString()));
+  const terminal = { stdin: new PassThrough().end(), stdout, stderr, environment: {}, clock: systemClock };
+  await runProgram([...line.split(' '), '--address', address], { ...terminal, interrupted: interrupt.signal });
+  return { positions: Array.from(output.matchAll(/"position":(\d+)/g), ([, digits]) => Number(digits)), errors };
+}
+
+it('combines all flags', async () => {
+  const { address, client } = await serviceOfTest();
+  await client().append('order-4711', [{ type: 'placed', metadata: { a: 'x=1' } }]);
+  await client().append('pay-1', [{ type: 'failed', data: { order: 4711 }, metadata: { b: 'x=1', n: 2 } }]);
+  await client().append('ship-10', [{ id: eventId(7), type: 'placed' }]);
+  for (const [flags, positions] of [
+    ['--text 4711 --text FAIL', [1]],
+    ['--metadata a,b=x=1', [0, 1]],
+    ['--metadata a,b=x=1 --metadata n=2', [1]],
+    [`--event-id ${eventId(7)} --before 2200-01-01`, [2]],
+    ['--stream pay-1', [1]],
+    ['--stream-prefix pay --stream-prefix ship --type placed', [2]],
+    ['--stream-prefix pay --stream-prefix ship --stream-regex 1$', [1]],
+    ['--stream-regex ^(?!order) --stream-regex none --type-prefix p', [2]],
+  ] as const) {
+    for (const command of ['read --all --json', `tail --since 2020-01-01 --json --limit ${positions.length}`]) {
+      expect(await run(address, `${command} ${flags}`), `${command} ${flags}`).toMatchObject({ positions });
+    }
+  }
+  expect((await run(address, 'read pay-1 --text a')).errors).toContain('name the stream with --stream');
+  expect((await run(address, 'read --all --metadata a')).errors).toContain('--metadata: "a" is not like');
+});
+
+it('says how to resume an interrupted search, which only the same store accepts', async () => {
+  const { pipeline, address, client } = await serviceOfTest();
+  await client().append('s', [{ type: 'needle' }, { type: 'needle' }]);
+  const readAll: typeof pipeline.readAll = async function* (read, signal) {
+    yield* pipeline.readAll({ ...read, limit: 1 }, signal);
+    await eventually('the interruption', () => signal.aborted);
+  };
+  const slow = await serviceOfTest({ pipeline: { ...pipeline, readAll } });
+  const command = 'read --all --json --text needle';
+  const first = await run(slow.address, command, true);
+  const [, flags] = /resume it with (.*)/.exec(first.errors) ?? [];
+  expect([first.positions, (await run(address, `${command} ${flags}`)).positions]).toEqual([[0], [1]]);
+  expect((await run(address, `${command} ${flags}x`)).errors).toContain('the position is not valid here');
+});

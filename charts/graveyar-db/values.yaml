@@ -104,6 +104,7 @@ networkPolicy:
   enabled: true
   clients: []
   metrics: []
+  egress: []
 
 test:
   enabled: true

@@ -43,6 +43,7 @@ export type { MetadataMatch, Search, SearchProgress } from './read/search.ts';
 export type { AppendSession, SessionAppendOptions, SessionOptions } from './append/append-session.ts';
 export type { SubscribeOptions, Subscription } from './read/subscription.ts';
 export type { ConsumerGroup, GroupSource, NewGroup } from './consumer-groups/group-messages.ts';
+export type { Webhook, WebhookSettings } from './consumer-groups/webhook-messages.ts';
 export type { GroupsClient } from './consumer-groups/groups-client.ts';
 export type { Deliveries, DeliveriesOptions } from './consumer-groups/deliveries.ts';
 export type { ParkedEvent, ParkedSelection } from './consumer-groups/parked-events.ts';

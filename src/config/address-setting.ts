@@ -2,6 +2,7 @@
  * Settings that hold member addresses, alone or in lists.
  */
 import { z } from 'zod';
+import { parseDestination } from '../net/destinations.ts';
 import { parseHostPort } from '../net/host-port.ts';
 import { joinLists } from './setting.ts';
 import type { Setting } from './setting.ts';
@@ -51,6 +52,18 @@ export function hostListSetting(description: string): Setting<readonly string[] 
     .string({ error: rule })
     .transform((text) => text.split(',').map((part) => part.trim()))
     .refine((names) => names.every((name) => /^[\w.-]+$/.test(name)), rule)
+    .nullable();
+  return { description, placeholder: '<list>', fallback: null, schema, print: printList, addUp: joinLists };
+}
+
+/** An optional comma-separated list of what {@link parseDestination} accepts. */
+export function destinationListSetting(description: string): Setting<readonly string[] | null> {
+  const rule =
+    'must be hosts or subnets without scheme and path, like "hooks.example.com:443,*.example.org,10.1.0.0/16"';
+  const schema = z
+    .string({ error: rule })
+    .transform((text) => text.split(',').map((part) => part.trim()))
+    .refine((entries) => entries.every((entry) => parseDestination(entry) !== null), rule)
     .nullable();
   return { description, placeholder: '<list>', fallback: null, schema, print: printList, addUp: joinLists };
 }

@@ -168,6 +168,9 @@ function checkRelations(settings: Settings, problems: string[]): void {
   if (settings.archiveTo === null && (settings.archiveKeyFile !== null || settings.archiveKeep !== null)) {
     problems.push('--archive-key-file and --archive-keep: need --archive-to');
   }
+  if (settings.webhookAllow !== null && settings.webhookKeyFile === null) {
+    problems.push('--webhook-allow: needs --webhook-key-file; create that file with "openssl rand -hex 32"');
+  }
   checkCluster(settings, problems);
   checkStorage(settings, problems);
   const exposure = exposureProblem(settings);

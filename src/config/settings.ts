@@ -2,7 +2,13 @@
  * Every setting of a server, in one table. `--help`, the environment variables, the configuration
  * file and `--print-config` are derived from it.
  */
-import { addressListSetting, hostListSetting, memberListSetting, optionalAddressSetting } from './address-setting.ts';
+import {
+  addressListSetting,
+  destinationListSetting,
+  hostListSetting,
+  memberListSetting,
+  optionalAddressSetting,
+} from './address-setting.ts';
 import { roleMapSetting } from './role-map-setting.ts';
 import {
   durationSetting,
@@ -192,6 +198,13 @@ export const settings = {
   archiveKeep: optionalDurationSetting(
     'how far back in time the archive can restore; events that were deleted before that time leave the archive; if not set, there is no limit; must be equal on all members',
     { min: 10 * SECOND, max: 36_500 * 24 * 3600 * SECOND },
+  ),
+  webhookAllow: destinationListSetting(
+    'where webhooks may connect, as names, *.domains, addresses or subnets with optional ports; a name allows only public addresses; if not set, webhooks are off; repeatable',
+  ),
+  webhookKeyFile: optionalTextSetting(
+    'file with the key that encrypts the secrets of webhooks (openssl rand -hex 32); must be equal on all members',
+    '<path>',
   ),
   memoryLimit: optionalSizeSetting(
     "how much memory the server may use; if not set, the container's limit or the machine's memory",

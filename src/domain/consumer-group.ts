@@ -72,8 +72,17 @@ export interface GroupSettings extends GroupNumbers {
  * - `rights`: it has no consumers, and the last one was refused for lack of rights.
  * - `hidden-stream`: an ACL hides its next events from the consumer that would get them.
  * - `source`: its events cannot be read.
+ * - `receiver`: the receiver of its webhook is unavailable, or accepts nothing.
+ * - `webhook`: its webhook cannot run on this server.
  */
-export type StallReason = 'parked-limit' | 'postponed-limit' | 'rights' | 'hidden-stream' | 'source';
+export type StallReason =
+  | 'parked-limit'
+  | 'postponed-limit'
+  | 'rights'
+  | 'hidden-stream'
+  | 'source'
+  | 'receiver'
+  | 'webhook';
 
 /** A reason, and a message that says what happened and what to do. */
 export interface GroupStall {
@@ -142,6 +151,16 @@ export const DEFAULT_GROUP_SETTINGS: GroupSettings = {
   parkedPolicy: 'continue',
   ...(Object.fromEntries(GROUP_NUMBERS.map((name) => [name, GROUP_RANGES[name].standard])) as unknown as GroupNumbers),
 };
+
+/** The settings of a webhook that sets only its URL and its secret. */
+export const DEFAULT_WEBHOOK = { authority: '', batchMax: 1, requestsMax: 16, refusals: [400, 409, 413, 422] } as const;
+
+/** The ranges of the numbers of a webhook. */
+export const WEBHOOK_RANGES = {
+  batchMax: { field: 'webhook.batch_max', min: 1, max: GROUP_RANGES.inFlightMax.max },
+  requestsMax: { field: 'webhook.requests_max', min: 1, max: 100 },
+  overlapMillis: { field: 'webhook.overlap_millis', min: 0, max: 30 * 24 * HOUR },
+} as const;
 
 /** Name prefix of the streams that hold the state of consumer groups. */
 export const GROUP_STREAMS = '$group-';

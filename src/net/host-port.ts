@@ -36,3 +36,8 @@ export function printHostPort({ host, port }: HostPort): string {
 export function isEverywhere(host: string): boolean {
   return /^[0:.]+$/.test(host);
 }
+
+/** Returns the host and port of an http or https URL. */
+export function placeOf({ hostname, port, protocol }: URL): HostPort {
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) || (protocol === 'https:' ? 443 : 80) };
+}

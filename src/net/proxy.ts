@@ -1,10 +1,10 @@
 /**
- * Finds the HTTP proxy that the environment configures for a host. Connections to this machine
- * never use one. Knows no sockets. Source: gRPC core, "doc/environment_variables.md" (`grpc_proxy`,
- * `https_proxy`, `http_proxy`, `no_grpc_proxy`, `no_proxy`).
+ * Finds the HTTP proxy that the environment configures for a host. Connections of gRPC to this
+ * machine never use one. Knows no sockets. Source: gRPC core, "doc/environment_variables.md"
+ * (`grpc_proxy`, `https_proxy`, `http_proxy`, `no_grpc_proxy`, `no_proxy`).
  */
 import { BlockList, isIP, isIPv4 } from 'node:net';
-import { parseHostPort } from './host-port.ts';
+import { parseHostPort, placeOf } from './host-port.ts';
 import type { HostPort } from './host-port.ts';
 
 /** An HTTP proxy that supports CONNECT. */
@@ -39,6 +39,26 @@ export function proxyFor(place: HostPort, environment: Environment): Proxy | nul
     port: url.port === '' ? 80 : Number(url.port),
     credentials: user === '' ? null : password === '' ? user : `${user}:${password}`,
   };
+}
+
+/**
+ * Returns the proxy for a server's own HTTP requests, or null for a direct connection. Throws if
+ * the variable is malformed.
+ */
+export function httpProxyFor(endpoint: URL, environment: Environment): URL | null {
+  // A proxy may be set for other programs, and be unable to reach a target that works without it.
+  if (environment['NODE_USE_ENV_PROXY'] !== '1') return null;
+  const variable = (name: string): string => first(environment, [name.toLowerCase(), name])?.trim() ?? '';
+  const name = endpoint.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
+  const text = variable(name);
+  // Node's own matching knows neither subnets nor the subdomains of a plain name.
+  if (text === '' || isExcluded(placeOf(endpoint), { no_proxy: variable('NO_PROXY') })) return null;
+  const url = URL.parse(text.includes('://') ? text : `http://${text}`);
+  if (url === null || /%(?![\da-f]{2})/i.test(text)) {
+    throw new Error(`${name} must be like http://user:password@host:port, percent-encoded`);
+  }
+  // A proxy of another kind, such as SOCKS, is meant for other programs.
+  return /^https?:$/.test(url.protocol) ? url : null;
 }
 
 /** Text with a `%` that begins no escape sequence is taken as it is. */

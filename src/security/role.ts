@@ -6,9 +6,9 @@
 const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup'] as const;
 /**
  * Actions on consumer groups, and so on the streams whose events they deliver. `group-admin`
- * includes `group-consume`.
+ * includes `group-consume`, but not `group-push`, which lets the server send events to a URL.
  */
-const GROUP_ACTIONS = ['group-consume', 'group-admin'] as const;
+const GROUP_ACTIONS = ['group-consume', 'group-admin', 'group-push'] as const;
 /**
  * Actions on the server projections whose names match the pattern of the grant. `projection-admin`
  * includes `projection-read`.

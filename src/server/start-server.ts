@@ -50,6 +50,7 @@ import { openOperatorToken } from './access/operator-token-file.ts';
 import { untilCompacted } from './resources/compaction-wait.ts';
 import { MemberAudit } from './access/member-audit.ts';
 import { openAccess } from './access/open-access.ts';
+import { openWebhooks } from './access/open-webhooks.ts';
 import { openBackups } from './open-backups.ts';
 import type { ServedBackups } from './open-backups.ts';
 import { openMember } from './open-member.ts';
@@ -116,9 +117,6 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const pipeline = openPipeline(settings, context, { node, contact, registry, memory, accounts });
     started.pipeline = pipeline;
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
-    const groups = openGroups(context, { pipeline, node, registry, accounts });
-    started.groups = groups;
-    if (settings.web !== 'off') groups.sampleLag();
     started.stopMarking = appendTimeEvents({
       pipeline,
       store: node.store,
@@ -129,6 +127,9 @@ export async function startServer(settings: Settings, context: ServerContext): P
 
     const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
     started.access = access;
+    const groups = openGroups(settings, context, { pipeline, node, registry, accounts, access });
+    started.groups = groups;
+    if (settings.web !== 'off') groups.sampleLag();
     const backups = openBackups(settings, { ...context, node, pipeline, contact, memory, accounts, registry });
     started.backups = backups;
     const job = { pipeline, store: node.store, leadership: node.admin, access, clock, logger };
@@ -229,11 +230,22 @@ function openPipeline(
 
 /** Creates the consumer groups, with their metrics. */
 function openGroups(
-  { clock, logger }: ServerContext,
-  { pipeline, node, registry, accounts }: Pick<GrpcParts, 'pipeline' | 'node' | 'registry' | 'accounts'>,
+  settings: Settings,
+  { clock, logger, environment }: ServerContext,
+  parts: Pick<GrpcParts, 'pipeline' | 'node' | 'registry' | 'accounts' | 'access'>,
 ): ConsumerGroups {
+  const { pipeline, node, registry, accounts, access } = parts;
+  const webhooks = openWebhooks(settings, { clock, logger, environment, registry, access, store: pipeline });
   const memory = accounts.consumerGroups;
-  const groups = new ConsumerGroups({ pipeline, store: node.store, leadership: node.admin, clock, logger, memory });
+  const groups = new ConsumerGroups({
+    pipeline,
+    store: node.store,
+    leadership: node.admin,
+    clock,
+    logger,
+    memory,
+    webhooks,
+  });
   createGroupMetrics(registry, async () =>
     (await groups.measure()).map(({ definition, consumers, ...numbers }) => ({
       ...numbers,

@@ -126,6 +126,23 @@ describe('the cluster', () => {
     expect(JSON.stringify(open('grpc'))).toContain('"graveyar.dev/component":"operator"');
   });
 
+  it('lets members reach the receivers of webhooks, each other and DNS', async () => {
+    const rule = { to: [{ ipBlock: { cidr: '192.0.2.0/24' } }], ports: [{ port: 443 }] };
+    const config = { webhookAllow: ['a.test', '192.0.2.0/24:443'], webhookKeyFile: '/etc/webhooks/key' };
+    const objects = await helm.template(CHART.cluster, { config, networkPolicy: { egress: [rule] } });
+    expect(one(objects, 'NetworkPolicy')['spec']).toMatchObject({
+      policyTypes: ['Ingress', 'Egress'],
+      egress: [
+        { to: [{ podSelector: {} }] },
+        { ports: expect.arrayContaining([{ port: 53, protocol: 'UDP' }]) as unknown },
+        rule,
+      ],
+    });
+    expect(one(objects, 'GraveyarCluster')['spec']).toMatchObject({
+      config: { webhookAllow: 'a.test,192.0.2.0/24:443' },
+    });
+  });
+
   it('has a test pod that does not count as a member', async () => {
     const pod = one(await helm.template(CHART.cluster), 'Pod');
     expect(pod.metadata.annotations).toMatchObject({ 'helm.sh/hook': 'test' });

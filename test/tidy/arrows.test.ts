@@ -29,7 +29,8 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
   jobs: ['pipeline', 'domain', 'lib'],
   'jobs/archive': ['jobs', 'transfer', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry', 'record'],
-  'jobs/consumer-groups': ['jobs', 'pipeline', 'ports', 'domain', 'lib', 'telemetry', 'record'],
+  'jobs/webhooks': ['jobs/consumer-groups', 'security', 'domain', 'net', 'lib', 'telemetry', 'record'],
+  'jobs/consumer-groups': ['jobs', 'security', 'pipeline', 'ports', 'domain', 'lib', 'telemetry', 'record'],
   'jobs/projections': ['jobs', 'security', 'pipeline', 'ports', 'domain', 'lib', 'telemetry', 'record'],
   grpc: [
     'jobs/projections',
@@ -71,6 +72,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'cluster/peer',
     'transfer',
     'jobs/archive',
+    'jobs/webhooks',
     'jobs/consumer-groups',
     'security',
     'pipeline',

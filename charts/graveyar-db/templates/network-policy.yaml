@@ -10,8 +10,24 @@ spec:
   podSelector:
     matchLabels:
       {{- include "graveyar-db.selector" . | nindent 6 }}
+  {{- with .Values.networkPolicy.egress }}
+  policyTypes: [Ingress, Egress]
+  egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              {{- include "graveyar-db.selector" $ | nindent 14 }}
+    # DNS. The name servers of OpenShift listen on port 5353.
+    - ports:
+        - { port: 53, protocol: UDP }
+        - { port: 53, protocol: TCP }
+        - { port: 5353, protocol: UDP }
+        - { port: 5353, protocol: TCP }
+    {{- toYaml . | nindent 4 }}
+  {{- else }}
   # Not Egress: members must reach the API server, and the target of their archive.
   policyTypes: [Ingress]
+  {{- end }}
   ingress:
     # Members connect to the peer port, and to the client port to forward calls to the leader.
     - ports:

@@ -16,6 +16,7 @@ export const GRANTABLE_ACTIONS = [
   'backup',
   'group-consume',
   'group-admin',
+  'group-push',
   'projection-read',
   'projection-admin',
   'cluster-read',

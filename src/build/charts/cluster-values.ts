@@ -154,6 +154,12 @@ export const clusterValues = z
         metrics: networkPolicyPeers.describe(
           'NetworkPolicy peers that may connect to the metrics port. That port serves them the web page and the HTTP API only with config.web=on and without config.webPort. Default: all.',
         ),
+        egress: z
+          .array(z.looseObject({}))
+          .describe(
+            'NetworkPolicy egress rules, for example for the receivers of webhooks. With any rule, members reach only each other, DNS and what the rules allow, so include the API server, the backup target, the CQL database and the JWT issuer. Default: the policy does not cover egress.',
+          )
+          .exactOptional(),
       })
       .describe('Network access to the members.'),
     test: z

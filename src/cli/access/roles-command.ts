@@ -13,7 +13,7 @@ const HELP = `
 A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
 Actions on streams: read, append, delete, erase, metadata, backup.
 Actions on the cluster: cluster-read, cluster-admin, users, full-backup.
-Actions on consumer groups: group-consume, group-admin. Both need read too, for all streams that the consumer group delivers.
+Actions on consumer groups: group-consume, group-admin, group-push (for webhooks). All need read too, for all streams that the consumer group delivers.
 The action backup reads streams and their metadata whatever their ACLs say. A complete export needs it on *.
 The action full-backup, for "graveyar backup create", reads everything, including the hashes of passwords and tokens.
 The action users is as powerful as the role admin, because its holders can give themselves any role.

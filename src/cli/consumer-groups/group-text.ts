@@ -48,6 +48,7 @@ export function groupText(group: ConsumerGroup): string {
     ['redelivered', grouped(group.redeliveries)],
     ['parked', grouped(group.parked)],
     ['settings', settingsText(settings)],
+    ...webhookLines(group),
   ];
   const facts = lines.map(([title = '', value = '']) => `${title.padEnd(12)} ${oneLine(value, Infinity)}`).join('\n');
   if (group.consumers.length === 0) return `${facts}\n\nno consumers`;
@@ -56,6 +57,18 @@ export function groupText(group: ConsumerGroup): string {
     grouped(inFlight),
   ]);
   return `${facts}\n\n${renderTable([{ title: 'consumer' }, { title: 'in flight', align: 'right' }], rows)}`;
+}
+
+function webhookLines({ webhook }: ConsumerGroup): string[][] {
+  if (webhook === undefined) return [];
+  const { url, batchMax, requestsMax, refusals, overlapMillis } = webhook;
+  return [
+    ['webhook', `${url} --batch ${batchMax} --requests ${requestsMax} --refusals ${refusals.join(',') || '""'}`],
+    ['owner', webhook.owner],
+    ['headers', webhook.headerNames.join(', ')],
+    ['trusts', webhook.hasAuthority ? 'only its own authorities' : ''],
+    ['old secret', overlapMillis > 0 ? `also signs for ${age(overlapMillis)}` : ''],
+  ].filter(([, value]) => value !== '');
 }
 
 function describeSource({ source }: ConsumerGroup): string {

@@ -21,8 +21,10 @@ import { groupsTable, groupText } from './group-text.ts';
 import { addParkedCommands } from './parked-commands.ts';
 import { addSettingsFlags, settingsOf, throwWithFlag } from './settings-flags.ts';
 import type { SettingsFlags } from './settings-flags.ts';
+import { addWebhookCommand, addWebhookFlags, newWebhook, secretLine } from './webhook-command.ts';
+import type { WebhookFlags } from './webhook-command.ts';
 
-interface CreateFlags extends ServerFlags, FilterFlags, SettingsFlags {
+interface CreateFlags extends ServerFlags, FilterFlags, SettingsFlags, WebhookFlags {
   readonly stream?: string;
   readonly after?: number;
   readonly fromTime?: string;
@@ -40,6 +42,8 @@ const HELP = `
 Examples:
   graveyar groups create mailer --type-prefix order- --from-end
   graveyar groups create invoices --strategy by-tag --tag-prefix customer: --after-parked hold
+  graveyar groups create crm --webhook https://crm.example.com/events
+  graveyar groups webhook crm --rotate-secret
   graveyar groups list
   graveyar groups show mailer --watch
   graveyar groups update mailer --retries 3 --time-limit 2m
@@ -67,10 +71,12 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     .option('--from-end', 'deliver only events that are appended from now on')
     .option('--after <number>', 'begin after this position, or with --stream after this revision', countArgument)
     .option('--from-time <time>', 'begin with the first event at or after this time (ISO 8601)');
-  addServerFlags(addSettingsFlags(addFilterFlags(create))).action((name: string, flags: CreateFlags) =>
+  addSettingsFlags(addFilterFlags(create)).option('--webhook <url>', 'let the server push the events to this URL');
+  addServerFlags(addWebhookFlags(create)).action((name: string, flags: CreateFlags) =>
     withClient(flags, terminal, async (client) => {
-      await createGroup(client, name, flags, terminal).catch(throwWithFlag);
-      await write(terminal.stdout, `created: ${name}\n`);
+      const webhook = newWebhook(flags);
+      await createGroup(client, name, flags, webhook, terminal).catch(throwWithFlag);
+      await write(terminal.stdout, `created: ${name}\n${secretLine(webhook, flags)}`);
     }),
   );
   addServerFlags(groups.command('list').description('list the consumer groups'))
@@ -97,6 +103,7 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
   addServerFlags(groups.command('delete').description('delete a consumer group').argument('<name>'))
     .option('--yes', 'do not ask for confirmation')
     .action((name: string, flags: ServerFlags & { yes?: boolean }) => remove(name, flags, terminal));
+  addWebhookCommand(groups, terminal);
   addParkedCommands(groups, terminal);
 }
 
@@ -108,19 +115,20 @@ async function createGroup(
   client: GraveyarClient,
   name: string,
   flags: CreateFlags,
+  webhook: NewGroup['webhook'],
   terminal: Terminal,
 ): Promise<void> {
   const warn = warningsTo(terminal);
   if (flags.tagPrefix !== undefined && flags.strategy !== 'by-tag') warn(UNUSED_TAG_PREFIX);
   const options = { signal: terminal.interrupted };
   const createWithLast = async (why: string): Promise<void> => {
-    await client.groups.create(name, newGroup(flags, lastFilterOf(flags, flags.stream)), options);
+    await client.groups.create(name, { ...newGroup(flags, lastFilterOf(flags, flags.stream)), webhook }, options);
     warn(`the consumer group has only the last prefix or pattern, because ${why}; create a consumer group for each`);
   };
   const { filter, matches } = await selectionOf(flags, flags.stream, terminal);
   if (matches !== undefined) return createWithLast('they do not fit into one RE2 pattern');
   try {
-    await client.groups.create(name, newGroup(flags, filter), options);
+    await client.groups.create(name, { ...newGroup(flags, filter), webhook }, options);
   } catch (error) {
     if (!(error instanceof PermissionDeniedError) || (flags.streamPrefix ?? []).length < 2) throw error;
     await createWithLast('several prefixes need rights on all streams');

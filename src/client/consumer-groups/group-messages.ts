@@ -6,7 +6,7 @@ import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupStats, StallReason } from '../../domain/consumer-group.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { CreateGroupRequest } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { CreateGroupRequest, CreateWebhookRequest } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type {
   ConsumerGroup as GroupMessage,
   GroupSettings as SettingsMessage,
@@ -19,6 +19,8 @@ import { checkStore, filterMessage } from '../read/read-requests.ts';
 import { timeMessage } from '../read/request-fields.ts';
 import type { ReadTime } from '../read/request-fields.ts';
 import { checkSource } from '../read/subscription-requests.ts';
+import { webhookMessage } from './webhook-messages.ts';
+import type { Webhook, WebhookSettings } from './webhook-messages.ts';
 
 /** What a consumer group delivers: one stream, or the whole store with an optional filter. */
 export type GroupSource =
@@ -40,6 +42,8 @@ export type NewGroup = GroupSource & {
   readonly store?: StoreIdentity | null | undefined;
   /** Settings that differ from the defaults. */
   readonly settings?: Partial<GroupSettings>;
+  /** Lets the server push the events to a URL. */
+  readonly webhook?: WebhookSettings | undefined;
 };
 
 /** A consumer group and its state. */
@@ -51,22 +55,27 @@ export interface ConsumerGroup extends GroupStats {
   readonly consumers: readonly { readonly name: string; readonly inFlight: number }[];
   /** Every event up to this position (of a stream: revision) is settled; null: none. */
   readonly settledUntil: number | null;
+  /** It is set if the server pushes the events. */
+  readonly webhook?: Webhook;
 }
 
 /**
- * Encodes a CreateGroupRequest. Every attempt sends the same id, so a retry creates nothing twice.
+ * Encodes a CreateGroupRequest, or with a webhook a CreateWebhookRequest. Every attempt sends the
+ * same id, so a retry creates nothing twice.
  */
 export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
-  checkSource(group, ['after', 'store', 'settings'], 'group');
+  checkSource(group, ['after', 'store', 'settings', 'webhook'], 'group');
   checkStore(group.store);
-  return CreateGroupRequest.encode({
+  const message = {
     name: checkText(name, 'name'),
     source: sourceMessage(group),
     start: startMessage(group.after ?? undefined),
     store: group.store ?? undefined,
     settings: settingsMessage(group.settings ?? {}),
     id: randomUUID(),
-  }).finish();
+  };
+  if (group.webhook === undefined) return CreateGroupRequest.encode(message).finish();
+  return CreateWebhookRequest.encode({ group: message, webhook: webhookMessage(group.webhook) }).finish();
 }
 
 /** The message of settings. Those that are missing are not set. Throws InvalidArgumentError. */
@@ -94,12 +103,13 @@ export function isSameSource(one: GroupSource, other: GroupSource): boolean {
 
 /** Decodes a consumer group. */
 export function groupOf(message: GroupMessage): ConsumerGroup {
-  const { source, settings, settledUntil, consumers, stall, ...rest } = message;
+  const { source, settings, settledUntil, consumers, stall, webhook, ...rest } = message;
   const { kind } = source ?? {};
   const { filter, includeSystem = false } = kind?.$case === 'all' ? kind.all : {};
   const all = { includeSystem, ...(filter === undefined ? {} : { filter: knownFilter(filter) }) };
   return {
     ...rest,
+    ...(webhook !== undefined && { webhook }),
     source: kind?.$case === 'streamId' ? { stream: kind.streamId } : all,
     settings: settingsOf(settings),
     settledUntil: settledUntil ?? null,

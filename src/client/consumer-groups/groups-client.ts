@@ -1,7 +1,7 @@
 /**
  * Creates, changes and observes consumer groups.
  */
-import { DEFAULT_GROUP_SETTINGS } from '../../domain/consumer-group.ts';
+import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import {
   ConsumerGroupsService,
@@ -14,6 +14,8 @@ import {
   ReplayParkedResponse,
   ListGroupsRequest,
   ListGroupsResponse,
+  RemoveWebhookRequest,
+  SetWebhookRequest,
   UpdateGroupRequest,
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkText } from '../arguments.ts';
@@ -25,6 +27,8 @@ import { encodeCreateGroup, groupOf, isSameSource, settingsMessage } from './gro
 import type { ConsumerGroup, NewGroup } from './group-messages.ts';
 import { parkedEventOf, selectionMessage } from './parked-events.ts';
 import type { ParkedEvent, ParkedSelection } from './parked-events.ts';
+import { webhookMessage } from './webhook-messages.ts';
+import type { WebhookSettings } from './webhook-messages.ts';
 
 const nothing = (): void => undefined;
 
@@ -36,15 +40,17 @@ export class GroupsClient {
   }
 
   /** Creates a consumer group. Rejects with GroupExistsError when its name is taken. */
-  create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => encodeCreateGroup(name, group);
-    return this.#caller.unary(ConsumerGroupsService.createGroup.path, request, nothing, options, 'append');
+  async create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
+    const request = encodeCreateGroup(name, group);
+    const { path } = ConsumerGroupsService[group.webhook === undefined ? 'createGroup' : 'createWebhook'];
+    return this.#caller.unary(path, () => request, nothing, options, 'append');
   }
 
   /**
    * Creates a consumer group, or gives the existing one these settings, and the defaults for all
    * others. An existing group keeps its progress, so `after` counts only for a new one. Rejects
    * with GroupExistsError if the existing group has another source, which cannot be changed.
+   * Without `webhook`, an existing webhook stays.
    */
   async ensure(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const left = timeLeft(this.#caller.settings.clock, options, 'the set-up of the consumer group');
@@ -57,8 +63,27 @@ export class GroupsClient {
       const found = `consumer group "${name}" exists with the source ${JSON.stringify(existing.source)}`;
       throw new GroupExistsError(`${found}, which cannot be changed: use another name, or delete the group`, name);
     }
-    const given = Object.entries<unknown>(group.settings ?? {}).filter(([, value]) => value !== undefined);
-    await this.update(name, { ...DEFAULT_GROUP_SETTINGS, ...Object.fromEntries(given) }, nextCall());
+    const given = (settings: object): object =>
+      Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+    await this.update(name, { ...DEFAULT_GROUP_SETTINGS, ...given(group.settings ?? {}) }, nextCall());
+    if (group.webhook === undefined) return;
+    await this.setWebhook(name, { ...DEFAULT_WEBHOOK, headers: {}, ...given(group.webhook) }, nextCall());
+  }
+
+  /**
+   * Adds a webhook to a consumer group, or changes the given settings. The caller becomes its
+   * owner, and a webhook that waits after a restore resumes.
+   */
+  setWebhook(name: string, settings: Partial<WebhookSettings> = {}, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array =>
+      SetWebhookRequest.encode({ name: checkText(name, 'name'), webhook: webhookMessage(settings) }).finish();
+    return this.#caller.unary(ConsumerGroupsService.setWebhook.path, request, nothing, options, 'append');
+  }
+
+  /** Removes the webhook, if there is one. The consumer group keeps its progress. */
+  removeWebhook(name: string, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array => RemoveWebhookRequest.encode({ name: checkText(name, 'name') }).finish();
+    return this.#caller.unary(ConsumerGroupsService.removeWebhook.path, request, nothing, options, 'append');
   }
 
   /** Changes the given settings. If any of them changes, consumers connect again by themselves. */

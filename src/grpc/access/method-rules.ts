@@ -104,6 +104,9 @@ const groups: Rules<typeof ConsumerGroupsService> = {
   listParked: consumes,
   replayParked: changesGroups,
   discardParked: changesGroups,
+  createWebhook: { needs: 'group-push', audited: true },
+  setWebhook: { needs: 'group-push', audited: true },
+  removeWebhook: changesGroups,
 };
 
 const projections: Rules<typeof ProjectionsService> = {

@@ -7,6 +7,8 @@ import type { GroupSettings, GroupSource } from '../../domain/consumer-group.ts'
 import { isStoreError, notServing } from '../../domain/errors.ts';
 import type { ErrorCode } from '../../domain/errors.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { Caller } from '../../security/caller.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
 import { defined } from '../../lib/assert.ts';
@@ -21,8 +23,7 @@ import type { Fate } from './event-fate.ts';
 import type { SourcePipeline } from './feed/event-source.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
-import type { Redefinition } from './group-directory.ts';
-import type { GroupParts } from './group-runner.ts';
+import type { DirectoryParts, Redefinition } from './group-directory.ts';
 import { groupStatuses } from './group-status.ts';
 import type { GroupStatus, StatusParts } from './group-status.ts';
 import { LAG_STEP_MILLIS, LagHistory } from './lag/lag-history.ts';
@@ -32,14 +33,16 @@ import type { ParkedEvent, Unparking } from './state/parked-events.ts';
 import { ParkedList } from './state/parked-list.ts';
 import type { GroupDefinition } from './state/records.ts';
 import { Removals } from './feed/removals.ts';
-import type { ServedGroup } from './served-group.ts';
+import type { StoredWebhook, WebhookChange } from './state/webhook-record.ts';
+import { WEBHOOKS_OFF } from './served-group.ts';
+import type { GroupWebhooks, ServedGroup } from './served-group.ts';
 import { startPlace } from './feed/start-place.ts';
 import type { GroupStart } from './feed/start-place.ts';
 
 export type { GroupStart };
 
 /** A consumer group to create. */
-export interface NewGroup {
+export interface NewGroup extends Pick<GroupDefinition, 'webhook'> {
   readonly name: string;
   readonly source: GroupSource;
   readonly start: GroupStart;
@@ -71,6 +74,8 @@ export interface ConsumerGroupsOptions {
   readonly memory?: ByteBudget;
   /** The maximum number of consumer groups. */
   readonly groupsMax?: number;
+  /** By default, webhooks are off. */
+  readonly webhooks?: GroupWebhooks | null;
 }
 
 /** For a store that is a single process. */
@@ -121,23 +126,27 @@ export class ConsumerGroups {
   #cancelSample: CancelTimer | null = null;
   readonly #options: ConsumerGroupsOptions;
   readonly #leadership: Leadership;
-  readonly #parts: GroupParts;
+  readonly #parts: DirectoryParts;
   readonly #job: LeaderJob<GroupDirectory>;
   #measured: readonly GroupStatus[] = [];
   #measuring: Promise<void> | null = null;
 
   constructor(options: ConsumerGroupsOptions) {
     const { pipeline, store, clock = systemClock, leadership = alwaysLeading } = options;
-    const { nextTurn = yieldToEventLoop, random = randomFraction, logger = silentLogger } = options;
+    const { nextTurn = yieldToEventLoop, random = randomFraction, logger = silentLogger, webhooks = null } = options;
     const memory = options.memory ?? new ByteBudget('consumer groups', MEMORY_BYTES);
     this.#options = options;
     this.#leadership = leadership;
     this.history = new LagHistory(memory);
     const parkedList = new ParkedList(pipeline, memory);
-    this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals: new Removals(store) };
+    const removals = new Removals(store);
+    this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals, webhooks };
     const start = (signal: AbortSignal): Promise<GroupDirectory> =>
-      GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal);
-    this.#job = new LeaderJob({ start, starts: 'on-demand', leadership, clock });
+      GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal).catch((error: unknown) => {
+        if (webhooks !== null && !signal.aborted) logger.warn('cannot start the webhooks; retrying', { error });
+        throw error;
+      });
+    this.#job = new LeaderJob({ start, starts: webhooks === null ? 'on-demand' : 'at-once', leadership, clock });
   }
 
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
@@ -151,6 +160,22 @@ export class ConsumerGroups {
   async redefine(name: string, redefine: Redefinition): Promise<void> {
     const directory = await this.#job.current();
     await this.#changing(directory, directory.update(name, redefine));
+  }
+
+  /** Returns the webhook that a consumer group has after a change. Throws INVALID_ARGUMENT. */
+  webhookAfter(
+    change: WebhookChange,
+    { settings, webhook = null }: Pick<GroupDefinition, 'settings' | 'webhook'>,
+    caller: Caller | null,
+  ): StoredWebhook {
+    const { webhooks } = this.#parts;
+    if (webhooks === null) throw invalidArgument('webhook', WEBHOOKS_OFF);
+    const { batchMax = 1 } = change;
+    if (batchMax > settings.inFlightMax) {
+      const limit = `at most the consumer group's limit of events in flight, which is ${settings.inFlightMax}`;
+      throw invalidArgument('webhook.batch_max', `is ${batchMax}`, limit);
+    }
+    return webhooks.configure(change, webhook, caller);
   }
 
   /** Succeeds when there is no such consumer group, so that a request can be repeated. */

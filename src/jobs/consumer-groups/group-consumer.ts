@@ -130,6 +130,11 @@ export class GroupConsumer {
     this.#host.changed();
   }
 
+  /** Takes this many more events, in place of those that it has asked for before. */
+  requestOnly(credits: number): void {
+    this.request(credits - this.#host.dispatcher.loadOf(this.id).credits);
+  }
+
   /** Settles events. Deliveries that it no longer holds are ignored. */
   acknowledge(deliveries: readonly number[]): void {
     for (const delivery of deliveries) this.#host.dispatcher.acknowledge(this.id, delivery);

@@ -11,6 +11,7 @@ import type { StreamAppend } from '../../domain/append.ts';
 import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
+import { LEVEL_0_3 } from '../../domain/feature-level.ts';
 import { keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
@@ -22,6 +23,7 @@ import { CheckpointStream } from './state/checkpoint-stream.ts';
 import { changeEvent, deletion, GROUPS_STREAM, readChange } from './state/records.ts';
 import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
 import { ServedGroup } from './served-group.ts';
+import type { GroupWebhooks } from './served-group.ts';
 import { startPlace } from './feed/start-place.ts';
 import type { GroupStart } from './feed/start-place.ts';
 import { lastEvent, streamEvents } from './state/stream-reads.ts';
@@ -32,7 +34,7 @@ export const GROUPS_MAX = 10_000;
 const SMALL_DEFINITION_BYTES = 6 * 1024;
 
 /** What an update sets. The consumer group keeps what is absent. */
-export interface GroupUpdate {
+export interface GroupUpdate extends Pick<GroupDefinition, 'webhook'> {
   readonly settings: GroupSettings;
   readonly annotation?: string;
   /** This may be set only for a consumer group that has not begun. */
@@ -41,14 +43,18 @@ export interface GroupUpdate {
 
 /**
  * Decides an update, or throws. It may be called twice. `hasBegun` is true if the consumer group
- * has delivered events, or recorded progress.
+ * has delivered events, or recorded progress. It is also true with a webhook, because an earlier
+ * start would push more than its owner has chosen.
  */
 export type Redefinition = (definition: GroupDefinition, hasBegun: boolean) => GroupUpdate;
+
+/** `webhooks` is null if they are off. */
+export type DirectoryParts = GroupParts & { readonly webhooks: GroupWebhooks | null };
 
 export class GroupDirectory implements JobInstance {
   /** Aborted when this directory is no longer current. */
   readonly signal: AbortSignal;
-  readonly #parts: GroupParts;
+  readonly #parts: DirectoryParts;
   readonly #groupsMax: number;
   readonly #groups = new Map<string, ServedGroup>();
   /** Null: they have changed. */
@@ -59,14 +65,14 @@ export class GroupDirectory implements JobInstance {
   #revision = -1;
   #changes: Promise<unknown> = Promise.resolve();
 
-  private constructor(parts: GroupParts, groupsMax: number, signal: AbortSignal) {
+  private constructor(parts: DirectoryParts, groupsMax: number, signal: AbortSignal) {
     this.#parts = parts;
     this.#groupsMax = groupsMax;
     this.signal = signal;
   }
 
   /** Reads the definitions. `signal` is aborted when this member no longer leads. */
-  static async open(parts: GroupParts, groupsMax: number, signal: AbortSignal): Promise<GroupDirectory> {
+  static async open(parts: DirectoryParts, groupsMax: number, signal: AbortSignal): Promise<GroupDirectory> {
     const directory = new GroupDirectory(parts, groupsMax, signal);
     try {
       for await (const event of streamEvents(parts.pipeline, GROUPS_STREAM, signal)) {
@@ -78,6 +84,7 @@ export class GroupDirectory implements JobInstance {
       directory.end(notServing('the consumer groups cannot be read'));
       throw error;
     }
+    for (const group of directory.#groups.values()) group.push(parts.webhooks);
     return directory;
   }
 
@@ -178,9 +185,10 @@ export class GroupDirectory implements JobInstance {
     const checkpoints = await CheckpointStream.open(this.#parts, definition, this.signal);
     const running = group.runner?.isEnding === false ? group.runner.dispatcher : null;
     const hasBegun = !checkpoints.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
-    const { start, ...changed } = redefine(definition, hasBegun);
+    const { start, ...changed } = redefine(definition, hasBegun || (definition.webhook ?? null) !== null);
     if (start === undefined && isDeepStrictEqual({ ...definition, ...changed }, definition)) return null;
     checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? checkpoints.checkpoint);
+    this.#checkMemory(bytesOf({ ...definition, ...changed }) - bytesOf(definition));
     const update = { name: definition.name, ...changed };
     if (start === undefined) return { update, others: [] };
     assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
@@ -209,9 +217,14 @@ export class GroupDirectory implements JobInstance {
         ? ({ kind: 'no-stream' } as const)
         : ({ kind: 'revision', revision: this.#revision } as const);
     const part: StreamAppend = { streamId: GROUPS_STREAM, events: [changeEvent(change)], expectedVersion };
-    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null }, this.signal);
+    const { name, webhook = null }: Pick<GroupDefinition, 'name' | 'webhook'> =
+      change.kind === 'created' ? change.definition : change;
+    const level = webhook === null ? undefined : LEVEL_0_3;
+    const before = this.#groups.get(name);
+    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null, level }, this.signal);
     this.#revision = result?.lastRevision ?? this.#revision;
     this.#apply(change);
+    (before ?? this.get(name)).push(this.#parts.webhooks);
   }
 
   #apply(change: GroupChange): void {
@@ -249,6 +262,6 @@ export class GroupDirectory implements JobInstance {
 }
 
 /** Estimated memory of a consumer group that does not run. */
-function bytesOf({ name, source, annotation = '', aclNames }: GroupDefinition): number {
-  return 1_500 + 2 * (name.length + annotation.length + JSON.stringify([source, aclNames]).length);
+function bytesOf({ name, source, annotation = '', aclNames, webhook }: GroupDefinition): number {
+  return 1_500 + 2 * (name.length + annotation.length + JSON.stringify([source, aclNames, webhook]).length);
 }

@@ -90,7 +90,9 @@ export class GroupRunner implements ConsumerHost {
     this.#checkpoints = checkpoints;
     this.ended = this.#closed.promise;
     const settings = settingsInEffect(definition);
-    this.dispatcher = new Dispatcher(settings, checkpoints.checkpoint);
+    // A webhook times its own requests and decides what to park, so that an outage parks nothing.
+    const limits = (definition.webhook ?? null) === null ? {} : { acknowledgeMillis: Infinity, retriesMax: Infinity };
+    this.dispatcher = new Dispatcher({ ...settings, ...limits }, checkpoints.checkpoint);
     const { dispatcher } = this;
     const { liveBufferSize, readBatchSize, minCheckpointCount } = tuningOf(definition);
     this.#liveBufferSize = liveBufferSize;

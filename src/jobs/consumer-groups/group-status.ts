@@ -22,6 +22,8 @@ export interface ConsumerStatus {
 /** The current status of a consumer group. */
 export interface GroupStatus extends GroupStats {
   readonly definition: GroupDefinition;
+  /** How much longer the previous secret of the webhook also signs. */
+  readonly overlapMillis: number;
   /** The consumers are listed in the order in which they joined. */
   readonly consumers: readonly ConsumerStatus[];
   /** The place up to which every event is settled, or null if there is no such place. */
@@ -103,11 +105,13 @@ async function progressOf(group: ServedGroup): Promise<Progress> {
 
 function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag: Tally): GroupStatus {
   const { count, first, last, oldest, isExact } = lag;
-  // The hidden events may have been removed.
-  if (count === 0) group.stalls.set('hidden-stream', null);
+  const overlapUntil = group.definition.webhook?.overlapUntil ?? 0;
+  // The events that could not be delivered may have been removed.
+  if (count === 0) for (const reason of ['hidden-stream', 'receiver'] as const) group.stalls.set(reason, null);
   return {
     ...facts,
     definition: group.definition,
+    overlapMillis: Math.max(0, Math.ceil((overlapUntil - parts.clock.nowMicros()) / 1000)),
     settledUntil: settledUntil(unsettled),
     waiting: count === 0 ? null : { first, last },
     lagEvents: count,

@@ -3,7 +3,8 @@
  */
 import { groupStreams } from '../../domain/consumer-group.ts';
 import { EventSource } from './feed/event-source.ts';
-import type { GroupParts } from './group-runner.ts';
+import { messageEvent } from './feed/wire-events.ts';
+import type { DirectoryParts } from './group-directory.ts';
 import { parkedReason } from './state/parked-events.ts';
 import type { ParkedEvent } from './state/parked-events.ts';
 import type { GroupDefinition } from './state/records.ts';
@@ -27,7 +28,7 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 
 /** Up to `limit` parked events after an id, fewer when they are large. */
 export async function parkedPage(
-  { pipeline, parkedList }: Pick<GroupParts, 'pipeline' | 'parkedList'>,
+  { pipeline, parkedList, webhooks }: Pick<DirectoryParts, 'pipeline' | 'parkedList' | 'webhooks'>,
   definition: GroupDefinition,
   after: number | null,
   limit: number,
@@ -42,7 +43,9 @@ export async function parkedPage(
     const content = found.events[0]?.content ?? null;
     const record = await eventFrom(pipeline, groupStreams(definition.name).parked, parked.id, signal, LOCAL);
     // The event may have been replayed or discarded meanwhile.
-    events.push({ parked, content, reason: record?.revision === parked.id ? parkedReason(record) : '' });
+    const stored = record?.revision === parked.id ? parkedReason(record) : '';
+    const reason = webhooks?.openReason(stored, content === null ? null : messageEvent(content)) ?? stored;
+    events.push({ parked, content, reason });
     bytes += content?.length ?? 0;
     if (bytes >= PAGE_BYTES) break;
   }

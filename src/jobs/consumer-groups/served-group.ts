@@ -4,15 +4,31 @@
  */
 import { groupNotFound, isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { Caller } from '../../security/caller.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupRunner } from './group-runner.ts';
 import type { GroupParts } from './group-runner.ts';
 import { GroupLag } from './lag/group-lag.ts';
 import type { GroupDefinition } from './state/records.ts';
 import type { ParkedEvent, Unparking } from './state/parked-events.ts';
+import type { StoredWebhook, WebhookChange } from './state/webhook-record.ts';
 import { readResting } from './resting-group.ts';
 import type { RestingGroup } from './resting-group.ts';
 import { Stalls } from './stalls.ts';
+
+/** What consumer groups need from `src/jobs/webhooks`. */
+export interface GroupWebhooks {
+  /** Returns the changed webhook, with the caller as its owner. Throws INVALID_ARGUMENT. */
+  configure(change: WebhookChange, before: StoredWebhook | null, caller: Caller | null): StoredWebhook;
+  /** Consumes from the group, and joins it again until the signal is aborted. Never rejects. */
+  push(group: ServedGroup, webhook: StoredWebhook, parts: GroupParts, signal: AbortSignal): Promise<void>;
+  /** Decrypts the receiver's answer in the reason of a parked event. */
+  openReason(reason: string, event: RecordedEvent | null): string;
+}
+
+export const WEBHOOKS_OFF = 'webhooks are off: start all servers with --webhook-allow and --webhook-key-file';
 
 const nothing = (): void => undefined;
 
@@ -20,6 +36,8 @@ export class ServedGroup {
   definition: GroupDefinition;
   /** Its streams may then belong to a new consumer group with the same name. */
   isDeleted = false;
+  /** Whether the consumer group is stopped for a change of its definition. */
+  isChanging = false;
   readonly lag: GroupLag;
   readonly stalls: Stalls;
   readonly #parts: GroupParts;
@@ -31,6 +49,7 @@ export class ServedGroup {
   #resting: Promise<RestingGroup> | null = null;
   /** Whether this leader may have written a checkpoint. */
   #hasWritten = false;
+  #pushing: AbortController | null = null;
   /** Resolves when the last change of the definition is in effect. */
   #changing: Promise<void> = Promise.resolve();
 
@@ -43,8 +62,24 @@ export class ServedGroup {
     this.stalls = new Stalls(definition.name, parts.logger);
   }
 
-  /** Adds a consumer. Rejects with OVERLOADED when the consumer group has too many. */
-  async join(name: string): Promise<GroupConsumer> {
+  /** Starts the webhook of the current definition, if there is one, in place of an earlier one. */
+  push(webhooks: GroupWebhooks | null): void {
+    const { webhook = null } = this.definition;
+    if (this.#pushing !== null) {
+      this.#pushing.abort();
+      for (const reason of ['receiver', 'webhook', 'rights', 'hidden-stream'] as const) this.stalls.set(reason, null);
+    }
+    if (webhook === null || this.isDeleted || this.#signal.aborted) return;
+    this.#pushing = new AbortController();
+    if (webhooks === null) this.stalls.set('webhook', WEBHOOKS_OFF);
+    else void webhooks.push(this, webhook, this.#parts, this.#pushing.signal);
+  }
+
+  /**
+   * Adds a consumer. Rejects with OVERLOADED when the consumer group has too many. A consumer group
+   * with a webhook accepts only that webhook, because other consumers would take events from it.
+   */
+  async join(name: string, webhook: StoredWebhook | null = null): Promise<GroupConsumer> {
     for (;;) {
       const change = this.#changing;
       await change;
@@ -52,6 +87,9 @@ export class ServedGroup {
       // Nothing may run during a change: it may be the deletion.
       if (change !== this.#changing) continue;
       if (this.isDeleted) throw groupNotFound(this.definition.name);
+      if ((this.definition.webhook ?? null) !== webhook) {
+        throw invalidArgument('group', `"${this.definition.name}" pushes to a webhook, and takes no other consumers`);
+      }
       const runner = await (this.#opening ??= this.#open());
       const consumer = runner.join(name);
       if (consumer !== null) return consumer;
@@ -96,8 +134,9 @@ export class ServedGroup {
   async pause(reason: StoreError, change: () => Promise<void>): Promise<void> {
     const paused = this.#changing.then(async () => {
       const runner = await this.#opening?.catch(() => null);
+      this.isChanging = true;
       await runner?.drain(reason);
-      await change();
+      await change().finally(() => (this.isChanging = false));
       this.#resting = null;
       this.#hasWritten = true;
     });
@@ -130,11 +169,13 @@ export class ServedGroup {
 
   /** Ends the consumer group after a last checkpoint, if it runs. */
   async drain(reason: Error): Promise<void> {
+    this.#pushing?.abort();
     await this.runner?.drain(reason);
   }
 
   /** Ends the consumer group at once. */
   end(reason: Error): void {
+    this.#pushing?.abort();
     this.runner?.end(reason);
   }
 

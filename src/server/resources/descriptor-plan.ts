@@ -16,6 +16,8 @@ export interface DescriptorNeeds {
   readonly webPort?: number | null;
   /** The number of worker threads. Default 0. */
   readonly workers?: number;
+  /** Webhooks get descriptors only if they have allowed destinations. */
+  readonly webhookAllow?: readonly string[] | null;
 }
 
 /** Descriptors by use. Their sum never exceeds the limit. */
@@ -53,13 +55,19 @@ export function planDescriptors(limit: number, needs: DescriptorNeeds): Descript
   const metrics = clamp(Math.floor(limit / 32), 8, 256);
   const peers = needs.hasPeers ? clamp(Math.floor(limit / 16), 16, 1_000) : 0;
   const web = typeof needs.webPort === 'number' ? metrics : 0;
-  const fixed = RUNTIME + WORKER * (needs.workers ?? 0) + segments + metrics + web + peers;
+  const webhooks = (needs.webhookAllow ?? null) === null ? 0 : webhookDescriptors(limit);
+  const fixed = RUNTIME + WORKER * (needs.workers ?? 0) + segments + metrics + web + peers + webhooks;
   const left = limit - fixed;
   if (left < TABLES_MIN + CLIENTS_MIN) return { needed: fixed + TABLES_MIN + CLIENTS_MIN };
   const tables = Math.max(TABLES_MIN, Math.floor(left / 4));
   const plan = { tables, clients: Math.min(CLIENTS_MAX, left - tables), metrics, peers };
   assert(fixed + plan.tables + plan.clients <= limit, 'the descriptor plan stays within the limit');
   return plan;
+}
+
+/** Returns how many connections all webhooks together may have. */
+export function webhookDescriptors(limit: number): number {
+  return clamp(Math.floor(limit / 8), 16, 4_096);
 }
 
 function clamp(value: number, min: number, max: number): number {

@@ -1,7 +1,7 @@
 /**
  * Metrics of consumer groups. Only the leader has them.
  */
-import { Gauge } from 'prom-client';
+import { Counter, Gauge } from 'prom-client';
 import type { GroupStats } from '../../domain/consumer-group.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
@@ -64,4 +64,44 @@ export function createGroupMetrics(
       for (const { name, stall } of groups) if (stall !== null) this.set({ group: name, reason: stall.reason }, 1);
     },
   });
+}
+
+/** Counts the requests of webhooks. */
+export interface WebhookObserver {
+  /** Returns the function that counts a request of this consumer group. */
+  of(group: string): (outcome: (typeof OUTCOMES)[number], millis: number) => void;
+  /** Removes the series of a consumer group that was deleted. */
+  forget(group: string): void;
+}
+
+const OUTCOMES = ['accepted', 'refused', 'failed', 'unavailable'] as const;
+
+/** Registers the metrics of webhooks. */
+export function createWebhookMetrics({ registry }: MetricsRegistry): WebhookObserver {
+  const requests = new Counter({
+    name: `${METRIC_PREFIX}consumer_group_webhook_requests_total`,
+    help: 'Requests of the webhook, by outcome: accepted, refused, failed or unavailable.',
+    labelNames: ['group', 'outcome'],
+    registers: [registry],
+  });
+  const seconds = new Counter({
+    name: `${METRIC_PREFIX}consumer_group_webhook_request_seconds_total`,
+    help: 'Time that the requests of the webhook have taken.',
+    labelNames: ['group'],
+    registers: [registry],
+  });
+  return {
+    of(group) {
+      // Prometheus sees the first increase only of a counter that it has seen at 0.
+      for (const outcome of OUTCOMES) requests.inc({ group, outcome }, 0);
+      return (outcome, millis) => {
+        requests.inc({ group, outcome });
+        seconds.inc({ group }, millis / 1000);
+      };
+    },
+    forget(group) {
+      for (const outcome of OUTCOMES) requests.remove({ group, outcome });
+      seconds.remove({ group });
+    },
+  };
 }

@@ -85,6 +85,9 @@ export const ROUTES: readonly Route[] = [
   route('GET /groups/{group}/parked', Groups.listParked, 'List parked events'),
   route('POST /groups/{group}/parked/replay', Groups.replayParked, 'Replay parked events'),
   route('POST /groups/{group}/parked/discard', Groups.discardParked, 'Discard parked events'),
+  route('POST /webhooks', Groups.createWebhook, 'Create a consumer group with a webhook'),
+  route('PATCH /groups/{name}/webhook', Groups.setWebhook, 'Add or change a webhook'),
+  route('DELETE /groups/{name}/webhook', Groups.removeWebhook, 'Remove a webhook'),
 
   route('GET /projections', Projections.listProjections, 'List server projections'),
   route('POST /projections', Projections.createProjection, 'Create a server projection'),

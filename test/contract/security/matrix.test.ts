@@ -81,6 +81,9 @@ const CLUSTER: Record<keyof typeof ClusterService, string> = {
 
 /** Which consumer groups an owner may use: see groups.test.ts. */
 const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
+  createWebhook: 'd d d d d d d a',
+  setWebhook: 'd d d d d d d a',
+  removeWebhook: 'd d d d d a d a',
   createGroup: 'd d d d d a d a',
   updateGroup: 'd d d d d a d a',
   deleteGroup: 'd d d d d a d a',

@@ -1,7 +1,7 @@
 // Members of an earlier version in a cluster: what the leader refuses, and until when.
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Append } from '../../../src/domain/append.ts';
-import { FIRST_LEVEL } from '../../../src/domain/feature-level.ts';
+import { FIRST_LEVEL, LEVEL_0_3 } from '../../../src/domain/feature-level.ts';
 import { metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 import { ANY, append as appendTo, proposed } from '../../support/events.ts';
@@ -57,6 +57,15 @@ async function outcome(append: Append): Promise<unknown> {
 }
 
 describe('a cluster with a member of an earlier version', () => {
+  it('takes an append that names its level once all members have that level', async () => {
+    await start(['c'], 3);
+    const streams = [{ streamId: 't', events: [proposed(20)], expectedVersion: ANY }];
+    const append = { streams, condition: null, level: LEVEL_0_3 };
+    expect(await outcome(append)).toBe('MEMBER_OUTDATED');
+    await update('c');
+    await eventually('the append', async () => (await outcome(append)) === 'done');
+  });
+
   it('appends events, and takes deletions and erasures once all members are updated', async () => {
     await start(['c']);
     const { pipeline } = await cluster.leader();

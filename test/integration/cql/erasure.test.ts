@@ -122,6 +122,17 @@ it('ignores a late repetition of an earlier rewrite', async () => {
   expect(tables.log.content.includes('secret')).toBe(false);
 });
 
+it('refuses feature level 4 only beside a server that does not report it', async () => {
+  const tables = memoryTables(3);
+  const leader = await RemovingNode.open(tables, 'new');
+  await leader.append('s', ['public']);
+  const { store } = leader;
+  expect(store.refusalAtLevel(4)).toBeNull();
+  await tables.control.beat({ id: 999_999, name: 'old', endpoint: '', beat: 1, shown: 0 });
+  await eventually('the refusal', () => store.refusalAtLevel(4)?.code === 'MEMBER_OUTDATED');
+  expect(store.refusalAtLevel(3)).toBeNull();
+});
+
 it('rewrites nothing beside an older server, and then shuts such servers out', async () => {
   const tables = memoryTables(2);
   await tables.control.beat({ id: 999_999, name: 'old', endpoint: '', beat: 1, shown: null });

@@ -11,13 +11,16 @@ import type { ClusterProcesses } from './cluster-processes.ts';
  * Starts a cluster before each test, and passes it to `started` with the path of its data. Stops
  * the cluster and removes its data after the test.
  */
-export function clusterForEachTest(started: (cluster: ClusterProcesses, path: string) => void): void {
+export function clusterForEachTest(
+  started: (cluster: ClusterProcesses, path: string) => void,
+  flagsIn: (path: string) => readonly string[] = () => [],
+): void {
   let cluster: ClusterProcesses | null = null;
   let directory: TemporaryDirectory;
 
   beforeEach(async () => {
     directory = await temporaryDirectory();
-    cluster = await startCluster(directory.path);
+    cluster = await startCluster(directory.path, 3, { flags: flagsIn(directory.path) });
     started(cluster, directory.path);
   }, 240_000);
 

@@ -6,6 +6,7 @@ import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { Credentials } from '../../../src/client/index.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { Projections } from '../../../src/jobs/projections/projections.ts';
+import type { GroupWebhooks } from '../../../src/jobs/consumer-groups/served-group.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { AppendOptions } from '../../../src/pipeline/append/append-options.ts';
@@ -43,6 +44,7 @@ export async function startSecured(
   options: Partial<GrpcServerOptions> = {},
   own: Partial<AccessControlOptions> = {},
   append: Partial<AppendOptions> = {},
+  webhooks: (access: AccessControl) => GroupWebhooks | null = () => null,
 ): Promise<SecuredService> {
   const store = await MemoryStore.open();
   const pipeline = createPipeline(store, { append });
@@ -55,7 +57,7 @@ export async function startSecured(
   };
   const parts = { pipeline, clock: systemClock, logger, required: true, adminPassword: ADMIN.password };
   const access = new AccessControl({ ...parts, hasher: fastHasher(), ...own });
-  const groups = options.groups ?? new ConsumerGroups({ pipeline, store });
+  const groups = options.groups ?? new ConsumerGroups({ pipeline, store, webhooks: webhooks(access) });
   const projections = new Projections({ ...parts, store, access, leadership: new InterruptedLeadership() });
   const service = await startService({ pipeline, access, groups, projections, ...options });
   const as = (credentials: Credentials = ADMIN): GraveyarClient => service.client({ credentials, discover: false });

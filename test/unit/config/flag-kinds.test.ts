@@ -11,6 +11,7 @@ const names = (text: string): string[] => text.trim().split(/\s+/);
 
 /** `command:flag` classes the flag of one command, where its name alone is in the other class. */
 const LISTS = names(`
+  refusals webhook-allow
   acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client column cql-contact-points exclude grant id
   initial-members join jwt-roles lineage member namespaces prefix revisions roles stream-prefix stream-regex tag trust
   type type-prefix type-regex web-hosts workload
@@ -18,6 +19,7 @@ const LISTS = names(`
 `);
 const ONE_VALUE = names(`
   append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
+  batch headers-file overlap receiver-ca requests secret-file url webhook webhook-key-file
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
   archive-to as at at-least at-position audit audit-retention authentication await-import
   event-id since store

@@ -9,6 +9,7 @@ import {
   ConsumerGroupsService,
   DeleteGroupRequest,
   GetGroupRequest,
+  RemoveWebhookRequest,
 } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { leaderCalls } from '../../calls/forwarded-method.ts';
@@ -20,6 +21,7 @@ import { encodeFates, readListFates } from './fate-messages.ts';
 import { readCreateGroup, readGroupName, readListGroups, readUpdateGroup } from './group-request.ts';
 import { encodeGroup, encodeGroups } from './group-response.ts';
 import { encodeCount, encodeParked, readListParked, readSelection } from './parked-messages.ts';
+import { readCreateWebhook, readSetWebhook, webhookTarget } from './webhook-requests.ts';
 
 const NO_FIELDS = new Uint8Array(0);
 
@@ -38,6 +40,7 @@ export function groupMethods(groups: ConsumerGroups, forwarder: Forwarder | null
   const { path } = ConsumerGroupsService.consume;
   return {
     ...changes(groups, atLeader, check),
+    ...webhooks(groups, atLeader, check),
     ...lists(groups, atLeader, check),
     ...parkedEvents(groups, atLeader, check),
     consume: (base, context, name) =>
@@ -82,6 +85,52 @@ function changes(
           if (!isStoreError(error) || !error.is('GROUP_NOT_FOUND')) throw error;
         }
         await groups.delete(name);
+      },
+      encode,
+    }),
+  };
+}
+
+function webhooks(
+  groups: ConsumerGroups,
+  atLeader: Define,
+  check: Check,
+): Record<'createWebhook' | 'setWebhook' | 'removeWebhook', CallFactory> {
+  const encode = (): Uint8Array => NO_FIELDS;
+  return {
+    createWebhook: atLeader('createWebhook', {
+      read: readCreateWebhook,
+      target: webhookTarget,
+      run: async ({ group, change }, signal, { admitted }) => {
+        await admitted?.groups.check('group-push', group.name, group.source);
+        const allowed = admitted === null ? group : await admitted.groups.toCreate(group);
+        const webhook = groups.webhookAfter(change, group, admitted?.caller ?? null);
+        await groups.create({ ...allowed, webhook }, signal);
+      },
+      encode,
+    }),
+    setWebhook: atLeader('setWebhook', {
+      read: readSetWebhook,
+      target: webhookTarget,
+      run: async ({ name, change }, _, call) => {
+        await check(call, 'group-admin', name);
+        await check(call, 'group-push', name);
+        await groups.redefine(name, (definition) => ({
+          settings: definition.settings,
+          webhook: groups.webhookAfter(change, definition, call.admitted?.caller ?? null),
+        }));
+      },
+      encode,
+    }),
+    removeWebhook: atLeader('removeWebhook', {
+      read: (message) => readGroupName(RemoveWebhookRequest, message),
+      target: String,
+      run: async (name, _, call) => {
+        await check(call, 'group-admin', name);
+        await groups.redefine(name, ({ settings, webhook }) => ({
+          settings,
+          ...(webhook !== undefined && { webhook: null }),
+        }));
       },
       encode,
     }),

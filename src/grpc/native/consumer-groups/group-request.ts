@@ -40,7 +40,11 @@ export interface GroupListing {
 
 /** Reads a CreateGroupRequest message. Throws INVALID_ARGUMENT. */
 export function readCreateGroup(message: Uint8Array): NewGroup {
-  const { name, source, start, store, settings, id } = decodeRequest(CreateGroupRequest, message);
+  return toNewGroup(decodeRequest(CreateGroupRequest, message));
+}
+
+/** Validates a decoded CreateGroupRequest. Throws INVALID_ARGUMENT. */
+export function toNewGroup({ name, source, start, store, settings, id }: CreateGroupRequest): NewGroup {
   validateGroupName(name, 'name');
   return {
     name,

@@ -35,7 +35,16 @@ function groupMessage({ definition, consumers, settledUntil, stall, ...counts }:
     consumers: consumers.map((consumer) => ({ ...consumer })),
     settledUntil: settledUntil ?? undefined,
     stall: stall ?? undefined,
+    webhook: webhookMessage(definition, counts.overlapMillis),
   };
+}
+
+function webhookMessage(
+  { webhook = null }: GroupStatus['definition'],
+  overlapMillis: number,
+): ConsumerGroup['webhook'] {
+  if (webhook === null) return undefined;
+  return { ...webhook, owner: webhook.owner.user, hasAuthority: webhook.authority !== '', overlapMillis };
 }
 
 function settingsMessage(settings: GroupSettings): SettingsMessage {

@@ -19,6 +19,8 @@ export interface Dispatched {
 export type Refusal =
   /** Null: the delay in the settings of the consumer group. */
   | { readonly kind: 'retry'; readonly delayMillis: number | null }
+  /** Like a retry, but the delivery does not count as an attempt. */
+  | { readonly kind: 'defer'; readonly delayMillis: number }
   | { readonly kind: 'park' }
   | { readonly kind: 'skip' };
 

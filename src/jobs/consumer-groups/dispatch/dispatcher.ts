@@ -243,6 +243,7 @@ export class Dispatcher {
     if (entry === null) return;
     if (refusal.kind === 'skip') this.#settle(entry);
     else if (refusal.kind === 'park') this.#park(entry, reason, now);
+    else if (refusal.kind === 'defer') this.#defer(entry, refusal.delayMillis, now);
     else this.#failed(entry, reason, refusal.delayMillis ?? retryDelay(this.#settings, entry.attempts), now);
   }
 
@@ -428,6 +429,12 @@ export class Dispatcher {
     this.changes += 1;
     if (entry.attempts > this.#settings.retriesMax) this.#park(entry, reason, now);
     else if (delayMillis === 0) this.#putBack(entry);
+    else this.#delay(entry, now + delayMillis);
+  }
+
+  #defer(entry: Entry, delayMillis: number, now: number): void {
+    entry.attempts -= 1;
+    if (delayMillis === 0) this.#putBack(entry);
     else this.#delay(entry, now + delayMillis);
   }
 

@@ -12,6 +12,8 @@ import type { ProposedEvent } from '../../../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { jsonEvent } from '../../job-events.ts';
+import { STORED_WEBHOOK } from './webhook-record.ts';
+import type { StoredWebhook } from './webhook-record.ts';
 
 /** The stream of all definitions. */
 export const GROUPS_STREAM = '$groups';
@@ -34,10 +36,12 @@ export interface GroupDefinition {
   readonly annotation?: string;
   /** Skips streams whose ACL has a reader list with none of these names. Absent: skips none. */
   readonly aclNames?: readonly string[];
+  /** The webhook is absent if there never was one, and null if it was removed. */
+  readonly webhook?: StoredWebhook | null;
 }
 
 /** What an update replaces. The consumer group keeps what is absent. */
-export type UpdatedGroup = Pick<GroupDefinition, 'name' | 'settings' | 'annotation' | 'startsAfter'>;
+export type UpdatedGroup = Pick<GroupDefinition, 'name' | 'settings' | 'annotation' | 'startsAfter' | 'webhook'>;
 
 /** A change in the stream `$groups`. */
 export type GroupChange =
@@ -59,8 +63,8 @@ export function changeEvent(change: GroupChange): ProposedEvent {
       return jsonEvent(CREATED, rest, id);
     }
     case 'updated': {
-      const { name, settings, annotation, startsAfter } = change;
-      return jsonEvent(UPDATED, { name, settings, annotation, startsAfter });
+      const { name, settings, annotation, startsAfter, webhook } = change;
+      return jsonEvent(UPDATED, { name, settings, annotation, startsAfter, webhook });
     }
     case 'deleted':
       return jsonEvent(DELETED, { name: change.name });
@@ -76,7 +80,10 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
   if (typeof name !== 'string') return null;
   if (type === DELETED) return { kind: 'deleted', name };
   const { annotation, startsAfter } = others;
+  const webhook = STORED_WEBHOOK.nullish().safeParse(others['webhook']);
+  if (!webhook.success) return null;
   const optional = {
+    ...(webhook.data === undefined ? {} : { webhook: webhook.data }),
     ...(typeof annotation === 'string' ? { annotation } : {}),
     ...(startsAfter === null || isCount(startsAfter) ? { startsAfter } : {}),
   };

@@ -3,7 +3,7 @@
  */
 import http from 'node:http';
 import https from 'node:https';
-import { isExcluded } from '../../../net/proxy.ts';
+import { httpProxyFor } from '../../../net/proxy.ts';
 import type { Environment } from '../../../net/proxy.ts';
 import { BackupError } from '../backup-error.ts';
 
@@ -22,24 +22,15 @@ export interface S3Proxy {
 
 /** Returns the proxy for an endpoint, or null for a direct connection. Throws INVALID_ARGUMENT. */
 export function s3Proxy(endpoint: URL, environment: Environment): S3Proxy | null {
-  // A proxy may be set for other programs, and be unable to reach a target that works without it.
-  if (environment['NODE_USE_ENV_PROXY'] !== '1') return null;
-  const variable = (name: string): string =>
-    [environment[name.toLowerCase()], environment[name]].find(Boolean)?.trim() ?? '';
-  const isSecure = endpoint.protocol === 'https:';
-  const name = isSecure ? 'HTTPS_PROXY' : 'HTTP_PROXY';
-  const text = variable(name);
-  const host = endpoint.hostname.replace(/^\[|\]$/g, '');
-  const port = Number(endpoint.port) || (isSecure ? 443 : 80);
-  const exceptions = { no_proxy: variable('NO_PROXY') };
-  // Node's own matching knows neither subnets nor the subdomains of a plain name.
-  if (text === '' || isExcluded({ host, port }, exceptions)) return null;
-  const url = URL.parse(text.includes('://') ? text : `http://${text}`);
-  if (url === null || /%(?![\da-f]{2})/i.test(text)) {
-    throw new BackupError('INVALID_ARGUMENT', `${name} must be like http://user:password@host:port, percent-encoded`);
+  let url: URL | null;
+  try {
+    url = httpProxyFor(endpoint, environment);
+  } catch (error) {
+    throw new BackupError('INVALID_ARGUMENT', (error as Error).message);
   }
-  // A proxy of another kind, such as SOCKS, is meant for other programs.
-  if (!/^https?:$/.test(url.protocol)) return null;
+  if (url === null) return null;
+  const name = endpoint.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
+  const exceptions = { no_proxy: [environment['no_proxy'], environment['NO_PROXY']].find(Boolean)?.trim() ?? '' };
   const options = { keepAlive: true, maxSockets: SOCKETS_MAX, proxyEnv: { ...exceptions, [name]: url.href } };
   return { host: url.host, agents: { httpAgent: new http.Agent(options), httpsAgent: new https.Agent(options) } };
 }

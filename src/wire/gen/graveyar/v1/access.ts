@@ -51,7 +51,7 @@ export interface User {
 /** What the holders of a role may do. */
 export interface Grant {
   /**
-   * Actions: read, append, delete, erase, metadata, backup, group-consume, group-admin,
+   * Actions: read, append, delete, erase, metadata, backup, group-consume, group-admin, group-push,
    * cluster-read, cluster-admin, users, full-backup.
    */
   actions: string[];

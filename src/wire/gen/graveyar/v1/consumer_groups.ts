@@ -331,12 +331,19 @@ export interface ConsumerGroup {
    */
   lagIsUpperBound: boolean;
   /** Why the consumer group cannot go on. It is not set while the consumer group can go on. */
-  stall: GroupStall | undefined;
+  stall:
+    | GroupStall
+    | undefined;
+  /** It is set if the server pushes the events. */
+  webhook: Webhook | undefined;
 }
 
 /** Why a consumer group cannot go on. */
 export interface GroupStall {
-  /** "parked-limit", "postponed-limit", "rights", "hidden-stream" or "source". More may be added. */
+  /**
+   * "parked-limit", "postponed-limit", "rights", "hidden-stream", "source", "receiver" or "webhook".
+   * More may be added.
+   */
   reason: string;
   /** What happened and what to do, for people. */
   message: string;
@@ -597,6 +604,111 @@ export interface DiscardParkedRequest {
 export interface DiscardParkedResponse {
   /** Their number. */
   count: number;
+}
+
+/** Settings of a webhook. A field that is not set has its default at first, and later stays as it is. */
+export interface WebhookSettings {
+  /** An http or https URL of up to 2,048 bytes that the server allows. It is required at first. */
+  url?:
+    | string
+    | undefined;
+  /**
+   * The secret that signs requests: "whsec_" and 24 to 64 random bytes in base64. It is required at
+   * first, and never returned.
+   */
+  secret?:
+    | string
+    | undefined;
+  /** How long the previous secret also signs: up to 30 days, by default 24 h. */
+  overlapMillis?:
+    | number
+    | undefined;
+  /** Replaces all extra headers. They must be set again when the origin of the URL changes. */
+  headers:
+    | WebhookSettings_Headers
+    | undefined;
+  /** The only authorities to trust, as up to 32 KiB of PEM. Empty text selects the usual authorities. */
+  authority?:
+    | string
+    | undefined;
+  /** The most events in a request: 1 to in_flight_max, by default 1. With more, every body is an array. */
+  batchMax?:
+    | number
+    | undefined;
+  /** The most requests at once: 1 to 100, by default 16. */
+  requestsMax?:
+    | number
+    | undefined;
+  /** The statuses that blame the event and never the receiver. The default is 400, 409, 413 and 422. */
+  refusals: WebhookSettings_Refusals | undefined;
+}
+
+/** See headers. */
+export interface WebhookSettings_Headers {
+  /** Each line is like "Name: value". Together they may have 8 KiB. */
+  lines: string[];
+}
+
+/** See refusals. */
+export interface WebhookSettings_Refusals {
+  /** 400 to 599, except 429 and 503. */
+  statuses: number[];
+}
+
+/** A webhook without its secrets. */
+export interface Webhook {
+  /** The URL, with *** in place of its credentials and its query. */
+  url: string;
+  /** The names of the extra headers, in lower case. */
+  headerNames: string[];
+  /** Whether the webhook has its own authorities. */
+  hasAuthority: boolean;
+  /** The most events in a request. */
+  batchMax: number;
+  /** The most requests at once. */
+  requestsMax: number;
+  /** The statuses that blame the event and never the receiver. */
+  refusals: number[];
+  /** The user whose rights apply. It is empty if the webhook was saved without authentication. */
+  owner: string;
+  /** How much longer the previous secret also signs. */
+  overlapMillis: number;
+}
+
+/** Creates a consumer group with a webhook. */
+export interface CreateWebhookRequest {
+  /** The consumer group. */
+  group:
+    | CreateGroupRequest
+    | undefined;
+  /** Its webhook. */
+  webhook: WebhookSettings | undefined;
+}
+
+/** The consumer group and its webhook are durable. */
+export interface CreateWebhookResponse {
+}
+
+/** Adds or changes a webhook. */
+export interface SetWebhookRequest {
+  /** The consumer group. */
+  name: string;
+  /** The settings to change. */
+  webhook: WebhookSettings | undefined;
+}
+
+/** The webhook is durable, and all later requests use its settings. */
+export interface SetWebhookResponse {
+}
+
+/** Removes a webhook. */
+export interface RemoveWebhookRequest {
+  /** The consumer group. */
+  name: string;
+}
+
+/** The server no longer pushes the events. */
+export interface RemoveWebhookResponse {
 }
 
 function createBaseGroupSource(): GroupSource {
@@ -1502,6 +1614,7 @@ function createBaseConsumerGroup(): ConsumerGroup {
     lagMillis: 0,
     lagIsUpperBound: false,
     stall: undefined,
+    webhook: undefined,
   };
 }
 
@@ -1545,6 +1658,9 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
     }
     if (message.stall !== undefined) {
       GroupStall.encode(message.stall, writer.uint32(106).fork()).join();
+    }
+    if (message.webhook !== undefined) {
+      Webhook.encode(message.webhook, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -1664,6 +1780,14 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
             }
 
             message.stall = GroupStall.decode(reader, reader.uint32());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.webhook = Webhook.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -3345,6 +3469,655 @@ export const DiscardParkedResponse: MessageFns<DiscardParkedResponse> = {
   },
 };
 
+function createBaseWebhookSettings(): WebhookSettings {
+  return {
+    url: undefined,
+    secret: undefined,
+    overlapMillis: undefined,
+    headers: undefined,
+    authority: undefined,
+    batchMax: undefined,
+    requestsMax: undefined,
+    refusals: undefined,
+  };
+}
+
+export const WebhookSettings: MessageFns<WebhookSettings> = {
+  encode(message: WebhookSettings, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.url !== undefined) {
+      writer.uint32(10).string(message.url);
+    }
+    if (message.secret !== undefined) {
+      writer.uint32(18).string(message.secret);
+    }
+    if (message.overlapMillis !== undefined) {
+      writer.uint32(24).uint32(message.overlapMillis);
+    }
+    if (message.headers !== undefined) {
+      WebhookSettings_Headers.encode(message.headers, writer.uint32(34).fork()).join();
+    }
+    if (message.authority !== undefined) {
+      writer.uint32(42).string(message.authority);
+    }
+    if (message.batchMax !== undefined) {
+      writer.uint32(48).uint32(message.batchMax);
+    }
+    if (message.requestsMax !== undefined) {
+      writer.uint32(56).uint32(message.requestsMax);
+    }
+    if (message.refusals !== undefined) {
+      WebhookSettings_Refusals.encode(message.refusals, writer.uint32(66).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WebhookSettings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWebhookSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.secret = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.overlapMillis = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.headers = WebhookSettings_Headers.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.authority = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.batchMax = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.requestsMax = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.refusals = WebhookSettings_Refusals.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWebhookSettings_Headers(): WebhookSettings_Headers {
+  return { lines: [] };
+}
+
+export const WebhookSettings_Headers: MessageFns<WebhookSettings_Headers> = {
+  encode(message: WebhookSettings_Headers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.lines) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WebhookSettings_Headers {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWebhookSettings_Headers();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.lines.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWebhookSettings_Refusals(): WebhookSettings_Refusals {
+  return { statuses: [] };
+}
+
+export const WebhookSettings_Refusals: MessageFns<WebhookSettings_Refusals> = {
+  encode(message: WebhookSettings_Refusals, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.statuses.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.statuses) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WebhookSettings_Refusals {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWebhookSettings_Refusals();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.statuses.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.statuses.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWebhook(): Webhook {
+  return {
+    url: "",
+    headerNames: [],
+    hasAuthority: false,
+    batchMax: 0,
+    requestsMax: 0,
+    refusals: [],
+    owner: "",
+    overlapMillis: 0,
+  };
+}
+
+export const Webhook: MessageFns<Webhook> = {
+  encode(message: Webhook, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.url !== "") {
+      writer.uint32(10).string(message.url);
+    }
+    for (const v of message.headerNames) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.hasAuthority !== false) {
+      writer.uint32(24).bool(message.hasAuthority);
+    }
+    if (message.batchMax !== 0) {
+      writer.uint32(32).uint32(message.batchMax);
+    }
+    if (message.requestsMax !== 0) {
+      writer.uint32(40).uint32(message.requestsMax);
+    }
+    if (message.refusals.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.refusals) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.owner !== "") {
+      writer.uint32(58).string(message.owner);
+    }
+    if (message.overlapMillis !== 0) {
+      writer.uint32(64).uint64(message.overlapMillis);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Webhook {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWebhook();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.headerNames.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasAuthority = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.batchMax = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.requestsMax = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag === 48) {
+              message.refusals.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.refusals.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.overlapMillis = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCreateWebhookRequest(): CreateWebhookRequest {
+  return { group: undefined, webhook: undefined };
+}
+
+export const CreateWebhookRequest: MessageFns<CreateWebhookRequest> = {
+  encode(message: CreateWebhookRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.group !== undefined) {
+      CreateGroupRequest.encode(message.group, writer.uint32(10).fork()).join();
+    }
+    if (message.webhook !== undefined) {
+      WebhookSettings.encode(message.webhook, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateWebhookRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateWebhookRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.group = CreateGroupRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.webhook = WebhookSettings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCreateWebhookResponse(): CreateWebhookResponse {
+  return {};
+}
+
+export const CreateWebhookResponse: MessageFns<CreateWebhookResponse> = {
+  encode(_: CreateWebhookResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateWebhookResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateWebhookResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSetWebhookRequest(): SetWebhookRequest {
+  return { name: "", webhook: undefined };
+}
+
+export const SetWebhookRequest: MessageFns<SetWebhookRequest> = {
+  encode(message: SetWebhookRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.webhook !== undefined) {
+      WebhookSettings.encode(message.webhook, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetWebhookRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetWebhookRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.webhook = WebhookSettings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSetWebhookResponse(): SetWebhookResponse {
+  return {};
+}
+
+export const SetWebhookResponse: MessageFns<SetWebhookResponse> = {
+  encode(_: SetWebhookResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetWebhookResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetWebhookResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRemoveWebhookRequest(): RemoveWebhookRequest {
+  return { name: "" };
+}
+
+export const RemoveWebhookRequest: MessageFns<RemoveWebhookRequest> = {
+  encode(message: RemoveWebhookRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveWebhookRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveWebhookRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRemoveWebhookResponse(): RemoveWebhookResponse {
+  return {};
+}
+
+export const RemoveWebhookResponse: MessageFns<RemoveWebhookResponse> = {
+  encode(_: RemoveWebhookResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveWebhookResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveWebhookResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 /** Creates, changes and observes consumer groups, and delivers their events. */
 export type ConsumerGroupsService = typeof ConsumerGroupsService;
 export const ConsumerGroupsService = {
@@ -3463,6 +4236,41 @@ export const ConsumerGroupsService = {
       Buffer.from(DiscardParkedResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DiscardParkedResponse => DiscardParkedResponse.decode(value),
   },
+  /** Creates a consumer group whose events the server pushes to a URL. The caller owns the webhook. */
+  createWebhook: {
+    path: "/graveyar.v1.ConsumerGroups/CreateWebhook" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CreateWebhookRequest): Buffer => Buffer.from(CreateWebhookRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CreateWebhookRequest => CreateWebhookRequest.decode(value),
+    responseSerialize: (value: CreateWebhookResponse): Buffer =>
+      Buffer.from(CreateWebhookResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CreateWebhookResponse => CreateWebhookResponse.decode(value),
+  },
+  /**
+   * Adds a webhook to a consumer group, or changes it. The caller becomes its owner, and a webhook
+   * that waits after a restore resumes.
+   */
+  setWebhook: {
+    path: "/graveyar.v1.ConsumerGroups/SetWebhook" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetWebhookRequest): Buffer => Buffer.from(SetWebhookRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetWebhookRequest => SetWebhookRequest.decode(value),
+    responseSerialize: (value: SetWebhookResponse): Buffer => Buffer.from(SetWebhookResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetWebhookResponse => SetWebhookResponse.decode(value),
+  },
+  /** Removes the webhook, if there is one. The consumer group keeps its progress. */
+  removeWebhook: {
+    path: "/graveyar.v1.ConsumerGroups/RemoveWebhook" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RemoveWebhookRequest): Buffer => Buffer.from(RemoveWebhookRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RemoveWebhookRequest => RemoveWebhookRequest.decode(value),
+    responseSerialize: (value: RemoveWebhookResponse): Buffer =>
+      Buffer.from(RemoveWebhookResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RemoveWebhookResponse => RemoveWebhookResponse.decode(value),
+  },
 } as const;
 
 export interface ConsumerGroupsServer extends UntypedServiceImplementation {
@@ -3499,6 +4307,15 @@ export interface ConsumerGroupsServer extends UntypedServiceImplementation {
   replayParked: handleUnaryCall<ReplayParkedRequest, ReplayParkedResponse>;
   /** Discards parked events: they count as handled. */
   discardParked: handleUnaryCall<DiscardParkedRequest, DiscardParkedResponse>;
+  /** Creates a consumer group whose events the server pushes to a URL. The caller owns the webhook. */
+  createWebhook: handleUnaryCall<CreateWebhookRequest, CreateWebhookResponse>;
+  /**
+   * Adds a webhook to a consumer group, or changes it. The caller becomes its owner, and a webhook
+   * that waits after a restore resumes.
+   */
+  setWebhook: handleUnaryCall<SetWebhookRequest, SetWebhookResponse>;
+  /** Removes the webhook, if there is one. The consumer group keeps its progress. */
+  removeWebhook: handleUnaryCall<RemoveWebhookRequest, RemoveWebhookResponse>;
 }
 
 export interface ConsumerGroupsClient extends Client {
@@ -3662,6 +4479,57 @@ export interface ConsumerGroupsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DiscardParkedResponse) => void,
+  ): ClientUnaryCall;
+  /** Creates a consumer group whose events the server pushes to a URL. The caller owns the webhook. */
+  createWebhook(
+    request: CreateWebhookRequest,
+    callback: (error: ServiceError | null, response: CreateWebhookResponse) => void,
+  ): ClientUnaryCall;
+  createWebhook(
+    request: CreateWebhookRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CreateWebhookResponse) => void,
+  ): ClientUnaryCall;
+  createWebhook(
+    request: CreateWebhookRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CreateWebhookResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Adds a webhook to a consumer group, or changes it. The caller becomes its owner, and a webhook
+   * that waits after a restore resumes.
+   */
+  setWebhook(
+    request: SetWebhookRequest,
+    callback: (error: ServiceError | null, response: SetWebhookResponse) => void,
+  ): ClientUnaryCall;
+  setWebhook(
+    request: SetWebhookRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetWebhookResponse) => void,
+  ): ClientUnaryCall;
+  setWebhook(
+    request: SetWebhookRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetWebhookResponse) => void,
+  ): ClientUnaryCall;
+  /** Removes the webhook, if there is one. The consumer group keeps its progress. */
+  removeWebhook(
+    request: RemoveWebhookRequest,
+    callback: (error: ServiceError | null, response: RemoveWebhookResponse) => void,
+  ): ClientUnaryCall;
+  removeWebhook(
+    request: RemoveWebhookRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RemoveWebhookResponse) => void,
+  ): ClientUnaryCall;
+  removeWebhook(
+    request: RemoveWebhookRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RemoveWebhookResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -1,0 +1,96 @@
+/**
+ * Opens connections to a receiver, directly or through a proxy.
+ *
+ * Invariant: a name is resolved once for each connection, and the addresses that were checked are
+ * those that are dialled. A proxy gets a name only if the operator has listed exactly that name.
+ */
+import { once } from 'node:events';
+import { request } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
+import type { Socket } from 'node:net';
+import { unescape } from 'node:querystring';
+import { connect as connectTls, createSecureContext } from 'node:tls';
+import type { SecureContext } from 'node:tls';
+import { defined } from '../../lib/assert.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { allows, namesExactly } from '../../net/destinations.ts';
+import type { Destination } from '../../net/destinations.ts';
+import { dialFailure } from '../../net/dial-failure.ts';
+import { dialAddresses } from '../../net/dial.ts';
+import { placeOf, printHostPort } from '../../net/host-port.ts';
+import type { HostPort } from '../../net/host-port.ts';
+import { httpProxyFor } from '../../net/proxy.ts';
+import type { Environment } from '../../net/proxy.ts';
+import { systemAuthorities } from '../../net/tls/system-authorities.ts';
+import { lookUp } from './look-up.ts';
+import type { NameSources } from './look-up.ts';
+
+/** What the operator has decided about outgoing connections. */
+export interface Network {
+  readonly allowed: readonly Destination[];
+  readonly environment: Environment;
+  readonly names: NameSources;
+  readonly clock: Clock;
+}
+
+const DIAL_MILLIS = 10_000;
+/** All webhooks share this context, because parsing the usual authorities takes long. */
+let usualTrust: SecureContext | undefined;
+
+/** Connects to the host of the URL. Without `trust`, TLS trusts the usual authorities. */
+export async function connect(
+  url: URL,
+  trust: SecureContext | null,
+  network: Network,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const { allowed, environment, clock } = network;
+  const place = placeOf(url);
+  const proxy = httpProxyFor(url, environment);
+  const isForProxy = proxy !== null && namesExactly(allowed, place);
+  const hosts = isForProxy ? [place.host] : await allowedAddresses(place, network, signal);
+  if (proxy === null) {
+    return secured(await dialAddresses(hosts, place.port, { clock, signal, attemptMillis: DIAL_MILLIS }), url, trust);
+  }
+  try {
+    const target = printHostPort({ host: defined(hosts[0], 'an address'), port: place.port });
+    return secured(await tunnel(proxy, target, network, signal), url, trust);
+  } catch (error) {
+    throw new Error(`the proxy ${proxy.host} failed: ${dialFailure(error)}`, { cause: error });
+  }
+}
+
+/** Returns the credentials of a URL as the value of a header, or null if it has none. */
+export function basicOf({ username, password }: URL): string | null {
+  if (username === '' && password === '') return null;
+  return `Basic ${Buffer.from(unescape(`${username}:${password}`)).toString('base64')}`;
+}
+
+async function allowedAddresses(place: HostPort, { allowed, names }: Network, signal: AbortSignal): Promise<string[]> {
+  const found = allows(allowed, place, null) ? await lookUp(place.host, names, signal) : [];
+  const addresses = found.filter((address) => allows(allowed, place, address));
+  if (addresses.length > 0) return addresses;
+  const where = found.length === 0 ? '' : ` at ${found.join(', ')}; a private address must be listed itself`;
+  throw new Error(`--webhook-allow does not allow ${printHostPort(place)}${where}`);
+}
+
+async function tunnel(proxy: URL, target: string, { names, clock }: Network, signal: AbortSignal): Promise<Socket> {
+  const { host, port } = placeOf(proxy);
+  const options = { clock, signal, attemptMillis: DIAL_MILLIS };
+  const socket = secured(await dialAddresses(await lookUp(host, names, signal), port, options), proxy, null);
+  const basic = basicOf(proxy);
+  const headers = { host: target, connection: 'keep-alive', ...(basic !== null && { 'proxy-authorization': basic }) };
+  const asked = request({ method: 'CONNECT', path: target, headers, signal, createConnection: () => socket }).end();
+  const [{ statusCode = 0 }] = (await once(asked, 'connect')) as [IncomingMessage];
+  if (statusCode >= 200 && statusCode < 300) return socket;
+  socket.destroy();
+  throw new Error(`it answered HTTP ${statusCode} to CONNECT ${target}`);
+}
+
+function secured(socket: Socket, url: URL, trust: SecureContext | null): Socket {
+  if (url.protocol !== 'https:') return socket;
+  const { host } = placeOf(url);
+  const secureContext = trust ?? (usualTrust ??= createSecureContext({ ca: systemAuthorities() ?? undefined }));
+  return connectTls({ socket, host, secureContext, ...(isIP(host) === 0 && { servername: host }) });
+}

@@ -1,0 +1,235 @@
+/**
+ * The consumer of a webhook: takes events from the consumer group, posts them, and settles them.
+ *
+ * Invariant: an event is sent at once or given back, so no content waits here and misses an erasure
+ * or a change of rights.
+ */
+import type { RecordedEvent } from '../../domain/event.ts';
+import type { CancelTimer } from '../../lib/clock.ts';
+import { KiB, MiB } from '../../lib/sizes.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
+import type { Dispatched } from '../consumer-groups/dispatch/delivery.ts';
+import { EventSource } from '../consumer-groups/feed/event-source.ts';
+import { messageEvent } from '../consumer-groups/feed/wire-events.ts';
+import type { GroupConsumer } from '../consumer-groups/group-consumer.ts';
+import type { GroupParts } from '../consumer-groups/group-runner.ts';
+import type { Stalls } from '../consumer-groups/stalls.ts';
+import { settingsInEffect } from '../consumer-groups/state/tuning.ts';
+import type { StoredWebhook } from '../consumer-groups/state/webhook-record.ts';
+import { signedRequest } from './cloud-events.ts';
+import type { Network } from './connect.ts';
+import { outcomeOf, ReceiverHealth, retryAfterMillis } from './receiver-health.ts';
+import type { Outcome } from './receiver-health.ts';
+import { Receiver } from './receiver.ts';
+import type { Answer } from './receiver.ts';
+import { sealAnswer } from './secrets.ts';
+import type { Keys, Secrets } from './secrets.ts';
+
+export interface PusherParts extends GroupParts {
+  readonly consumer: GroupConsumer;
+  readonly stalls: Stalls;
+  readonly webhook: StoredWebhook;
+  readonly secrets: Secrets;
+  readonly keys: Keys;
+  readonly network: Network;
+  /** Returns the streams that the owner may not read. Rejects if the owner may no longer push. */
+  readonly hidden: (events: readonly { readonly streamId: string }[]) => Promise<ReadonlySet<string>>;
+  readonly observe: (outcome: Outcome, millis: number) => void;
+}
+
+interface Taken {
+  readonly dispatched: Dispatched;
+  readonly event: RecordedEvent;
+}
+
+/** The requests of one webhook may hold this much memory, and at most an eighth of the budget. */
+const HELD_BYTES_MAX = 8 * MiB;
+/** The estimated memory of a request besides its events. */
+const REQUEST_BYTES = 16 * KiB;
+const HIDDEN_RETRY_MILLIS = 1_000;
+
+export class Pusher {
+  readonly #parts: PusherParts;
+  readonly #receiver: Receiver;
+  readonly #health: ReceiverHealth;
+  readonly #signing: readonly Buffer[];
+  readonly #ended = new AbortController();
+  #requests = 0;
+  #heldBytes = 0;
+  /** This many events of refused batches come back, and each needs a request of its own. */
+  #splitting = 0;
+  /** The place of the last event that the receiver has accepted. */
+  #acceptedPlace: number | null = null;
+  #isProbing = false;
+  #hiddenStream: string | null = null;
+  #cancelResume: CancelTimer | null = null;
+  #failure: unknown = null;
+
+  constructor(parts: PusherParts) {
+    const { consumer, webhook, secrets, network } = parts;
+    this.#parts = parts;
+    this.#receiver = new Receiver(webhook, secrets, consumer.acknowledgeMillis, network);
+    this.#health = new ReceiverHealth(settingsInEffect(consumer.definition));
+    this.#signing = secrets.signing.map((key) => Buffer.from(key, 'base64'));
+  }
+
+  /** Pushes until the consumer group ends or the owner loses a right. Rejects with the cause. */
+  async run(): Promise<never> {
+    const { consumer, removals, hidden } = this.#parts;
+    try {
+      for (;;) {
+        this.#ask();
+        const part = await consumer.next();
+        const { version } = removals;
+        const hiddenStreams = await hidden(part);
+        this.#take(part, hiddenStreams, version === removals.version ? this.#freeRequests() : 0);
+      }
+    } catch (error) {
+      throw this.#failure ?? error;
+    } finally {
+      this.#ended.abort();
+      this.#cancelResume?.();
+      this.#receiver.close();
+    }
+  }
+
+  /** Returns how many requests may begin now. */
+  #freeRequests(now = this.#parts.clock.monotonicMillis()): number {
+    const { consumer, webhook, memory } = this.#parts;
+    const isFull = memory.used >= memory.limit || this.#heldBytes >= Math.min(HELD_BYTES_MAX, memory.limit / 8);
+    if (this.#isProbing || now < this.#health.resumeAt || (isFull && this.#requests > 0)) return 0;
+    const most = consumer.definition.settings.strategy === 'single' ? 1 : webhook.requestsMax;
+    return Math.min(most - this.#requests, this.#health.isDown ? 1 : Infinity);
+  }
+
+  /** Asks for as many events as could be sent now. */
+  #ask(): void {
+    if (this.#ended.signal.aborted) return;
+    const { consumer, webhook, clock } = this.#parts;
+    const now = clock.monotonicMillis();
+    consumer.requestOnly(this.#freeRequests(now) * (this.#splitting > 0 ? 1 : webhook.batchMax));
+    this.#cancelResume?.();
+    const wait = this.#health.resumeAt - now;
+    this.#cancelResume = wait > 0 ? clock.setTimer(wait, () => this.#ask()) : null;
+  }
+
+  #take(part: readonly Dispatched[], hiddenStreams: ReadonlySet<string>, free: number): void {
+    const { consumer, webhook, stalls } = this.#parts;
+    const batches: Taken[][] = [];
+    let room = 0;
+    for (const dispatched of part) {
+      const event = messageEvent(dispatched.content);
+      if (event.erased === true) {
+        consumer.acknowledge([dispatched.delivery]);
+      } else if (hiddenStreams.has(event.streamId)) {
+        this.#hiddenStream = event.streamId;
+        stalls.set('hidden-stream', `an ACL hides events from "${webhook.owner.user}", who owns the webhook`);
+        this.#defer(dispatched, HIDDEN_RETRY_MILLIS);
+      } else {
+        if (event.streamId === this.#hiddenStream) consumer.mayRead();
+        const isSuspect = this.#health.isSuspect(event.position);
+        if (isSuspect || room === 0) {
+          batches.push([]);
+          room = isSuspect ? 1 : webhook.batchMax;
+        }
+        batches.at(-1)?.push({ dispatched, event });
+        room -= 1;
+      }
+    }
+    for (const { dispatched } of batches.splice(free).flat()) this.#defer(dispatched, 0);
+    this.#splitting = Math.max(0, this.#splitting - batches.length);
+    for (const batch of batches) void this.#send(batch);
+  }
+
+  #defer({ delivery }: Dispatched, delayMillis: number): void {
+    this.#parts.consumer.refuse(delivery, { kind: 'defer', delayMillis }, '');
+  }
+
+  async #send(batch: readonly Taken[]): Promise<void> {
+    const { consumer, memory } = this.#parts;
+    // Both the content and the body stay in memory, and the body may be in base64.
+    const bytes = batch.reduce((sum, { dispatched }) => sum + 3 * dispatched.content.length, REQUEST_BYTES);
+    this.#requests += 1;
+    this.#heldBytes += bytes;
+    memory.charge(bytes);
+    try {
+      const { answer, outcome } = await this.#post(batch.map(({ event }) => event));
+      if (outcome === 'accepted') this.#accepted(batch);
+      else await this.#notAccepted(batch, answer, outcome);
+    } catch (error) {
+      this.#failure ??= error;
+      consumer.leave(true);
+    } finally {
+      this.#requests -= 1;
+      this.#heldBytes -= bytes;
+      memory.release(bytes);
+      this.#ask();
+    }
+  }
+
+  async #post(events: readonly RecordedEvent[]): Promise<{ answer: Answer; outcome: Outcome }> {
+    const { webhook, clock, stalls, observe } = this.#parts;
+    const keys = clock.nowMicros() < webhook.overlapUntil ? this.#signing : this.#signing.slice(0, 1);
+    const { body, headers } = signedRequest(events, webhook.batchMax > 1, keys, clock.nowMicros());
+    const startedAt = clock.monotonicMillis();
+    const request = this.#health.begin(startedAt);
+    const answer = await this.#receiver.post(body, headers);
+    this.#ended.signal.throwIfAborted();
+    const now = clock.monotonicMillis();
+    const outcome = outcomeOf(answer.status, webhook.refusals);
+    observe(outcome, now - startedAt);
+    if (answer.isStale === true) return { answer, outcome };
+    const askedMillis = outcome === 'accepted' ? 0 : retryAfterMillis(answer, clock.nowMicros() / 1000);
+    this.#health.ended(request, outcome, askedMillis, now);
+    if (askedMillis > 0 || (outcome === 'unavailable' && this.#health.isDown)) {
+      const pause = describeDuration(Math.max(0, Math.round(this.#health.resumeAt - now)));
+      stalls.set('receiver', `cannot push to ${webhook.url}: ${answer.summary}; retrying after a pause of ${pause}`);
+    } else if (outcome !== 'failed' && !this.#health.isDown && now >= this.#health.resumeAt) {
+      stalls.set('receiver', null);
+    }
+    return { answer, outcome };
+  }
+
+  #accepted(batch: readonly Taken[]): void {
+    const { consumer } = this.#parts;
+    consumer.acknowledge(batch.map(({ dispatched }) => dispatched.delivery));
+    for (const { event } of batch) {
+      this.#health.accepted(event.position);
+      this.#acceptedPlace = consumer.definition.source.kind === 'stream' ? event.revision : event.position;
+    }
+  }
+
+  async #notAccepted(batch: readonly Taken[], answer: Answer, outcome: Outcome): Promise<void> {
+    const { consumer, webhook, stalls, secrets, keys } = this.#parts;
+    const wasAlone = batch.length === 1;
+    if (!wasAlone && outcome !== 'unavailable') this.#splitting += batch.length;
+    for (const { dispatched, event } of batch) {
+      const { refusal, isInDoubt } = this.#health.judge(event.position, dispatched.attempt, outcome, wasAlone);
+      const text = refusal.kind === 'park' ? Buffer.concat(answer.body ?? []).toString() : '';
+      const reason = text === '' ? answer.summary : `${answer.summary}: ${sealAnswer(text, event, secrets, keys)}`;
+      consumer.refuse(dispatched.delivery, refusal, reason);
+      if (!isInDoubt) continue;
+      stalls.set(
+        'receiver',
+        `${webhook.url} answers ${answer.summary}, last to the event at position ${event.position}, and has accepted nothing meanwhile; ` +
+          `retrying; to park such events anyway, add ${answer.status} to the webhook's refusals`,
+      );
+      if (refusal.kind === 'defer' && !this.#health.isBroken) await this.#probe();
+    }
+  }
+
+  /**
+   * Sends the last accepted event again, to learn whether the receiver works. No other request runs
+   * meanwhile, so the event cannot arrive after a later event of its stream.
+   */
+  async #probe(): Promise<void> {
+    const { consumer, pipeline, hidden, clock } = this.#parts;
+    if (this.#acceptedPlace === null || this.#requests > 1 || clock.monotonicMillis() < this.#health.resumeAt) return;
+    this.#isProbing = true;
+    this.#ask();
+    const found = await new EventSource(pipeline, consumer.definition).load([this.#acceptedPlace], this.#ended.signal);
+    const events = found.events.map(({ content }) => messageEvent(content)).filter(({ erased }) => erased !== true);
+    if (events.length > 0 && (await hidden(events)).size === 0) await this.#post(events);
+    this.#isProbing = false;
+  }
+}

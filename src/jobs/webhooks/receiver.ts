@@ -1,0 +1,107 @@
+/**
+ * Sends requests to one receiver, over connections that it keeps open. It follows no redirect.
+ *
+ * Invariant: each request ends within its time limit, and only the start of an answer is read.
+ */
+import { setMaxListeners } from 'node:events';
+import { Agent, request } from 'node:http';
+import type { IncomingHttpHeaders, RequestOptions } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { createSecureContext } from 'node:tls';
+import type { Clock } from '../../lib/clock.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
+import { dialFailure } from '../../net/dial-failure.ts';
+import { trustAnchors } from '../../net/tls/trust-anchors.ts';
+import type { StoredWebhook } from '../consumer-groups/state/webhook-record.ts';
+import { basicOf, connect } from './connect.ts';
+import type { Network } from './connect.ts';
+import type { Secrets } from './secrets.ts';
+
+export interface Answer {
+  /** The status is 408 if the receiver was too slow, and 0 if the connection failed. */
+  readonly status: number;
+  /** What happened, for people. It has nothing of the body. */
+  readonly summary: string;
+  readonly headers?: IncomingHttpHeaders;
+  readonly body?: readonly Buffer[];
+  /** The receiver has probably closed an idle connection just when the request was sent. */
+  readonly isStale?: boolean;
+}
+
+/** The status alone decides, so the body gets little room and time. */
+const BODY_BYTES = 16 * 1024;
+const BODY_MILLIS = 1_000;
+/** Idle connections are closed before a firewall forgets them. */
+const IDLE_MILLIS = 30_000;
+
+export class Receiver {
+  readonly #agent: Agent;
+  readonly #options: RequestOptions;
+  readonly #headers: readonly string[];
+  readonly #clock: Clock;
+  readonly #timeoutMillis: number;
+  readonly #closed = new AbortController();
+
+  constructor({ authority, requestsMax }: StoredWebhook, secrets: Secrets, timeoutMillis: number, network: Network) {
+    const url = new URL(secrets.url);
+    const trust = authority === '' ? null : createSecureContext({ ca: trustAnchors(Buffer.from(authority)) });
+    const basic = basicOf(url);
+    const own = { host: url.host, 'user-agent': 'graveyar_db', ...(basic !== null && { authorization: basic }) };
+    this.#headers = [...new Map([...Object.entries(own), ...secrets.headers])].flat();
+    this.#clock = network.clock;
+    this.#timeoutMillis = timeoutMillis;
+    this.#agent = new Agent({ keepAlive: true, maxFreeSockets: requestsMax, timeout: IDLE_MILLIS });
+    this.#options = { agent: this.#agent, method: 'POST', path: url.pathname + url.search };
+    setMaxListeners(0, this.#closed.signal);
+    const late = (): Error => new Error('the connection attempt timed out');
+    this.#agent.createConnection = (_, callback): undefined => {
+      const done = callback as (error: unknown, socket?: Duplex) => void;
+      const open = (signal: AbortSignal): Promise<Duplex> => connect(url, trust, network, signal);
+      withDeadline(this.#clock, timeoutMillis, this.#closed.signal, late, open).then((made) => done(null, made), done);
+    };
+  }
+
+  /** Posts a body. `headers` has names and values in turn. A failure is an answer too. */
+  post(body: Buffer, headers: readonly string[]): Promise<Answer> {
+    return new Promise((resolve) => {
+      const all = [...this.#headers, ...headers, 'content-length', String(body.length)];
+      const sent = request({ ...this.#options, headers: all });
+      let answer: Answer | null = null;
+      let cancel = this.#clock.setTimer(this.#timeoutMillis, () => {
+        // Without a socket, the attempt to connect reports its own timeout.
+        if (sent.socket === null) return;
+        answer = { status: 408, summary: `no answer within ${describeDuration(this.#timeoutMillis)}` };
+        sent.destroy();
+      });
+      sent.on('response', (response) => {
+        const { statusCode: status = 0 } = response;
+        const chunks: Buffer[] = [];
+        let bytes = 0;
+        const summary = `HTTP ${status}${status >= 300 && status < 400 ? ', and redirects are not followed' : ''}`;
+        answer = { status, summary, headers: response.headers, body: chunks };
+        cancel();
+        cancel = this.#clock.setTimer(BODY_MILLIS, () => sent.destroy());
+        response.on('data', (chunk: Buffer) => {
+          chunks.push(chunk);
+          bytes += chunk.length;
+          if (bytes > BODY_BYTES) sent.destroy();
+        });
+      });
+      sent.on('error', (error) => {
+        answer ??= { status: 0, summary: dialFailure(error), isStale: sent.reusedSocket };
+      });
+      sent.on('close', () => {
+        cancel();
+        resolve(answer ?? { status: 0, summary: 'the connection was closed' });
+      });
+      sent.end(body);
+    });
+  }
+
+  /** Ends all requests and connections. */
+  close(): void {
+    this.#closed.abort(new Error('the webhook has stopped'));
+    this.#agent.destroy();
+  }
+}

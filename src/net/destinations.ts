@@ -1,0 +1,69 @@
+/**
+ * A list of the hosts and addresses to which a server may connect on behalf of its users. Pure.
+ *
+ * Invariant: a name allows only public addresses, because whoever controls its DNS records could
+ * point it at the server's own network. Other addresses must be listed themselves.
+ */
+import { BlockList, isIP } from 'node:net';
+import type { HostPort } from './host-port.ts';
+
+export interface Destination {
+  /** A name, `*.domain`, `*`, or a set of addresses. */
+  readonly hosts: string | BlockList;
+  /** Null allows every port. */
+  readonly port: number | null;
+}
+
+const LOOPBACK = subnets('127.0.0.0/8 ::1/128');
+/** A BlockList also applies these ranges to the IPv6 form of an IPv4 address. */
+const NOT_PUBLIC = subnets(
+  '0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.168.0.0/16 ' +
+    '198.18.0.0/15 224.0.0.0/3 ::/96 64:ff9b::/32 2001::/32 2002::/16 fc00::/6',
+);
+
+/** Parses a name, `*.domain`, `*`, an address or a subnet, with an optional port. Null: invalid. */
+export function parseDestination(text: string): Destination | null {
+  const [, bracketed, plain, digits] = /^(?:\[(.+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
+  const host = (bracketed ?? plain ?? text).toLowerCase();
+  const port = digits === undefined ? null : Number(digits);
+  if (port !== null && (port < 1 || port > 65_535)) return null;
+  if (host === 'localhost') return { hosts: LOOPBACK, port };
+  if (/^(?:\*|(?:\*\.)?(?:[\w-]+\.)*[a-z][\w-]*)$/.test(host)) return { hosts: host, port };
+  const [, address = '', prefix] = /^([\da-f.:]+)(?:\/(\d+))?$/.exec(host) ?? [];
+  const bits = isIP(address) === 4 ? 32 : 128;
+  if (isIP(address) === 0 || Number(prefix ?? bits) > bits) return null;
+  return { hosts: subnets(`${address}/${prefix ?? bits}`), port };
+}
+
+/**
+ * Returns whether the list allows a connection to the host at this address. Without an address, it
+ * returns whether any address of the host could be allowed.
+ */
+export function allows(list: readonly Destination[], place: HostPort, address: string | null): boolean {
+  const name = place.host.replace(/\.$/, '');
+  const known = isIP(name) === 0 ? address : name;
+  return list.some(({ hosts, port }) => {
+    if (port !== null && port !== place.port) return false;
+    if (typeof hosts !== 'string') return known === null || hosts.check(known, familyOf(known));
+    const isNamed = hosts.startsWith('*') ? name.endsWith(hosts.slice(1)) : name === hosts;
+    return isNamed && (known === null || !NOT_PUBLIC.check(known, familyOf(known)));
+  });
+}
+
+/** Returns whether the list has the host's full name, without a wildcard. */
+export function namesExactly(list: readonly Destination[], place: HostPort): boolean {
+  return list.some(({ hosts, port }) => hosts === place.host && (port ?? place.port) === place.port);
+}
+
+function subnets(text: string): BlockList {
+  const list = new BlockList();
+  for (const subnet of text.split(' ')) {
+    const [address = '', prefix] = subnet.split('/');
+    list.addSubnet(address, Number(prefix), familyOf(address));
+  }
+  return list;
+}
+
+function familyOf(address: string): 'ipv4' | 'ipv6' {
+  return isIP(address) === 4 ? 'ipv4' : 'ipv6';
+}

@@ -1,0 +1,42 @@
+// The rules of webhooks that need no connection: the list of destinations, and Retry-After.
+import { expect, it } from 'vitest';
+import { retryAfterMillis } from '../../../src/jobs/webhooks/receiver-health.ts';
+import { defined } from '../../../src/lib/assert.ts';
+import { allows, parseDestination } from '../../../src/net/destinations.ts';
+
+it.each([
+  ['A.test', 'a.test.', '192.0.2.1', true],
+  ['a.test:443', 'a.test', '2001:db8::1', true],
+  ['a.test:444', 'a.test', '192.0.2.1', false],
+  ['a.test', 'ba.test', '192.0.2.1', false],
+  ['*.a.test', 'b.a.test', '192.0.2.1', true],
+  ['*.a.test', 'ba.test', '192.0.2.1', false],
+  ...['127.0.0.1', '::1', '::', '0.0.0.0', '::ffff:7f00:1', '10.0.0.1', 'fd00::1', 'fe80::1', '64:ff9b::7f00:1'].map(
+    (address): [string, string, string, boolean] => ['*', 'a.test', address, false],
+  ),
+  ['10.1.0.0/16:443', 'a.test', '10.1.255.255', true],
+  ['10.1.0.0/16', 'a.test', '10.2.0.0', false],
+  ['[fd00::/8]:443', 'a.test', 'fd00::1', true],
+  ['::1', '::1', '::1', true],
+  ['localhost', 'localhost', '127.0.0.1', true],
+])('the entry %s, for %s:443 at %s, gives %s', (entry, host, address, expected) => {
+  expect(allows([defined(parseDestination(entry), 'an entry')], { host, port: 443 }, address)).toBe(expected);
+});
+
+it.each(['', 'https://a.test', 'a.test/path', 'a.test:0', 'a.test:65536', '10.0.0.0/33', '10.0.0', '*a.test', '10.*'])(
+  '"%s" is no destination',
+  (entry) => expect(parseDestination(entry)).toBeNull(),
+);
+
+it.each([
+  [{ 'retry-after': '3600' }, 3_600_000],
+  [{ 'retry-after': '9'.repeat(400) }, 3_600_000],
+  [{ 'retry-after': 'soon' }, 0],
+  [{ 'retry-after': '-1' }, 0],
+  [{ 'retry-after': 'Thu, 01 Jan 2026 00:00:05 GMT' }, 5_000],
+  [{ 'retry-after': 'Thu Jan  1 00:00:05 2026' }, 5_000],
+  [{ 'retry-after': 'Wed, 01 Jan 2025 00:00:05 GMT' }, 0],
+  [{ 'retry-after': 'Wed, 01 Jan 2025 00:00:05 GMT', date: 'Wed, 01 Jan 2025 00:00:03 GMT' }, 2_000],
+])('the headers %o ask for a pause of %i ms', (headers, expected) => {
+  expect(retryAfterMillis({ status: 503, summary: '', headers }, Date.UTC(2026, 0))).toBe(expected);
+});

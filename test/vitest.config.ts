@@ -22,7 +22,7 @@ const EXTENDED = [
 const SYSTEM = [
   'test/{operator,chart,tooling,abuse,chaos,package,page}/**',
   'test/**/full-disk',
-  'test/cli/{security/certs,serve,wrong-input}',
+  'test/cli/{security/certs,serve,transfer/parquet/readers,wrong-input}',
   'test/cluster/{cassandra,applications/read-models,applications/postgres-import}',
   'test/integration/{server/offered-tls,net/company-certificates,net/tls-files}',
   'test/integration/backup/s3',

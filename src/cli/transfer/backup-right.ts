@@ -11,9 +11,14 @@ import { CommandFailure } from '../../exit/failure.ts';
 /** Only `backup` reads metadata streams, and only the pattern `*` matches a stream called `*`. */
 const PROBE = metadataStreamOf('*');
 
+/** Whether the user has the action `backup` on all streams. */
+export function hasBackupRight(client: GraveyarClient, limits: ReadLimits): Promise<boolean> {
+  return mayRead(client, PROBE, limits);
+}
+
 /** Rejects with {@link CommandFailure} unless the user has the action `backup` on all streams. */
 export async function checkBackupRight(client: GraveyarClient, limits: ReadLimits): Promise<void> {
-  if (await mayRead(client, PROBE, limits)) return;
+  if (await hasBackupRight(client, limits)) return;
   const message = 'a complete export needs the action "backup" on *; --partial exports what this user may read';
   throw new CommandFailure(message, EXIT.denied);
 }

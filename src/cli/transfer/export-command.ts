@@ -1,13 +1,14 @@
 /**
  * `graveyar export`: writes events as lines of JSON to a file or to standard output, in the order
- * of positions.
+ * of positions. `parquet/` writes the other format.
  */
 import { createWriteStream } from 'node:fs';
 import { open, truncate } from 'node:fs/promises';
 import { finished } from 'node:stream/promises';
 import type { Writable } from 'node:stream';
+import { Option } from 'commander';
 import type { Command } from 'commander';
-import type { Filter, GraveyarClient, ReadLimits } from '../../client/index.ts';
+import type { GraveyarClient, ReadFilter, ReadLimits } from '../../client/index.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
@@ -18,13 +19,12 @@ import type { Selection } from '../events/combine-filters.ts';
 import { formatEventLine } from '../events/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addFilterFlags, selectionOf } from '../events/filter-flags.ts';
-import type { FilterFlags } from '../events/filter-flags.ts';
+import { addSearchFlags, searchOf } from '../events/search-flags.ts';
 import { Progress } from '../progress.ts';
-import { addServerFlags, countArgument, withClient } from '../server-address.ts';
-import type { ServerFlags } from '../server-address.ts';
+import { addServerFlags, countArgument, serverFlagNames, withClient } from '../server-address.ts';
 import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
+import { warnIfUnused } from '../unused-flags.ts';
 import { checkBackupRight, mayRead } from './backup-right.ts';
 import { ExportNotes } from './export-notes.ts';
 import { lastCompleteLine } from './last-line.ts';
@@ -32,10 +32,10 @@ import type { LastLine } from './last-line.ts';
 import { isLateLine, lastPosition, lateMetadata } from './late-metadata.ts';
 import { changesSince, correctFile } from './later-changes.ts';
 import { formatMetadataLine } from './metadata-line.ts';
+import type { ParquetFlags } from './parquet/export-parquet.ts';
 
-interface ExportFlags extends ServerFlags, FilterFlags {
-  readonly from?: number;
-  readonly partial?: boolean;
+interface ExportFlags extends ParquetFlags {
+  readonly format: 'json' | 'parquet';
   readonly resume?: boolean;
 }
 
@@ -59,34 +59,52 @@ An import assigns new positions, and a stream whose first events were removed be
 consumer groups and audit records are never exported; \`graveyar copy\` keeps all of this. Notes on standard error say what
 applies to this export.
 
+--format parquet writes a folder of compressed files for SQL engines such as DuckDB, which cannot be imported. Run the same
+command again to add the new events, and to rewrite the files whose events were erased or deleted since.
+
 Examples:
   graveyar export events.ndjson
   graveyar export events.ndjson --resume
-  graveyar export - --stream-prefix orders- | gzip > orders.ndjson.gz`;
+  graveyar export - --stream-prefix orders- | gzip > orders.ndjson.gz
+  graveyar export events --format parquet
+  graveyar export events --format parquet --archive s3://backups/shop`;
 
 /** Adds the command. */
 export function addExportCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('export')
-    .description('write events as lines of JSON')
-    .argument('<file>', 'the file, which must not exist, or - for standard output')
+    .description('write events as lines of JSON, or as Parquet files')
+    .argument('<file>', 'the file, which must not exist, or - for standard output; for Parquet, a folder')
+    .addOption(new Option('--format <format>', 'the format to write').choices(['json', 'parquet']).default('json'))
+    .option(
+      '--archive <target>',
+      'for Parquet: read this backup instead of a server; a directory, or s3://bucket/prefix',
+    )
+    .option('--lineage <id>', 'use the archive of this lineage (default: the newest lineage)')
+    .option('--key-file <path>', 'file with the key of an encrypted archive')
     .option('--from <position>', 'first position to export', countArgument)
     .option('--resume', 'continue after the last complete line of the file')
     .option('--partial', 'export only what the user may read; the user then does not need the action "backup"')
     .addHelpText('after', HELP);
-  addServerFlags(addFilterFlags(command)).action((file: string, flags: ExportFlags) =>
-    runExport(file, flags, terminal),
-  );
+  warnIfUnused(command, ['--lineage', '--key-file'], 'without --archive', terminal);
+  warnIfUnused(command, ['--partial', ...serverFlagNames()], 'with --archive', terminal);
+  addServerFlags(addSearchFlags(command)).action(async (file: string, flags: ExportFlags) => {
+    if (flags.system === true) warningsTo(terminal)(NO_SYSTEM_EVENTS);
+    if (flags.format === 'json') return runExport(file, flags, terminal);
+    const { exportParquet } = await import('./parquet/export-parquet.ts');
+    return exportParquet(file, flags, limitsOf(flags, terminal), terminal);
+  });
 }
 
 async function runExport(file: string, flags: ExportFlags, terminal: Terminal): Promise<void> {
-  const { filter, matches } = await selectionOf(flags, undefined, terminal);
-  if (flags.system === true) warningsTo(terminal)(NO_SYSTEM_EVENTS);
+  if (flags.archive !== undefined) throw new CommandFailure('--archive needs --format parquet', EXIT.usage);
+  const { filter, matches } = await searchOf(flags, undefined, terminal);
   const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   const notes = new ExportNotes();
   notes.say('an export has no users, roles, tokens, consumer groups and audit records; `graveyar copy` keeps them');
   if (flags.resume === true) notes.say('with --resume, notes name only the streams of the part that was exported now');
   if (/\.gz$/i.test(file)) notes.say('the file is not compressed; for that, use `graveyar export - | gzip`');
+  if (/\.parquet$/i.test(file)) notes.say('the file has lines of JSON; for Parquet, use --format parquet');
   if (filter !== null) notes.say('with a filter, the file has no metadata, ACLs and tombstones of streams');
   if ((flags.from ?? 0) > 0) notes.say('with --from, the file lacks earlier metadata, and removals of earlier events');
   try {
@@ -142,7 +160,7 @@ interface CopyOptions {
   readonly from: number | null;
   /** The position of the newest event; null in an empty store. */
   readonly last: number | null;
-  readonly filter: Filter | null;
+  readonly filter: ReadFilter | null;
   readonly matches: Selection['matches'];
   readonly progress: Progress;
   readonly limits: ReadLimits;
@@ -203,7 +221,7 @@ interface ExportedLine {
 async function assertSameStore(
   client: GraveyarClient,
   { position, id }: ExportedLine,
-  filter: Filter | null,
+  filter: ReadFilter | null,
   limits: ReadLimits,
 ): Promise<void> {
   const selection = { from: position, limit: 1, includeSystem: filter === null };

@@ -87,7 +87,7 @@ export async function erasedFrom(archive: Archive, position: number): Promise<Er
 }
 
 /** Returns what readers must leave out, because the files may still have it. */
-async function pendingErasures(archive: Archive): Promise<ErasedRevisions> {
+export async function pendingErasures(archive: Archive): Promise<ErasedRevisions> {
   const erased = await erasedFrom(archive, archive.erasedBelow);
   erased.addAll(await originalsOf(erased, archive));
   return erased;

@@ -1,4 +1,4 @@
-// The search flags of read and tail.
+// The search flags of read, tail and export.
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
@@ -40,7 +40,11 @@ it('combines all flags', async () => {
     ['--stream-prefix pay --stream-prefix ship --stream-regex 1$', [1]],
     ['--stream-regex ^(?!order) --stream-regex none --type-prefix p', [2]],
   ] as const) {
-    for (const command of ['read --all --json', `tail --since 2020-01-01 --json --limit ${positions.length}`]) {
+    for (const command of [
+      'read --all --json',
+      'export -',
+      `tail --since 2020-01-01 --json --limit ${positions.length}`,
+    ]) {
       expect(await run(address, `${command} ${flags}`), `${command} ${flags}`).toMatchObject({ positions });
     }
   }

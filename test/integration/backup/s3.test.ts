@@ -12,6 +12,7 @@ import { carryOutErasures } from '../../../src/transfer/backup/upkeep/erase-cont
 import { mergeFiles } from '../../../src/transfer/backup/upkeep/merge-files.ts';
 import { pruneArchive } from '../../../src/transfer/backup/upkeep/prune-archive.ts';
 import { verifyArchive } from '../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { exported, newFolder, rowsIn } from '../../cli/transfer/parquet/exports.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../support/backup/histories.ts';
 import { S3_FAULTS, startS3Proxy } from '../../support/backup/s3-proxy.ts';
 import { S3_ENVIRONMENT, startS3 } from '../../support/backup/s3-server.ts';
@@ -107,6 +108,18 @@ it('loses nothing while the target is away', async () => {
   await expect(appendRecords(archive, lived().source())).rejects.toMatchObject({ code: 'UNAVAILABLE' });
   proxy.fault = () => null;
   expect(await appendRecords(archive, lived().source())).toMatchObject({ events: 6 });
+});
+
+it('is exported to Parquet, with the erasures that its files still lack', async () => {
+  const [url, folder] = [s3.newTarget(), await newFolder()];
+  await appendRecords(await openOrCreateArchive(await target(url), SHOP, null), lived().source());
+  await exported(folder, ['--archive', url], 0, S3_ENVIRONMENT);
+  const rows = (await rowsIn(folder)).map((row) => [row[0], row.includes(true)]);
+  expect(rows).toEqual([
+    [0, false],
+    [2, true],
+    [5, false],
+  ]);
 });
 
 it('lists more than one page, under a prefix with any characters', async () => {

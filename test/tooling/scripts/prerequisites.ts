@@ -40,7 +40,7 @@ export type Prerequisite = keyof typeof PROBES;
 
 export const FOR_CASSANDRA: readonly Prerequisite[] = ['java', 'maven'];
 export const FOR_PODS: readonly Prerequisite[] = ['debian', 'root', 'history', 'go', 'openssl', 'micromamba'];
-export const FOR_SYSTEM: readonly Prerequisite[] = [...FOR_PODS, ...FOR_CASSANDRA];
+export const FOR_SYSTEM: readonly Prerequisite[] = [...FOR_PODS, ...FOR_CASSANDRA, 'python'];
 
 function isMissing({ command: [program, ...args], accepts }: Probe): boolean {
   const { status, stdout } = spawnSync(program, args, { cwd: import.meta.dirname, encoding: 'utf8', timeout: 60_000 });

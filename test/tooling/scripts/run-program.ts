@@ -18,6 +18,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     'stream-scale': ['bench/stream-scale.ts', 'loads, appends and restarts with 1 and 10 million streams'],
     reclaim: ['bench/reclaim.ts', 'disk space freed after deletions, and the cost to appends'],
     import: ['bench/import.ts', 'a large import, and the restart after it'],
+    export: ['bench/export/run-export.ts', 'the Parquet export, compared with the JSON export'],
     backup: [
       'bench/backup/run-backup.ts',
       'backup and restore, compared with export and import; appends while archiving',

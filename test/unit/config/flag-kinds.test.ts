@@ -20,6 +20,7 @@ const LISTS = names(`
 const ONE_VALUE = names(`
   append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
   batch headers-file overlap receiver-ca requests secret-file url webhook webhook-key-file
+  export:archive export:lineage
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
   archive-to as at at-least at-position audit audit-retention authentication await-import
   event-id since store

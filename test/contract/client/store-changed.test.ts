@@ -38,11 +38,11 @@ describe('a subscription', () => {
     const identity = old.pipeline.identity;
     expect(seen.flatMap((message) => (message.kind === 'events' ? [] : [message.store]))).toEqual([identity, identity]);
     expect(subscription.store).toEqual(identity);
-    const next = messages.next();
+    const next = messages.next().catch((reason: unknown) => reason);
     await old.server.stop(0);
     const other = await store(old.port);
     await other.client().append('s', [{ type: 'c' }, { type: 'd' }, { type: 'e' }]);
-    const error: unknown = await next.catch((reason: unknown) => reason);
+    const error = await next;
     expect(error).toBeInstanceOf(StoreChangedError);
     expect(error).toMatchObject({ retryable: false, expected: identity, actual: other.pipeline.identity });
   });

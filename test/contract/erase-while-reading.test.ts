@@ -91,3 +91,25 @@ describe('events that are erased before they are delivered', () => {
     expect(rest.every(({ erased, data }) => erased && data.length === 0)).toBe(true);
   });
 });
+
+it.each(['forwards', 'backwards'] as const)(
+  'a read %s by an index drops content that is erased while it looks for more',
+  async (direction) => {
+    const pipeline = await open();
+    await append(pipeline, [1, 2]);
+    await append(pipeline, [3]);
+    // Rights are checked after the events were read, and before the index is asked for more.
+    const hidden = (): Promise<Set<string>> => eraseAll(pipeline).then(() => new Set());
+    const read = {
+      direction,
+      from: null,
+      limit: null,
+      consistency: { kind: 'local' },
+      visibility: { hidden },
+    } as const;
+    const events = await collectEvents(
+      pipeline.readAll({ ...read, filter: { kind: 'stream-prefix', prefix: 's' } }, SIGNAL),
+    );
+    expect(events.map(({ data }) => data.length)).toEqual([0, 0, 0]);
+  },
+);

@@ -3,7 +3,8 @@
  * A batch ends where its chunk ends, so the store's own chunks would tell a reader how many hidden
  * events match its filter. Must not know filters.
  *
- * Invariant: the non-empty chunks depend only on the visible appends.
+ * Invariants: the non-empty chunks depend only on the visible appends. Appends may wait long for
+ * their chunk to fill, so they are read again if events were removed or erased meanwhile.
  */
 import type { ReadDirection, StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
@@ -14,9 +15,15 @@ type Chunk = readonly StoredAppend[];
 /** A pass over an index, starting at a position. */
 interface IndexPass {
   readonly open: (from: number) => AsyncIterable<Chunk>;
-  readonly store: Pick<StoreReads, 'isShortOfMemory'>;
+  readonly store: Pick<StoreReads, 'isShortOfMemory' | 'removals'>;
   readonly from: number;
   readonly direction: ReadDirection;
+}
+
+/** An incomplete chunk, and the store's count of removals when its first append was read. */
+interface Found {
+  readonly appends: StoredAppend[];
+  removals: number;
 }
 
 /** A new chunk ends with the append that reaches one of these limits. */
@@ -35,28 +42,30 @@ export function endsPass(chunk: Chunk, store: IndexPass['store']): boolean {
 
 /** Also yields an empty chunk after each chunk of the store, so that the caller can stop. */
 export async function* visibleChunks(pass: IndexPass, visibility: Visibility): AsyncGenerator<Chunk, void, undefined> {
-  const found: StoredAppend[] = [];
+  const found: Found = { appends: [], removals: pass.store.removals };
   let from: number | null = pass.from;
   while (from !== null) from = yield* onePass({ ...pass, from }, visibility, found);
-  yield found;
+  yield* takeFound(pass, found);
 }
 
 /** Leaves an incomplete chunk in `found`. Returns where to continue; null at the end. */
 async function* onePass(
-  { open, store, from, direction }: IndexPass,
+  pass: IndexPass,
   visibility: Visibility,
-  found: StoredAppend[],
+  found: Found,
 ): AsyncGenerator<Chunk, number | null, undefined> {
-  let bytes = found.reduce((sum, append) => sum + append.bytes.length, 0);
+  const { open, store, from, direction } = pass;
+  let bytes = found.appends.reduce((sum, append) => sum + append.bytes.length, 0);
   for await (const chunk of open(from)) {
+    const { removals } = store;
     const hidden = await visibility.hidden(() => new Set(chunk.map(({ streamId }) => streamId)));
     for (const append of chunk) {
       if (hidden.has(append.streamId)) continue;
-      found.push(append);
+      if (found.appends.push(append) === 1) found.removals = removals;
       bytes += append.bytes.length;
-      if (found.length < CHUNK_MAX.appends && bytes < CHUNK_MAX.bytes) continue;
+      if (found.appends.length < CHUNK_MAX.appends && bytes < CHUNK_MAX.bytes) continue;
       bytes = 0;
-      yield found.splice(0);
+      yield* takeFound(pass, found);
     }
     yield [];
     const last = chunk.at(-1);
@@ -65,4 +74,36 @@ async function* onePass(
     return next < 0 ? null : next;
   }
   return null;
+}
+
+/** Empties `found`, and yields its appends as they are now. */
+async function* takeFound({ open, store, direction }: IndexPass, found: Found): AsyncGenerator<Chunk, void, undefined> {
+  let stale = found.appends.splice(0);
+  if (store.removals === found.removals) {
+    yield stale;
+    return;
+  }
+  const sign = direction === 'forwards' ? 1 : -1;
+  const current: StoredAppend[] = [];
+  for (let [first] = stale; first !== undefined; [first] = stale) {
+    const wanted = new Set(stale.map(lastPositionOf));
+    let reached = sign * Infinity;
+    // The appends may lie far apart, so each pass ends with the first chunk that has any.
+    for await (const chunk of open(lastPositionOf(first))) {
+      current.push(...chunk.filter((append) => wanted.delete(lastPositionOf(append))));
+      const last = chunk.at(-1);
+      if (last !== undefined && sign * (lastPositionOf(last) - lastPositionOf(first)) >= 0) {
+        reached = lastPositionOf(last);
+        break;
+      }
+      yield [];
+    }
+    stale = stale.filter((append) => sign * (lastPositionOf(append) - reached) > 0);
+  }
+  yield current;
+}
+
+/** This position identifies an append, also after its first events were removed. */
+function lastPositionOf({ firstPosition, count }: StoredAppend): number {
+  return firstPosition + count - 1;
 }

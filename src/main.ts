@@ -4,17 +4,17 @@
  * and exits with its exit code. Its static imports must load on Node 20.19.
  */
 import { isatty } from 'node:tty';
-import { ensureRecentNode } from './cli/required-node.ts';
+import { loadProgram } from './cli/start/load-program.ts';
+import { ensureRecentNode } from './cli/start/required-node.ts';
 import { EXIT } from './exit/exit-code.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
 import { exitDespiteLeaks } from './lib/leaked-handles.ts';
-import { restartWithSettings } from './server/resources/start-settings.ts';
 
 await ensureRecentNode();
 // Before the program is loaded: restarting after that takes several times as long.
-if (process.argv[2] === 'serve') restartWithSettings(null);
+if (process.argv[2] === 'serve') (await import('./server/resources/start-settings.ts')).restartWithSettings(null);
 // Before there are signal handlers: a signal in the meantime ends the process.
-const { runProgram } = await import('./cli/program.ts');
+const { runProgram } = await loadProgram(process.argv[2]);
 
 const interrupted = new AbortController();
 const interrupt = (signal: NodeJS.Signals): void => {

@@ -6,7 +6,7 @@
  * Invariants: name resolution does not count towards the time limit. When the promise settles, all
  * other attempts have been closed.
  */
-import { connect, isIPv6 } from 'node:net';
+import { connect, isIPv4 } from 'node:net';
 import type { Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { onAbort } from '../lib/flow/abort.ts';
@@ -58,7 +58,7 @@ export async function dialAddresses(addresses: readonly string[], port: number, 
  * family without a route costs only one attempt.
  */
 export function interleaved(addresses: readonly string[]): readonly string[] {
-  const isFirstFamily = (address: string): boolean => isIPv6(address) === isIPv6(addresses[0] ?? '');
+  const isFirstFamily = (address: string): boolean => isIPv4(address) === isIPv4(addresses[0] ?? '');
   const first = addresses.filter(isFirstFamily);
   const second = addresses.filter((address) => !isFirstFamily(address));
   return Array.from({ length: Math.max(first.length, second.length) }, (_, at) => [first[at], second[at]])

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { BUNDLED_COMMANDS } from '../../src/cli/start/load-program.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 import { IS_LONG_TIER } from '../support/runs.ts';
@@ -90,6 +91,10 @@ describe('installed from the tarball', () => {
     // Like Ctrl-C, to the whole process group. A server that got it twice would exit with 130.
     process.kill(-server.pid, 'SIGINT');
     expect(await server.exited).toEqual({ code: 0, signal: null });
+  });
+
+  it.each(BUNDLED_COMMANDS)('runs the command %s from its bundle', async (name) => {
+    expect(await run(application, shellWith(NEWEST), command, name, '--help')).toContain(`Usage: graveyar ${name}`);
   });
 
   it('leaves no server behind when the command is killed on Node 20', async () => {

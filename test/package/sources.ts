@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { downloadNode } from '../../src/cli/download-node.ts';
+import { downloadNode } from '../../src/cli/start/download-node.ts';
 import { BUILD } from '../../src/lib/build-info.ts';
 import { cleanEnvironment } from '../support/processes/server-process.ts';
 import { helmProgram } from '../tooling/kubernetes/binaries.ts';

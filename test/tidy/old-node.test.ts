@@ -7,7 +7,7 @@ const TOO_NEW = /\b(Promise\.withResolvers|Array\.fromAsync|(Object|Map)\.groupB
 
 it('the SDK uses nothing that Node 20 lacks', () => {
   const byPath = new Map(serverSources.map((source) => [source.path, source]));
-  const reached = new Set(['src/client/index.ts', 'src/cli/required-node.ts']);
+  const reached = new Set(['src/client/index.ts', 'src/cli/start/required-node.ts']);
   for (const path of reached) for (const to of byPath.get(path)?.imports ?? []) reached.add(to);
   expect(reached.size).toBeGreaterThan(50);
   expect([...reached].filter((path) => TOO_NEW.test(byPath.get(path)?.text ?? ''))).toEqual([]);

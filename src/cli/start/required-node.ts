@@ -6,8 +6,8 @@
 import { spawn } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { EXIT } from '../exit/exit-code.ts';
-import { systemClock } from '../lib/clock.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { downloadNode } from './download-node.ts';
 
 const MAJOR = 24;

@@ -4,7 +4,7 @@
  * forms the next batch.
  *
  * Appends are answered when they are committed. An idle applier waits before it begins, so that
- * these answers leave first. Without readers, it gathers entries for a few milliseconds
+ * these answers leave first. Without readers, it gathers entries for a moment
  * (`apply-batching.ts`).
  *
  * Invariants: one write to the state at a time. `appliedIndex` and `appliedEnd` move, and listeners

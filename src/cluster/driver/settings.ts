@@ -70,7 +70,7 @@ export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   inflightBytesMax: 64 * MiB,
   uncommittedBytesMax: 256 * MiB,
   unappliedBytesMax: 64 * MiB,
-  gatherMillis: 10,
+  gatherMillis: 50,
   trimBytes: 64 * MiB,
   keepEntries: 10_000,
   keepBytes: 64 * MiB,

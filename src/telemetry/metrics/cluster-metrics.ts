@@ -70,7 +70,7 @@ function createEntryMetrics(metrics: MetricsRegistry): Pick<ClusterObserver, 'lo
   const applySeconds = metrics
     .fastHistogram(
       'apply_seconds',
-      'Time to apply committed entries. It includes up to 10 ms of waiting for more entries to batch.',
+      'Time to apply committed entries. It includes up to 50 ms of waiting for more entries to batch.',
     )
     .add();
   const applied = metrics.fastNumber('counter', 'applied_entries_total', 'Applied Raft log entries.').add();

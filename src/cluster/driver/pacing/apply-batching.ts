@@ -3,13 +3,16 @@
  * state has a high fixed cost. Must not know what entries contain.
  *
  * Nothing is gathered while a read or subscription needs the current state. A leader also stops for
- * a while after each read, because its clients often read what they have just appended.
+ * a while after each read, because its clients often read what they have just appended. A
+ * follower only gathers more briefly then, because its local reads may be a little behind.
  */
 import type { Clock } from '../../../lib/clock.ts';
 import { StateType } from '../../../raft/ready.ts';
 
 /** How long a leader applies without delay after a reader. */
 export const AFTER_READER_MILLIS = 1_000;
+/** The longest wait of a follower in that time. */
+export const READ_FOLLOWER_MILLIS = 10;
 
 export class ApplyBatching {
   readonly #clock: Clock;
@@ -32,8 +35,11 @@ export class ApplyBatching {
   get isAllowed(): boolean {
     if (this.#millis === 0 || this.#holders > 0) return false;
     if (!this.isLeading) return this.#role() === StateType.Follower;
-    const now = this.#clock.monotonicMillis();
-    return now - this.#appliedAt < this.#millis && now - this.#readAt >= AFTER_READER_MILLIS;
+    return this.#clock.monotonicMillis() - this.#appliedAt < this.#millis && !this.#hasReaders;
+  }
+
+  get #hasReaders(): boolean {
+    return this.#clock.monotonicMillis() - this.#readAt < AFTER_READER_MILLIS;
   }
 
   get isLeading(): boolean {
@@ -52,7 +58,8 @@ export class ApplyBatching {
         this.#stop = null;
         resolve();
       };
-      const cancel = this.#clock.setTimer(this.#millis, stop);
+      const millis = this.#hasReaders ? Math.min(this.#millis, READ_FOLLOWER_MILLIS) : this.#millis;
+      const cancel = this.#clock.setTimer(millis, stop);
       this.#stop = stop;
     });
   }
@@ -73,8 +80,8 @@ export class ApplyBatching {
 
   /** Records that a reader needs the state. */
   recordRead(): void {
+    if (this.isLeading || (this.#millis > READ_FOLLOWER_MILLIS && !this.#hasReaders)) this.stop();
     this.#readAt = this.#clock.monotonicMillis();
-    if (this.isLeading) this.stop();
   }
 
   /** Records that entries were applied. */

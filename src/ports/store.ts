@@ -93,6 +93,9 @@ export interface Store extends StoreReads {
   /** Keeps streams that are loaded often in memory from now on, within a budget of their own. */
   cacheStreams(budget: ByteBudget): void;
 
+  /** Keeps the data that loads fetch within a budget of its own from now on. */
+  limitLoads(budget: ByteBudget): void;
+
   /** Values for metrics, by name, for example RocksDB sizes in bytes. */
   gauges(): Promise<ReadonlyMap<string, number>>;
 

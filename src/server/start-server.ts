@@ -40,6 +40,7 @@ import type { Stoppable } from './lifecycle.ts';
 import { openFilesMax, planDescriptors } from './resources/descriptor-plan.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import { collectBuffers } from './resources/collect-buffers.ts';
+import { watchStalls } from '../telemetry/stall-watch.ts';
 import { openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import { availableMemory, planMemory } from './resources/memory-plan.ts';
@@ -147,6 +148,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     void readiness.logCauses(logger, clock);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
+    started.stopWatching = watchStalls(registry, context);
     void reportInherited(node.store, logger);
     label?.follow(node.admin);
     started.label = label;
@@ -204,6 +206,7 @@ function openPipeline(
   const { node, contact, registry, memory, accounts } = parts;
   const { group } = DEFAULT_APPEND_OPTIONS;
   node.store.cacheStreams(accounts.hotStreams);
+  node.store.limitLoads(accounts.loads);
   return createPipeline(node.store, {
     storeReads: meterReads(node.store, accounts.responses, clock),
     clock,

@@ -18,6 +18,7 @@ import type { ServedBackups } from './open-backups.ts';
 /** The parts that have been started. */
 export interface StartedParts {
   stopCollecting?: () => void;
+  stopWatching?: () => void;
   stopMarking?: () => void;
   tls?: ServerTls;
   http?: MonitoringServer;
@@ -51,6 +52,7 @@ export async function stopParts(
   const end = clock.monotonicMillis() + graceMillis;
   const left = (): number => Math.max(0, end - clock.monotonicMillis());
   parts.stopCollecting?.();
+  parts.stopWatching?.();
   parts.stopMarking?.();
   const steps: readonly (() => unknown)[] = [
     () => Promise.all([groups?.stop(), backups?.stop(), parts.projections?.close()]),

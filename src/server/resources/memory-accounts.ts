@@ -16,6 +16,7 @@ export interface MemoryAccounts {
   readonly requests: ByteBudget;
   readonly responses: ByteBudget;
   readonly hotStreams: ByteBudget;
+  readonly loads: ByteBudget;
   readonly snapshots: ByteBudget;
   readonly consumerGroups: ByteBudget;
 }
@@ -53,7 +54,7 @@ const LOG_PAUSE_MILLIS = 60_000;
 
 /** Creates the accounts. */
 export function openMemoryAccounts(
-  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'hotStreams' | 'snapshots' | 'consumerGroups'>,
+  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'hotStreams' | 'loads' | 'snapshots' | 'consumerGroups'>,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
 ): MemoryAccounts {
   const loggedAt = new Map<string, number>();
@@ -67,6 +68,7 @@ export function openMemoryAccounts(
     requests: new ByteBudget('requests', plan.requests, { full }),
     responses: new ByteBudget('responses', plan.responses, { full }),
     hotStreams: new ByteBudget('hot-streams', plan.hotStreams),
+    loads: new ByteBudget('loads', plan.loads),
     snapshots: new ByteBudget('snapshots', plan.snapshots),
     consumerGroups: new ByteBudget('consumer-groups', plan.consumerGroups),
   };

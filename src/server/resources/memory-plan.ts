@@ -45,6 +45,8 @@ export interface MemoryPlan {
   readonly responses: number;
   /** Records of streams that are loaded often. */
   readonly hotStreams: number;
+  /** Pages that loads are fetching from the engine. */
+  readonly loads: number;
   /** Data that clients with a wide HTTP/2 window have sent, and that no call has read yet. */
   readonly windows: number;
   /** Appends in the queue. */
@@ -132,6 +134,7 @@ export function planMemory(total: number, workers = 0, target: keyof typeof TARG
     requests: share(21, 2_048 * MiB),
     responses: share(11, 1_024 * MiB),
     hotStreams: share(2, 128 * MiB),
+    loads: share(1, 32 * MiB),
     windows: share(2, 192 * MiB),
     appends: share(8, 256 * MiB),
     subscriptions: share(5, 128 * MiB),

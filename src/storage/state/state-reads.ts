@@ -85,6 +85,10 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     return this.#read(() => this.state.reads.loadQuery(query, from, direction));
   }
 
+  limitLoads(budget: ByteBudget): void {
+    this.state.reads.loadReader.budget = budget;
+  }
+
   cacheStreams(budget: ByteBudget): void {
     this.state.reads.loads.cacheWithin(budget);
   }

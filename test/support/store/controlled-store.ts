@@ -212,6 +212,10 @@ export class ControlledStore implements Store {
     return Promise.resolve(null);
   }
 
+  limitLoads(): void {
+    // This store fetches no pages.
+  }
+
   cacheStreams(): void {
     throw UNUSED;
   }

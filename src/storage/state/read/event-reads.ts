@@ -26,6 +26,7 @@ import type { PageItem } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
 import { inheritedBackwards, InheritedStreams, isInheritedAt } from '../inherited.ts';
+import { BudgetedPages } from '../load/budgeted-pages.ts';
 import { loadQuery } from '../load/load-query.ts';
 import { StreamLoads } from '../load/stream-loads.ts';
 import type { StateMemory } from '../load/stream-loads.ts';
@@ -69,6 +70,7 @@ export interface AppliedReader {
 
 export class EventReads {
   readonly loads: StreamLoads;
+  readonly loadReader: BudgetedPages;
   readonly #applied: AppliedReader;
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
@@ -82,9 +84,10 @@ export class EventReads {
     this.#erasures = memory.erasures;
     this.#clock = clock;
     this.#inherited = new InheritedStreams(applied.hasHistory !== true);
+    this.loadReader = new BudgetedPages(applied.reader);
     this.loads = new StreamLoads({
       ...memory,
-      reader: applied.reader,
+      reader: this.loadReader,
       view: () => applied.view(),
       untilVisible: (position) => applied.untilVisible(position),
       firstKept: (retention, lastRevision) => visibleFrom(retention, lastRevision, this.#nowMicros()).revision,
@@ -245,7 +248,7 @@ export class EventReads {
   }
 
   #batchingView(): StateView {
-    return { ...this.#applied.view(), keyValue: this.#applied.reader };
+    return { ...this.#applied.view(), keyValue: this.loadReader };
   }
 
   async #retentionOf(streamId: string): Promise<Retention> {

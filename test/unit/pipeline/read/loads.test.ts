@@ -7,10 +7,12 @@ import type { AllRead, StreamRead } from '../../../../src/pipeline/event-pipelin
 import { createReads } from '../../../../src/pipeline/read/create-reads.ts';
 import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../../src/ports/store-reads.ts';
 import { corruption } from '../../../../src/record/corruption.ts';
+import { INLINE_PAGE_BYTES } from '../../../../src/record/page.ts';
 import { BatchingReader } from '../../../../src/storage/key-value/batching-reader.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { meterReads } from '../../../../src/storage/metered-store.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
+import { keyKinds } from '../../../../src/storage/state/keys.ts';
 import { RecentHeads } from '../../../../src/storage/state/recent-heads.ts';
 import { StreamRuns } from '../../../../src/storage/state/stream-runs/stream-runs.ts';
 import { ANY, proposed } from '../../../support/events.ts';
@@ -215,6 +217,20 @@ describe('memory', () => {
       expect(budget.used).toBeLessThanOrEqual(budget.limit);
     }
     expect(budget.used).toBeGreaterThan(budget.limit / 3);
+  });
+
+  it.each([
+    [6 * INLINE_PAGE_BYTES, 6],
+    [6 * INLINE_PAGE_BYTES - 1, 3],
+    [1, 3],
+  ])('of %i bytes lets loads fetch %i pages at once', async (limit, pages) => {
+    const { store, reads, gets } = await open();
+    const budget = new ByteBudget('loads', limit);
+    store.limitLoads(budget);
+    const loaded = await Promise.all(STREAMS.map((id) => reads.loadStream(whole(id), signal)));
+    expect(loaded.map((one) => one?.batch && decodeBatch(one.batch).length)).toEqual(STREAMS.map(() => 3));
+    const fetched = gets.mock.calls.map(([keys]) => keys.filter((key) => key[0] === keyKinds.page).length);
+    expect([Math.max(...fetched), budget.used]).toEqual([pages, 0]);
   });
 
   it('takes no head that a write has outdated while it was read', () => {

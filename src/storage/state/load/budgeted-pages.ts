@@ -1,0 +1,44 @@
+/**
+ * The reader of loads, which keeps the pages that they fetch within a memory budget. The size of a
+ * page is known only once it is in memory, so a fetch reserves the largest size for each page.
+ *
+ * Invariant: the budget is held only while the engine reads, so a fetch never waits for a client. A
+ * load drops its pages as soon as it finds that they are too large for it.
+ */
+import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
+import { INLINE_PAGE_BYTES } from '../../../record/page.ts';
+import type { KeyValueEntry, KeyValueReader, ScanOptions } from '../../key-value/key-value.ts';
+import { keyKinds } from '../keys.ts';
+import type { KeyRange } from '../keys.ts';
+
+export class BudgetedPages implements KeyValueReader {
+  /** Without a budget, nothing waits. */
+  budget: ByteBudget | null = null;
+  readonly #inner: KeyValueReader;
+
+  constructor(inner: KeyValueReader) {
+    this.#inner = inner;
+  }
+
+  /** The keys must be all pages, or none. */
+  getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]> {
+    const { budget } = this;
+    return budget !== null && keys[0]?.[0] === keyKinds.page
+      ? this.#getPages(keys, budget)
+      : this.#inner.getMany(keys, form);
+  }
+
+  scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
+    return this.#inner.scan(range, options);
+  }
+
+  async #getPages(keys: readonly Uint8Array[], budget: ByteBudget): Promise<(Uint8Array | null)[]> {
+    const bytes = keys.length * INLINE_PAGE_BYTES;
+    if (!budget.take(bytes)) await new Promise<void>((resolve) => void budget.wait(bytes, resolve));
+    try {
+      return await this.#inner.getMany(keys);
+    } finally {
+      budget.release(bytes);
+    }
+  }
+}

@@ -10,6 +10,7 @@ import type { NewEvent } from '../../../src/client/index.ts';
 import { pause } from '../../support/within.ts';
 import { buildPrograms } from '../../tooling/kubernetes/go-programs.ts';
 import type { GoModule } from '../../tooling/kubernetes/go-programs.ts';
+import { summarize } from './measure.ts';
 import type { Calls, Load, Shape, Timing, Window } from './measure.ts';
 import { KEYS, PAYLOAD } from './prepared-requests.ts';
 import { measureCalls } from './raw-http2.ts';
@@ -18,7 +19,7 @@ import type { PreparedCall } from './raw-http2.ts';
 /** Generates load on etcd and NATS through their Go clients. */
 export const SDK_LOAD: GoModule = {
   name: 'sdk-load',
-  version: '2',
+  version: '3',
   packages: '.',
   programs: ['sdk-load'],
   ldflags: '-s -w',
@@ -26,6 +27,28 @@ export const SDK_LOAD: GoModule = {
 
 /** Calls per connection. A proxy in front of clients would use a similar limit. */
 const CALLS_EACH_CONNECTION = 128;
+
+/**
+ * Makes the calls that are due during `millis`, whether or not earlier ones have returned, and
+ * resolves when all have ended. `call` gets the time at which it was due.
+ */
+export async function pace(perSecond: number, millis: number, call: (due: number) => Promise<void>): Promise<void> {
+  const started = performance.now();
+  const all = Promise.withResolvers<undefined>();
+  const count = Math.ceil((perSecond * millis) / 1000);
+  let ended = 0;
+  const end = (): void => {
+    if (++ended === count) all.resolve(undefined);
+  };
+  const begin = async (): Promise<void> => {
+    for (let made = 0; made < count; made++) {
+      const due = started + (made * 1000) / perSecond;
+      while (performance.now() < due) await pause(1);
+      call(due).then(end, all.reject);
+    }
+  };
+  await Promise.all([begin(), all.promise]);
+}
 
 /** Repeats a call of a client in this process. `call` gets the name of a stream. */
 export async function repeatCall(
@@ -36,53 +59,33 @@ export async function repeatCall(
   let latencies: number[] = [];
   let made = 0;
   let isOver = false;
-  const once = async (): Promise<void> => {
-    const started = performance.now();
+  const once = async (due: number): Promise<void> => {
     await call(`bench-${made++ % KEYS}`);
-    if (!isOver) latencies.push(performance.now() - started);
+    if (!isOver) latencies.push(performance.now() - due);
   };
   const repeat = async (): Promise<void> => {
-    while (!isOver) await once();
+    while (!isOver) await once(performance.now());
   };
-  const pace = async (rate: number): Promise<void> => {
-    const [started, calls] = [performance.now(), [] as Promise<void>[]];
-    while (!isOver) {
-      while (made < ((performance.now() - started) * rate) / 1000) calls.push(once());
-      await pause(1);
-    }
-    await Promise.all(calls);
-  };
+  const paced = perSecond === undefined ? null : pace(perSecond, warmUpMillis + millis, once);
   const time = async (): Promise<void> => {
     await pause(warmUpMillis);
     latencies = [];
     window.begin();
-    await pause(millis);
+    // At a fixed rate, the last calls count too, however late they are.
+    await (paced ?? pause(millis));
     isOver = true;
     window.end();
   };
-  await Promise.all([
-    time(),
-    ...(perSecond === undefined ? Array.from({ length: inFlight }, repeat) : [pace(perSecond)]),
-  ]);
-  const sorted = Float64Array.from(latencies).sort();
-  const at = (share: number): number => sorted[Math.floor(sorted.length * share)] ?? 0;
-  return { calls: sorted.length, p50Millis: at(0.5), p99Millis: at(0.99) };
+  await Promise.all([time(), ...(paced === null ? Array.from({ length: inFlight }, repeat) : [paced])]);
+  return summarize(latencies);
 }
 
-/** Our SDK: concurrent calls of `client.append`, or a session. */
-export function ourSdk(way: 'append' | 'session'): Load {
-  return async (address, shape, window) => {
-    const client = new GraveyarClient(address);
-    const session = way === 'session' ? client.session({ window: shape.inFlight }) : null;
-    const events = (): NewEvent[] => Array.from({ length: shape.eventsEach }, () => ({ type: 'bench', data: PAYLOAD }));
-    try {
-      return await repeatCall((stream) => (session ?? client).append(stream, events()), shape, window);
-    } finally {
-      await session?.close();
-      client.close();
-    }
-  };
-}
+/** Our SDK, with concurrent calls of `client.append`. */
+export const ourSdk: Load = async (address, shape, window) => {
+  using client = new GraveyarClient(address);
+  const events = (): NewEvent[] => Array.from({ length: shape.eventsEach }, () => ({ type: 'bench', data: PAYLOAD }));
+  return await repeatCall((stream) => client.append(stream, events()), shape, window);
+};
 
 /** Goroutines that share one client of etcd or NATS. */
 export function goSdk(system: 'etcd' | 'nats'): Load {

@@ -9,7 +9,7 @@ export interface Shape {
   readonly inFlight: number;
   /** Events in each call. */
   readonly eventsEach: number;
-  /** If set, calls start at this rate instead, however many are in flight. */
+  /** If set, calls are due at this rate, and each is timed from the moment when it was due. */
   readonly perSecond?: number;
 }
 
@@ -24,6 +24,14 @@ export interface Calls {
   readonly calls: number;
   readonly p50Millis: number;
   readonly p99Millis: number;
+  readonly p999Millis: number;
+}
+
+/** Returns the number of the latencies, and their percentiles. */
+export function summarize(latencies: readonly number[]): Calls {
+  const sorted = Float64Array.from(latencies).sort();
+  const at = (share: number): number => sorted[Math.floor(sorted.length * share)] ?? 0;
+  return { calls: sorted.length, p50Millis: at(0.5), p99Millis: at(0.99), p999Millis: at(0.999) };
 }
 
 /** The part of a load that counts. */
@@ -65,7 +73,7 @@ export async function measure(load: Load, servers: Servers, shape: Shape & Timin
     return { at: performance.now(), client, servers: serversMillis(servers) };
   };
   let [first, last] = [sample(), sample()];
-  const { calls, p50Millis, p99Millis } = await load(address, shape, {
+  const { calls, ...percentiles } = await load(address, shape, {
     begin(pid) {
       clientPid = pid;
       first = sample();
@@ -79,8 +87,7 @@ export async function measure(load: Load, servers: Servers, shape: Shape & Timin
   const client = last.client - first.client;
   return {
     perSecond: (events * 1000) / (last.at - first.at),
-    p50Millis,
-    p99Millis,
+    ...percentiles,
     clientMicros: (client * 1000) / events,
     serversMicros: ((last.servers - first.servers) * 1000) / events,
   };

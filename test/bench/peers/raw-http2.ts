@@ -27,6 +27,7 @@ export interface Load {
   readonly meanMillis: number;
   readonly p50Millis: number;
   readonly p99Millis: number;
+  readonly p999Millis: number;
 }
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
@@ -79,6 +80,7 @@ export async function measureCalls(
     meanMillis: round(mean),
     p50Millis: at(0.5),
     p99Millis: at(0.99),
+    p999Millis: at(0.999),
   };
 }
 

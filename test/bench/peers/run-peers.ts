@@ -3,8 +3,8 @@
  * disk. They run side by side and take turns, so both sides meet the same conditions.
  * Prints the median round of each comparison. A ratio above 1 means that we are better.
  *
- * npm run bench -- peers [--of appends|loads] [--only TEXT]… [--seconds 2] [--rounds 3]
- *   [--warm-up 10] [--streams 1000000] [--json]
+ * npm run bench -- peers [--of appends|loads|latency] [--only TEXT]… [--seconds 2] [--rounds 3]
+ *   [--steady-seconds 60] [--warm-up 10] [--streams 1000000] [--json]
  */
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,6 +14,7 @@ import { defined } from '../../../src/lib/assert.ts';
 import { pause } from '../../support/within.ts';
 import { installPackages } from '../../tooling/kubernetes/debian-packages.ts';
 import { childUsage } from '../child-usage.ts';
+import { median } from '../median.ts';
 import { size } from './loading/data.ts';
 import { measure, serversMillis } from './measure.ts';
 import type { Figures, Servers } from './measure.ts';
@@ -25,6 +26,7 @@ const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '2' },
     rounds: { type: 'string', default: '3' },
+    'steady-seconds': { type: 'string', default: '60' },
     'warm-up': { type: 'string', default: '10' },
     of: { type: 'string' },
     streams: { type: 'string', default: String(size.streams) },
@@ -34,6 +36,9 @@ const { values } = parseArgs({
 });
 /** After another load, caches fill and V8 compiles again for about two seconds. */
 const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 3_000 };
+/** Calls at a fixed rate are measured once, for long enough to meet rare background work. */
+const steadyMillis = Number(values['steady-seconds']) * 1000;
+const isSteady = ({ shape, halfOf }: Case): boolean => shape.perSecond !== undefined || halfOf !== undefined;
 const rounds = Number(values.rounds);
 /** For each kind of client, of every system. */
 const warmUpMillis = Number(values['warm-up']) * 1000;
@@ -48,13 +53,16 @@ const QUIET_WAIT_MILLIS = 10_000;
 const comparisons = Object.entries(COMPARISONS)
   .flatMap(([of, list]) => ((values.of ?? of) === of ? list : []))
   .filter(({ what, theirs }) => values.only?.some((text) => `${theirs.system} ${what}`.includes(text)) ?? true);
-if (comparisons.length === 0 || !(timing.millis > 0 && rounds >= 1 && warmUpMillis > 0 && size.streams >= 1_000)) {
+if (
+  comparisons.length === 0 ||
+  !(timing.millis > 0 && steadyMillis > 0 && rounds >= 1 && warmUpMillis > 0 && size.streams >= 1_000)
+) {
   console.error(
-    'usage: [--of appends|loads] [--only TEXT]… [--seconds N] [--rounds N] [--warm-up N] [--streams N] [--json]',
+    'usage: [--of appends|loads|latency] [--only TEXT]… [--seconds N] [--rounds N] [--steady-seconds N] [--warm-up N] [--streams N] [--json]',
   );
   process.exit(2);
 }
-const allCases = new Set(comparisons.flatMap(({ ours, theirs }) => [ours, theirs]));
+const allCases = new Set(comparisons.flatMap(({ ours, theirs }) => [ours.halfOf ?? ours, ours, theirs]));
 const cases = Map.groupBy(allCases, ({ system }) => system);
 const results = new Map<Case, Figures[]>();
 const running = new Map<SystemName, RunningPeer & Servers>();
@@ -67,18 +75,24 @@ try {
   for (const [system, ofSystem] of cases) await startAndWarmUp(system, ofSystem);
   for (let round = 1; round <= rounds; round++) {
     console.error(`round ${round} of ${rounds}`);
-    // Each round begins with another case. Those at half the rate need the full rate first.
-    const full = [...allCases].filter(({ halfOf }) => halfOf === undefined);
+    // Each round begins with another case.
+    const full = [...allCases].filter((one) => !isSteady(one));
     const first = Math.floor(((round - 1) * full.length) / rounds);
-    for (const one of new Set([...full.slice(first), ...full, ...allCases])) await measureCase(one);
+    for (const one of new Set([...full.slice(first), ...full])) await measureCase(one);
+  }
+  for (const one of [...allCases].filter(isSteady)) {
+    console.error(`${one.system} at a fixed rate`);
+    await measureCase(one);
   }
 } finally {
   for (const { end } of running.values()) await end();
   rmSync(directory, { recursive: true, force: true });
 }
 if (!values.json) {
-  console.log('| against | load | per second | ratio | rounds | servers, µs | client, µs | p50, ms | p99, ms |');
-  console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: |');
+  console.log(
+    '| against | load | per second | ratio | rounds | servers, µs | client, µs | p50, ms | p99, ms | p99.9, ms |',
+  );
+  console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: | --: |');
 }
 for (const comparison of comparisons) print(comparison);
 
@@ -103,9 +117,10 @@ async function startAndWarmUp(system: SystemName, ofSystem: readonly Case[]): Pr
 
 async function measureCase(one: Case): Promise<void> {
   const servers = defined(running.get(one.system), 'a running system');
-  const full = one.halfOf && results.get(one.halfOf)?.at(-1);
-  const pace = full === undefined ? {} : { perSecond: Math.round(full.perSecond / 2) };
-  const figures = await measure(one.load, servers, { ...one.shape, ...pace, ...timing });
+  const full = one.halfOf && results.get(one.halfOf)?.map(({ perSecond }) => perSecond);
+  const pace = full === undefined ? {} : { perSecond: Math.round(median(full) / 2) };
+  const millis = isSteady(one) ? steadyMillis : timing.millis;
+  const figures = await measure(one.load, servers, { ...one.shape, ...pace, ...timing, millis });
   results.set(one, [...(results.get(one) ?? []), figures]);
   await untilQuiet(servers);
 }
@@ -123,8 +138,7 @@ async function untilQuiet(servers: Servers): Promise<void> {
 function print({ what, ...sides }: Comparison): void {
   const all = (results.get(sides.ours) ?? []).map((ours, round) => {
     const theirs = defined(results.get(sides.theirs)?.[round], 'figures for each round');
-    const ratio =
-      sides.ours.halfOf === undefined ? ours.perSecond / theirs.perSecond : theirs.p99Millis / ours.p99Millis;
+    const ratio = isSteady(sides.ours) ? theirs.p99Millis / ours.p99Millis : ours.perSecond / theirs.perSecond;
     return { ours, theirs, ratio };
   });
   all.sort((a, b) => a.ratio - b.ratio);
@@ -138,6 +152,6 @@ function print({ what, ...sides }: Comparison): void {
   const number = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 });
   const both = (key: keyof Figures): string => `${number(ours[key])} / ${number(theirs[key])}`;
   const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
-  const costs = (['serversMicros', 'clientMicros', 'p50Millis', 'p99Millis'] as const).map(both);
+  const costs = (['serversMicros', 'clientMicros', 'p50Millis', 'p99Millis', 'p999Millis'] as const).map(both);
   console.log(`| ${[against, what, both('perSecond'), ratio.toFixed(2), range, ...costs].join(' | ')} |`);
 }

@@ -36,11 +36,11 @@ export interface Case {
   readonly system: SystemName;
   readonly load: Load;
   readonly shape: Shape;
-  /** Calls start at half the rate that the given case reached. */
+  /** Calls are due at half the rate that the given case reaches. */
   readonly halfOf?: Case;
 }
 
-/** Compares the rates, or the p99 latencies for a load at half rate. */
+/** Compares the rates, or the p99 latencies for calls at a fixed rate. */
 export interface Comparison {
   readonly what: string;
   readonly ours: Case;
@@ -64,39 +64,28 @@ function casesOf(system: SystemName, load: Load): (inFlight: number, eventsEach?
 }
 
 let runs = 0;
-const append = casesOf('three', ourSdk('append'));
-const session = casesOf('three', ourSdk('session'));
+const append = casesOf('three', ourSdk);
 const unary = casesOf(
   'three',
   wire(() => ourAppend(++runs)),
 );
-const alone = casesOf('one', ourSdk('append'));
+const alone = casesOf('one', ourSdk);
 const put = casesOf('etcd', goSdk('etcd'));
 const unaryPut = casesOf('etcd', wire(etcdPut));
 const publish = casesOf('nats', goSdk('nats'));
 const umadb = casesOf('umadb', wire(umaDbAppend));
 const insert = casesOf('postgres', insertEvents);
 
-const half = (full: Case): Case => ({ ...full, halfOf: full });
-
 function pair(what: string, own: Case, other: Case): Comparison {
   const { inFlight, eventsEach } = own.shape;
   const batches = eventsEach === 1 ? '' : ` of ${eventsEach} events`;
-  return {
-    what: own.halfOf === undefined ? `${what}, ${inFlight} in flight${batches}` : what,
-    ours: own,
-    theirs: other,
-  };
+  return { what: `${what}, ${inFlight} in flight${batches}`, ours: own, theirs: other };
 }
 
-/** A case at half the rate comes after the case that it refers to. */
 const APPENDS: readonly Comparison[] = [
   pair('SDK', append(1024), put(1024)),
   pair('SDK', append(64), put(64)),
   pair('SDK', append(1), put(1)),
-  pair('SDK, p99 at half the full rate', half(append(1024)), half(put(1024))),
-  pair('session against unary calls', session(1024), unaryPut(1024)),
-  pair('session against 1024 unary calls', session(32, 100), unaryPut(1024)),
   pair('unary calls', unary(1024), unaryPut(1024)),
   pair('unary calls', unary(64), unaryPut(64)),
   pair('unary calls', unary(1), unaryPut(1)),
@@ -137,5 +126,22 @@ const LOADS: readonly Comparison[] = [
   ),
 ];
 
+/** Both systems get calls at the same rate. `inFlight` is then the most that the other one gets. */
+function steady(what: string, perSecond: number, own: Case, other: Case): Comparison {
+  const paced = (one: Case): Case => ({ ...one, shape: { ...one.shape, perSecond } });
+  return { what: `${what}, ${perSecond.toLocaleString('en')} a second`, ours: paced(own), theirs: paced(other) };
+}
+
+const LATENCY: readonly Comparison[] = [
+  steady('appends on three members', 1_500, append(1024), put(1024)),
+  {
+    what: 'appends on three members, half of our full rate',
+    ours: { ...append(1024), halfOf: append(1024) },
+    theirs: { ...put(1024), halfOf: append(1024) },
+  },
+  steady('appends on one server', 1_500, alone(64), insert(64)),
+  steady('loads on one server', 500, load(64), select(64)),
+];
+
 /** By what they measure. */
-export const COMPARISONS = { appends: APPENDS, loads: LOADS };
+export const COMPARISONS = { appends: APPENDS, loads: LOADS, latency: LATENCY };

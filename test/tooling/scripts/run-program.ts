@@ -10,6 +10,8 @@ type Programs = Readonly<Record<string, readonly [path: string, purpose: string]
 const SCRIPTS: Readonly<Record<string, Programs>> = {
   bench: {
     peers: ['bench/peers/run-peers.ts', 'appends and loads, compared with etcd, NATS, UmaDB and PostgreSQL'],
+    tail: ['bench/latency/slow-appends.ts', 'what happens during the slowest appends'],
+    start: ['bench/latency/command-start.ts', 'how long a command of the built package takes'],
     reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],
     search: ['bench/search/run-search.ts', 'searches compared with a read, and appends during a search'],
     failover: ['bench/failover.ts', 'time from killing the leader to the next append'],

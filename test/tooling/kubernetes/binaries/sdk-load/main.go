@@ -50,14 +50,26 @@ func connect(system, address string) write {
 	}
 }
 
-// Starts calls at a fixed rate, whether or not earlier ones have returned.
-func pace(perSecond int, call func()) {
-	started, made := time.Now(), 0
-	for range time.Tick(time.Millisecond) {
-		for due := int(time.Since(started).Seconds() * float64(perSecond)); made < due; made++ {
-			go call()
+// Makes the calls that are due during the given time, and returns when all have ended. A call
+// waits while inFlight others are running, and is told when it was due.
+func pace(perSecond, inFlight int, total time.Duration, call func(due time.Time)) {
+	var running sync.WaitGroup
+	slots := make(chan struct{}, inFlight)
+	started, step := time.Now(), time.Second/time.Duration(perSecond)
+	for due := started; due.Sub(started) < total; due = due.Add(step) {
+		if time.Until(due) > 0 {
+			// The clients in Node wake up each millisecond too.
+			time.Sleep(max(time.Until(due), time.Millisecond))
 		}
+		slots <- struct{}{}
+		running.Add(1)
+		go func(due time.Time) {
+			defer running.Done()
+			call(due)
+			<-slots
+		}(due)
 	}
+	running.Wait()
 }
 
 func main() {
@@ -73,20 +85,24 @@ func main() {
 	var next atomic.Int64
 	var lock sync.Mutex
 	var millis []float64
-	call := func() {
-		started := time.Now()
+	call := func(started time.Time) {
 		must(0, write(strconv.Itoa(int(next.Add(1)%keys))))
 		lock.Lock()
 		defer lock.Unlock()
 		millis = append(millis, time.Since(started).Seconds()*1000)
 	}
+	var paced sync.WaitGroup
 	if *perSecond > 0 {
-		go pace(*perSecond, call)
+		paced.Add(1)
+		go func() {
+			defer paced.Done()
+			pace(*perSecond, *inFlight, *warmUp+*duration, call)
+		}()
 	} else {
 		for range *inFlight {
 			go func() {
 				for {
-					call()
+					call(time.Now())
 				}
 			}()
 		}
@@ -98,12 +114,14 @@ func main() {
 	lock.Unlock()
 	fmt.Println("begin")
 	time.Sleep(*duration)
+	paced.Wait()
 	// Holding the lock stops the load.
 	lock.Lock()
-	result := map[string]any{"calls": len(millis), "p50Millis": 0, "p99Millis": 0}
+	result := map[string]any{"calls": len(millis), "p50Millis": 0, "p99Millis": 0, "p999Millis": 0}
 	if len(millis) > 0 {
 		slices.Sort(millis)
 		result["p50Millis"], result["p99Millis"] = millis[len(millis)/2], millis[len(millis)*99/100]
+		result["p999Millis"] = millis[len(millis)*999/1000]
 	}
 	must(0, json.NewEncoder(os.Stdout).Encode(result))
 	// The caller reads the processor time of this process, and then ends it.

@@ -1,0 +1,35 @@
+/**
+ * `npm run bench -- start`: how long the built `graveyar read` takes for one event, compared with a
+ * Node that does nothing. Run `npm run build` first.
+ */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { ROOT } from '../../tooling/source-tree.ts';
+import { median, medianRatio } from '../median.ts';
+import { startMembers } from '../three-members.ts';
+
+const ROUNDS = 21;
+
+function millisOf(args: readonly string[], environment: Readonly<Record<string, string>> = {}): number {
+  const started = performance.now();
+  execFileSync(process.execPath, args, { env: environment });
+  return Math.round(performance.now() - started);
+}
+
+const { cluster, remove } = await startMembers(1);
+try {
+  await cluster.client().append('order-1', [{ type: 'placed' }]);
+  const read = [join(ROOT, 'dist/src/main.js'), 'read', 'order-1', '--address', (await cluster.leader()).address];
+  const rounds = Array.from({ length: ROUNDS }, () => ({
+    node: millisOf(['-e', '0']),
+    read: millisOf(read),
+    readOnlyPackage: millisOf(read, { NODE_DISABLE_COMPILE_CACHE: '1' }),
+  }));
+  const base = rounds.map(({ node }) => node);
+  for (const what of ['node', 'read', 'readOnlyPackage'] as const) {
+    const millis = rounds.map((round) => round[what]);
+    console.log(JSON.stringify({ bench: 'start', what, millis: median(millis), ratio: medianRatio(millis, base) }));
+  }
+} finally {
+  await remove();
+}

@@ -34,7 +34,7 @@ async function append(count: number, inFlight: number, eventsEach: number): Prom
   await Promise.all(Array.from({ length: inFlight }, writer));
 }
 
-const NO_LATENCIES = { p50Millis: 0, p99Millis: 0 };
+const NO_LATENCIES = { p50Millis: 0, p99Millis: 0, p999Millis: 0 };
 
 const readAll: Load = async (_, __, window) => {
   let calls = 0;

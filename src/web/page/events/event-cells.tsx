@@ -15,7 +15,7 @@ import { contains, exactTime, excerpt, relativeTime, splitAt } from './event-tex
 export const PREVIEW_BYTES = 240;
 export const TIME_ZONE = new Intl.DateTimeFormat().resolvedOptions().timeZone;
 export const TIME_TITLE = `Time (${TIME_ZONE})`;
-const TAGS_MAX = 3;
+const TAGS_MAX = 2;
 
 /** The text of the search, which is marked wherever it occurs. */
 interface Sought {

@@ -96,7 +96,12 @@ class EventWindow {
         // After a restore or a loss of rights, a new search finds out what is left.
         const isOutdated =
           error instanceof ApiError && ['STORE_CHANGED', 'BEYOND_END', 'PERMISSION_DENIED'].includes(error.code);
-        if (!isOutdated || this.#cursor === 'start') throw error;
+        if (this.#cursor === 'start') throw error;
+        if (!isOutdated) {
+          // Removed events must leave even while the member refuses searches.
+          show(this.#shown());
+          throw error;
+        }
         this.#reset();
       }
       show(this.#shown());

@@ -30,7 +30,7 @@ const COLUMNS: Column<StoredEvent>[] = [
         <Text of={event.type} />
       </a>
     ),
-    'name',
+    'lead',
   ],
   ['Last revision', ({ revision }) => grouped(revision), 'number'],
   [TIME_TITLE, ({ createdAt }) => <EventTime of={createdAt} />, 'when'],

@@ -17,20 +17,23 @@ const ESCAPED = new Map(Array.from('"\\/bfnrt', (name, at) => [name.charCodeAt(0
 const LOWEST = [0, 0x80, 0x800, 0x10000];
 /** The results of {@link foldCase}, or 0 while unknown. Higher code points have no case. */
 const folded = new Int32Array(0x20000);
+/** The longest jump over bytes. It also limits how often one byte is examined. */
+const WINDOW_MAX = 12;
+/** For each buffer, the last range that was found to end at its first backslash. */
+const withoutBackslash = new WeakMap<Uint8Array, { readonly start: number; readonly end: number }>();
 
-/** Examines one range of bytes at a time. */
+/** Examines one range of bytes at a time. The bytes must never change. */
 export class TextFinder {
   readonly #wanted: Int32Array;
   /** For each number of matched characters, how many still match if the next character does not. */
   readonly #fallback: Int32Array;
-  /** The bytes with which the first and the second character of a match may begin. */
+  /** The bytes that may belong to the first character of a match, and to any of its characters. */
   readonly #first: Uint8Array;
-  readonly #second: Uint8Array;
+  readonly #any: Uint8Array;
   #start = 0;
   #end = 0;
   #at = 0;
   #matched = 0;
-  #hasBackslash = false;
   #resolvesEscapes = false;
 
   /** `text` must be well-formed and not empty. */
@@ -40,8 +43,8 @@ export class TextFinder {
     for (let at = 1; at < this.#wanted.length; at += 1) {
       this.#fallback[at + 1] = this.#extend(this.#fallback[at] ?? 0, this.#wanted[at] ?? 0);
     }
-    this.#first = leadingBytes(this.#wanted[0]);
-    this.#second = leadingBytes(this.#wanted[1]);
+    this.#first = bytesOf(this.#wanted.subarray(0, 1));
+    this.#any = bytesOf(this.#wanted);
   }
 
   /** Sets the range that {@link proceed} examines. */
@@ -50,7 +53,6 @@ export class TextFinder {
     this.#end = end;
     this.#at = start;
     this.#matched = 0;
-    this.#hasBackslash = false;
     this.#resolvesEscapes = false;
   }
 
@@ -62,7 +64,7 @@ export class TextFinder {
     if (this.#end - this.#start < this.#wanted.length) return false;
     if (this.#scan(bytes, Math.min(this.#end, this.#at + bytesMax))) return true;
     if (this.#at < this.#end) return null;
-    if (this.#resolvesEscapes || !this.#hasBackslash) return false;
+    if (this.#resolvesEscapes || !hasBackslash(bytes, this.#start, this.#end)) return false;
     this.begin(this.#start, this.#end);
     this.#resolvesEscapes = true;
     return this.proceed(bytes, bytesMax);
@@ -80,11 +82,17 @@ export class TextFinder {
 
   /** Returns the next offset at which a match or an escape may begin. Most time is spent here. */
   #skip(bytes: Uint8Array, stop: number): number {
-    const first = this.#first;
-    for (let at = this.#at; at < stop; at += 1) {
-      const byte = bytes[at] ?? 0;
-      if (first[byte] === 0) continue;
-      if (!isPlain(byte) || at + 1 === stop || this.#second[bytes[at + 1] ?? 0] === 1) return at;
+    const any = this.#any;
+    // A jump could land within an escape.
+    const window = this.#resolvesEscapes ? 0 : Math.min(this.#wanted.length, WINDOW_MAX);
+    let at = this.#at;
+    while (at < stop && at + window <= this.#end) {
+      // A match would cover the whole window, so it begins after a byte that no match has.
+      let last = at + window - 1;
+      while (last >= at && any[bytes[last] ?? 0] === 1) last -= 1;
+      if (last >= at) at = last + 1;
+      else if (this.#first[bytes[at] ?? 0] === 1) return at;
+      else at += 1;
     }
     return stop;
   }
@@ -100,7 +108,6 @@ export class TextFinder {
     const byte = bytes[this.#at++] ?? 0;
     if (byte >= 0x80) return this.#takeSequence(bytes, byte);
     if (byte !== BACKSLASH) return byte;
-    this.#hasBackslash = true;
     return this.#resolvesEscapes && this.#at < this.#end ? this.#takeEscape(bytes) : byte;
   }
 
@@ -134,14 +141,22 @@ export class TextFinder {
   }
 }
 
-/** Returns whether the byte is a whole character in both readings. */
-function isPlain(byte: number): boolean {
-  return byte < 0x80 && byte !== BACKSLASH;
+/** Marks the bytes that may belong to one of the characters, or begin an escape. */
+function bytesOf(codes: Int32Array): Uint8Array {
+  return new Uint8Array(256).map((_, byte) =>
+    Number(byte >= 0x80 || byte === BACKSLASH || codes.includes(foldCase(byte))),
+  );
 }
 
-/** Marks the bytes with which the character may begin. After the end of the text, any byte may. */
-function leadingBytes(code: number | undefined): Uint8Array {
-  return new Uint8Array(256).map((_, byte) => Number(code === undefined || !isPlain(byte) || foldCase(byte) === code));
+/** A native search is fast but cannot stop at `end`, so its result is kept for the next ranges. */
+function hasBackslash(bytes: Uint8Array, start: number, end: number): boolean {
+  let known = withoutBackslash.get(bytes);
+  if (known === undefined || start < known.start || start > known.end) {
+    const next = bytes.indexOf(BACKSLASH, start);
+    known = { start, end: next < 0 ? bytes.length : next };
+    withoutBackslash.set(bytes, known);
+  }
+  return known.end < end;
 }
 
 /** Returns the code unit of an escape such as `\u00fc` at `start`, or INVALID if there is none. */

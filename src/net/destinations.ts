@@ -52,6 +52,7 @@ export function allows(list: readonly Destination[], place: HostPort, address: s
 
 /** Returns whether the list has the host's full name, without a wildcard. */
 export function namesExactly(list: readonly Destination[], place: HostPort): boolean {
+  if (place.host.startsWith('*')) return false;
   return list.some(({ hosts, port }) => hosts === place.host && (port ?? place.port) === place.port);
 }
 

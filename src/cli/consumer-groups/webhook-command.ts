@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { WebhookSettings } from '../../client/index.ts';
+import { parseDuration } from '../../config/duration.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -56,7 +57,7 @@ export function addWebhookCommand(groups: Command, terminal: Terminal): void {
     .argument('<name>')
     .option('--url <url>', 'push the events to this URL')
     .option('--rotate-secret', 'generate and print a new signing secret')
-    .option('--overlap <duration>', 'how long the previous secret also signs (default: 24h)', durationArgument)
+    .option('--overlap <duration>', 'how long the previous secret also signs (default: 24h)', overlapArgument)
     .option('--remove', 'remove the webhook, and keep the consumer group');
   addServerFlags(addWebhookFlags(command)).action((name: string, flags: ChangeFlags) =>
     withClient(flags, terminal, async ({ groups: client }) => {
@@ -87,6 +88,11 @@ export function newWebhook(flags: WebhookFlags): WebhookSettings | undefined {
 /** Returns the line that shows a generated secret, or empty text. */
 export function secretLine(settings: Partial<WebhookSettings> | undefined, { secretFile }: WebhookFlags): string {
   return settings?.secret === undefined || secretFile !== undefined ? '' : `secret (shown once): ${settings.secret}\n`;
+}
+
+/** Unlike other durations, an overlap may be zero. */
+function overlapArgument(text: string): number {
+  return text === '0' || parseDuration(text) === 0 ? 0 : durationArgument(text);
 }
 
 function newSecret(): string {

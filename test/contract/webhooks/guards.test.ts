@@ -167,6 +167,9 @@ describe('the secrets of a webhook', () => {
       expect(visible + reasons.join()).not.toContain(secret);
     const other = await startReceiver();
     await expect(client.groups.setWebhook('hook', { url: other.url })).rejects.toThrow('headers: must be set again');
+    const change = { url: other.url, headers: { lines: [] }, refusals: { statuses: [] } };
+    expect((await api.send('PATCH /groups/hook/webhook', JSON.stringify({ webhook: change }))).status).toBe(200);
+    expect((await status()).webhook).toMatchObject({ url: other.url, headerNames: [], refusals: [] });
   });
 
   it('survive a rotation of the key, and can be replaced if it is lost', async () => {
@@ -241,6 +244,9 @@ describe('the settings of a webhook', () => {
     }
     expect(await groups('show hook')).toContain(`${url} --batch 5 --requests 16 --refusals 404,422,500`);
     expect(await groups('webhook hook --rotate-secret')).toContain('whsec_');
+    expect(await groups('show hook')).toContain('old secret');
+    await groups('webhook hook --overlap 0s');
+    expect(await groups('show hook')).not.toContain('old secret');
     await groups('webhook hook --remove');
     expect(await groups('show hook')).not.toContain(url);
   });

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { retryAfterMillis } from '../../../src/jobs/webhooks/receiver-health.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import { allows, parseDestination } from '../../../src/net/destinations.ts';
+import { allows, namesExactly, parseDestination } from '../../../src/net/destinations.ts';
 
 it.each([
   ['A.test', 'a.test.', '192.0.2.1', true],
@@ -39,4 +39,8 @@ it.each([
   [{ 'retry-after': 'Wed, 01 Jan 2025 00:00:05 GMT', date: 'Wed, 01 Jan 2025 00:00:03 GMT' }, 2_000],
 ])('the headers %o ask for a pause of %i ms', (headers, expected) => {
   expect(retryAfterMillis({ status: 503, summary: '', headers }, Date.UTC(2026, 0))).toBe(expected);
+});
+
+it('does not take a wildcard for an exact name', () => {
+  expect(namesExactly([{ hosts: '*.a.test', port: null }], { host: '*.a.test', port: 443 })).toBe(false);
 });

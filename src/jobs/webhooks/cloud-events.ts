@@ -7,18 +7,20 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { createHmac, hash } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { formatEventTime } from '../../lib/text/event-time.ts';
 import { skipSpace, valueEnd } from '../../lib/text/json-scanner.ts';
 import { asBuffer } from '../../record/utf8.ts';
 
 const JSON_TYPE = /^$|[/+]json\s*(?:;|$)/i;
+/** Formatting a date is slow, and neighbouring events mostly share their second. */
+let lastSecond = { millis: NaN, text: '' };
 
 /** Returns the body, and the names and values of its headers. Each key adds one signature. */
 export function signedRequest(
   events: readonly RecordedEvent[],
   isBatch: boolean,
-  keys: readonly Buffer[],
+  keys: readonly KeyObject[],
   nowMicros: number,
 ): { readonly body: Buffer; readonly headers: readonly string[] } {
   const text = events.map(cloudEvent).join(',');
@@ -26,7 +28,7 @@ export function signedRequest(
   const ids = events.map(idOf).join(',');
   const id = events.length === 1 ? ids : `batch-${hash('sha256', ids, 'base64url')}`;
   const seconds = String(Math.floor(nowMicros / 1e6));
-  const sign = (key: Buffer): string =>
+  const sign = (key: KeyObject): string =>
     `v1,${createHmac('sha256', key).update(`${id}.${seconds}.`).update(body).digest('base64')}`;
   const type = isBatch ? 'application/cloudevents-batch+json' : 'application/cloudevents+json';
   const signature = keys.map(sign).join(' ');
@@ -47,12 +49,19 @@ function cloudEvent(event: RecordedEvent): string {
   let text =
     `{"specversion":"1.0","id":"${idOf(event)}","source":"/streams/${encodeURIComponent(streamId)}",` +
     `"subject":${JSON.stringify(streamId)},"type":${JSON.stringify(event.type)},` +
-    `"time":"${formatEventTime(event.createdAt)}","eventid":"${event.id}",` +
+    `"time":"${timeOf(event.createdAt)}","eventid":"${event.id}",` +
     `"position":"${event.position}","revision":"${event.revision}"`;
   if (tags.length > 0) text += `,"tags":${JSON.stringify(JSON.stringify(tags))}`;
   if (metadata.length > 0) text += metadataMember(asBuffer(metadata));
   if (contentType !== '') text += `,"datacontenttype":${JSON.stringify(contentType)}`;
   return `${text}${dataMember(asBuffer(event.data), contentType)}}`;
+}
+
+function timeOf(micros: number): string {
+  const fraction = micros % 1e6;
+  const millis = (micros - fraction) / 1000;
+  if (millis !== lastSecond.millis) lastSecond = { millis, text: new Date(millis).toISOString().slice(0, -4) };
+  return `${lastSecond.text}${String(fraction).padStart(6, '0')}Z`;
 }
 
 /** A text attribute must not contain control characters. */

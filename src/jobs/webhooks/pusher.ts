@@ -4,6 +4,8 @@
  * Invariant: an event is sent at once or given back, so no content waits here and misses an erasure
  * or a change of rights.
  */
+import { createSecretKey } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { KiB, MiB } from '../../lib/sizes.ts';
@@ -52,7 +54,7 @@ export class Pusher {
   readonly #parts: PusherParts;
   readonly #receiver: Receiver;
   readonly #health: ReceiverHealth;
-  readonly #signing: readonly Buffer[];
+  readonly #signing: readonly KeyObject[];
   readonly #ended = new AbortController();
   #requests = 0;
   #heldBytes = 0;
@@ -70,7 +72,7 @@ export class Pusher {
     this.#parts = parts;
     this.#receiver = new Receiver(webhook, secrets, consumer.acknowledgeMillis, network);
     this.#health = new ReceiverHealth(settingsInEffect(consumer.definition));
-    this.#signing = secrets.signing.map((key) => Buffer.from(key, 'base64'));
+    this.#signing = secrets.signing.map((key) => createSecretKey(key, 'base64'));
   }
 
   /** Pushes until the consumer group ends or the owner loses a right. Rejects with the cause. */

@@ -6,7 +6,9 @@
  * Usage: `npm run bench -- webhooks --events 200000 --rounds 3`. Single requests get a fifth of the
  * events. The receiver `verify` uses the published packages, and `parse` only parses the JSON.
  */
-import { randomUUID } from 'node:crypto';
+import type { ChildProcess } from 'node:child_process';
+import { createSecretKey, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { parseArgs } from 'node:util';
 import { GraveyarClient } from '../../../src/client/index.ts';
@@ -62,7 +64,7 @@ async function bare(port: number, batch: number, count: number): Promise<void> {
     createdAt,
   };
   const events = Array.from({ length: batch }, () => ({ ...event, id: randomUUID() }));
-  const { body, headers } = signedRequest(events, batch > 1, [Buffer.from(SECRET.slice(6), 'base64')], createdAt);
+  const { body, headers } = signedRequest(events, batch > 1, [createSecretKey(SECRET.slice(6), 'base64')], createdAt);
   const agent = new Agent({ keepAlive: true });
   const all = [...headers, 'host', '127.0.0.1', 'content-length', String(body.length)];
   const options = { host: '127.0.0.1', port, method: 'POST', agent, headers: all };
@@ -75,10 +77,20 @@ async function bare(port: number, batch: number, count: number): Promise<void> {
   agent.destroy();
 }
 
-async function push({ groups }: GraveyarClient, port: number, batchMax: number, count: number): Promise<void> {
+async function push(
+  { groups }: GraveyarClient,
+  receiver: ChildProcess,
+  port: number,
+  batchMax: number,
+  count: number,
+): Promise<void> {
   const webhook = { url: `http://127.0.0.1:${port}`, secret: SECRET, batchMax };
+  // Polling the status all the time would make the server count the lag again and again.
+  const arrived = once(receiver, 'message');
+  receiver.send(count);
   await groups.create('bench', { after: count === EVENTS ? null : EVENTS - count - 1, settings: FAST, webhook });
-  while (((await groups.get('bench')).settledUntil ?? 0) < EVENTS - 1) await pause(100);
+  await arrived;
+  while (((await groups.get('bench')).settledUntil ?? 0) < EVENTS - 1) await pause(10);
 }
 
 const directory = await temporaryDirectory();
@@ -112,7 +124,7 @@ try {
       await bare(port, batch, count / 5);
       for (let round = 0; round < Number(values.rounds); round++) {
         theirs.push(await measure(() => bare(port, batch, count)));
-        ours.push(await measure(() => push(client, port, batch, count)));
+        ours.push(await measure(() => push(client, receiver, port, batch, count)));
         await client.groups.delete('bench');
       }
       const of = (rounds: number[][], at: number): number =>

@@ -34,6 +34,8 @@ describe('a webhook', () => {
       metadata: json[0],
       tags: '["a,b"]',
     });
+    const times = (await Array.fromAsync(client.readAll())).map(({ createdAt }) => Math.floor(createdAt / 1000));
+    expect(events.map(({ time = '' }) => Date.parse(time))).toEqual(times);
     expect(events[9]?.['metadatabase64']).toBe('Iv8i');
   });
 

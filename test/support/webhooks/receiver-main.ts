@@ -9,13 +9,16 @@ import { verified } from './verify.ts';
 
 const [port, mode = 'verify'] = process.argv.slice(2);
 process.on('disconnect', () => process.exit());
+/** The parent sends a number, and gets a message when that many more events have arrived. */
+let awaited = Infinity;
+process.on('message', (count: number) => (awaited = count));
 
 createServer((request, response) => {
   let body = '';
   request.setEncoding('utf8').on('data', (text: string) => (body += text));
   request.on('end', () => {
-    if (mode === 'parse') JSON.parse(body);
-    else if (mode === 'verify') verified(body, request.headers);
+    if (mode === 'parse') awaited -= (JSON.parse(body) as { length?: number }).length ?? 1;
+    else if (mode === 'verify') awaited -= verified(body, request.headers).length;
     else {
       const events = verified(body, request.headers);
       const lines = events.map(
@@ -24,5 +27,8 @@ createServer((request, response) => {
       appendFileSync(mode, lines.join(''));
     }
     response.writeHead(204).end();
+    if (awaited > 0) return;
+    awaited = Infinity;
+    process.send?.('arrived');
   });
 }).listen(Number(port), '127.0.0.1', () => process.send?.('listening'));

@@ -46,6 +46,8 @@ const WALL_CLOCK_READERS = new Set([
   'src/web/api/http-api.ts',
   'src/web/api/member-methods.ts',
   'src/wire/call-deadline.ts',
+  'src/jobs/webhooks/pusher.ts',
+  'src/jobs/webhooks/webhooks.ts',
   'src/cluster/membership/joining/joining.ts',
   'src/cluster/membership/healing.ts',
   'src/cluster/replicated-store.ts',

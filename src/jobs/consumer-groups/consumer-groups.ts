@@ -140,7 +140,8 @@ export class ConsumerGroups {
     this.history = new LagHistory(memory);
     const parkedList = new ParkedList(pipeline, memory);
     const removals = new Removals(store);
-    this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals, webhooks };
+    const openReason = webhooks?.openReason.bind(webhooks) ?? ((reason: string): string => reason);
+    this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals, webhooks, openReason };
     const start = (signal: AbortSignal): Promise<GroupDirectory> =>
       GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal).catch((error: unknown) => {
         if (webhooks !== null && !signal.aborted) logger.warn('cannot start the webhooks; retrying', { error });

@@ -41,6 +41,8 @@ export interface GroupParts {
   readonly memory: ByteBudget;
   readonly removals: Removals;
   readonly parkedList: ParkedList;
+  /** Decrypts the answer of a webhook's receiver in the reason of a parked event. */
+  readonly openReason: (reason: string, content: Uint8Array | null) => string;
   /** Resolves in the next turn of the event loop. */
   readonly nextTurn: () => Promise<void>;
   /** Returns a random number in [0, 1). */

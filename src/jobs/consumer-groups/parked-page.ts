@@ -3,8 +3,7 @@
  */
 import { groupStreams } from '../../domain/consumer-group.ts';
 import { EventSource } from './feed/event-source.ts';
-import { messageEvent } from './feed/wire-events.ts';
-import type { DirectoryParts } from './group-directory.ts';
+import type { GroupParts } from './group-runner.ts';
 import { parkedReason } from './state/parked-events.ts';
 import type { ParkedEvent } from './state/parked-events.ts';
 import type { GroupDefinition } from './state/records.ts';
@@ -28,7 +27,7 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 
 /** Up to `limit` parked events after an id, fewer when they are large. */
 export async function parkedPage(
-  { pipeline, parkedList, webhooks }: Pick<DirectoryParts, 'pipeline' | 'parkedList' | 'webhooks'>,
+  { pipeline, parkedList, openReason }: Pick<GroupParts, 'pipeline' | 'parkedList' | 'openReason'>,
   definition: GroupDefinition,
   after: number | null,
   limit: number,
@@ -44,8 +43,7 @@ export async function parkedPage(
     const record = await eventFrom(pipeline, groupStreams(definition.name).parked, parked.id, signal, LOCAL);
     // The event may have been replayed or discarded meanwhile.
     const stored = record?.revision === parked.id ? parkedReason(record) : '';
-    const reason = webhooks?.openReason(stored, content === null ? null : messageEvent(content)) ?? stored;
-    events.push({ parked, content, reason });
+    events.push({ parked, content, reason: openReason(stored, content) });
     bytes += content?.length ?? 0;
     if (bytes >= PAGE_BYTES) break;
   }

@@ -4,7 +4,6 @@
  */
 import { groupNotFound, isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
-import type { RecordedEvent } from '../../domain/event.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { GroupConsumer } from './group-consumer.ts';
@@ -19,13 +18,11 @@ import type { RestingGroup } from './resting-group.ts';
 import { Stalls } from './stalls.ts';
 
 /** What consumer groups need from `src/jobs/webhooks`. */
-export interface GroupWebhooks {
+export interface GroupWebhooks extends Pick<GroupParts, 'openReason'> {
   /** Returns the changed webhook, with the caller as its owner. Throws INVALID_ARGUMENT. */
   configure(change: WebhookChange, before: StoredWebhook | null, caller: Caller | null): StoredWebhook;
   /** Consumes from the group, and joins it again until the signal is aborted. Never rejects. */
   push(group: ServedGroup, webhook: StoredWebhook, parts: GroupParts, signal: AbortSignal): Promise<void>;
-  /** Decrypts the receiver's answer in the reason of a parked event. */
-  openReason(reason: string, event: RecordedEvent | null): string;
 }
 
 export const WEBHOOKS_OFF = 'webhooks are off: start all servers with --webhook-allow and --webhook-key-file';

@@ -70,7 +70,7 @@ export class Pusher {
   constructor(parts: PusherParts) {
     const { consumer, webhook, secrets, network } = parts;
     this.#parts = parts;
-    this.#receiver = new Receiver(webhook, secrets, consumer.acknowledgeMillis, network);
+    this.#receiver = new Receiver(webhook.authority, secrets, consumer.acknowledgeMillis, network);
     this.#health = new ReceiverHealth(settingsInEffect(consumer.definition));
     this.#signing = secrets.signing.map((key) => createSecretKey(key, 'base64'));
   }

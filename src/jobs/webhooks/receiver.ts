@@ -13,7 +13,6 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { dialFailure } from '../../net/dial-failure.ts';
 import { trustAnchors } from '../../net/tls/trust-anchors.ts';
-import type { StoredWebhook } from '../consumer-groups/state/webhook-record.ts';
 import { basicOf, connect } from './connect.ts';
 import type { Network } from './connect.ts';
 import type { Secrets } from './secrets.ts';
@@ -43,7 +42,7 @@ export class Receiver {
   readonly #timeoutMillis: number;
   readonly #closed = new AbortController();
 
-  constructor({ authority, requestsMax }: StoredWebhook, secrets: Secrets, timeoutMillis: number, network: Network) {
+  constructor(authority: string, secrets: Secrets, timeoutMillis: number, network: Network) {
     const url = new URL(secrets.url);
     const trust = authority === '' ? null : createSecureContext({ ca: trustAnchors(Buffer.from(authority)) });
     const basic = basicOf(url);
@@ -51,7 +50,7 @@ export class Receiver {
     this.#headers = [...new Map([...Object.entries(own), ...secrets.headers])].flat();
     this.#clock = network.clock;
     this.#timeoutMillis = timeoutMillis;
-    this.#agent = new Agent({ keepAlive: true, maxFreeSockets: requestsMax, timeout: IDLE_MILLIS });
+    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_MILLIS });
     this.#options = { agent: this.#agent, method: 'POST', path: url.pathname + url.search };
     setMaxListeners(0, this.#closed.signal);
     const late = (): Error => new Error('the connection attempt timed out');

@@ -3,7 +3,6 @@
  * and says in the status of its consumer group why not.
  */
 import { isStoreError, notServing } from '../../domain/errors.ts';
-import type { RecordedEvent } from '../../domain/event.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { delay } from '../../lib/clock.ts';
@@ -13,6 +12,7 @@ import type { Caller } from '../../security/caller.ts';
 import { readOwner } from '../../security/owner.ts';
 import { isBug } from '../../telemetry/keep-trying.ts';
 import type { WebhookObserver } from '../../telemetry/metrics/consumer-group-metrics.ts';
+import { messageEvent } from '../consumer-groups/feed/wire-events.ts';
 import type { GroupParts } from '../consumer-groups/group-runner.ts';
 import type { GroupWebhooks, ServedGroup } from '../consumer-groups/served-group.ts';
 import type { StoredWebhook, WebhookChange } from '../consumer-groups/state/webhook-record.ts';
@@ -59,8 +59,8 @@ export class Webhooks implements GroupWebhooks {
     return { ...webhook, owner: { ...access.ownerOf(caller) }, lineage: store.identity.lineage };
   }
 
-  openReason(reason: string, event: RecordedEvent | null): string {
-    return openReason(reason, event, () => {
+  openReason(reason: string, content: Uint8Array | null): string {
+    return openReason(reason, content === null ? null : messageEvent(content), () => {
       const keys = readKeys(this.#options.keyFile);
       return typeof keys === 'string' ? [] : keys;
     });

@@ -3,9 +3,8 @@
  * message without a stack trace. Any other error is a bug and keeps its stack trace.
  */
 import { SettingsError } from '../config/settings-error.ts';
-import { StoreError } from '../domain/errors.ts';
+import { PlatformError, StoreError } from '../domain/errors.ts';
 import type { ErrorCode } from '../domain/errors.ts';
-import { PlatformError } from '../domain/platform-error.ts';
 import { printHostPort } from '../net/host-port.ts';
 import { EXIT, interruptionCode } from './exit-code.ts';
 import type { ExitCode } from './exit-code.ts';

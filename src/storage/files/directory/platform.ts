@@ -1,7 +1,7 @@
 /**
  * Checks that this machine can open data directories, before any of them is touched.
  */
-import { PlatformError } from '../../../domain/platform-error.ts';
+import { PlatformError } from '../../../domain/errors.ts';
 import { loadRocksBinding } from '../../rocks/binding.ts';
 import { loadFileLock } from './file-lock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';

@@ -66,7 +66,9 @@ export class ServerProjectionsClient {
     await this.#change(SERVICE.createProjection, request, options);
   }
 
-  /** Changes a projection, which keeps its states and its position. The caller becomes its owner. */
+  /**
+   * Changes a projection, which keeps its states and its position. The caller becomes its owner.
+   */
   async update(name: string, change: ServerProjectionChange, options: CallOptions = {}): Promise<void> {
     if (typeof change !== 'object') throw invalid('change', 'is not an object', 'for example { script }');
     const script = change.script === undefined ? undefined : checkText(change.script, 'script');

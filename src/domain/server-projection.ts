@@ -52,6 +52,11 @@ export interface ServerProjection {
   readonly logs: readonly string[];
 }
 
+export const CHECKPOINT_TYPE = '$projection-checkpoint';
+
+/** Overrides members of a stored checkpoint whose positions belong to another history. */
+export const LOST_CHECKPOINT = { isLost: true, isMixed: true, end: 0, erasuresEnd: 0, emptyAt: 0 };
+
 /** Only the names of built-in projections begin with `$`. */
 const NAME = /^\$?[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.:@ -]*(?<! )$/u;
 

@@ -22,7 +22,12 @@ import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
 import * as cql from './cql-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
-import { projectionsComeToRest, projectionsForget, projectionsHandleOnce } from './projection-scenarios.ts';
+import {
+  projectionsCatchUp,
+  projectionsComeToRest,
+  projectionsForget,
+  projectionsHandleOnce,
+} from '../support/projections/scenarios.ts';
 import { tornFlushLeavesNothing } from './storage-scenarios.ts';
 
 const VOTERS = [1, 2, 3];
@@ -271,6 +276,7 @@ export const SCENARIOS = {
   'loads on a follower equal the model': () => runLoads(cqlNodes, 1),
   'consumer groups keep their promises': groupsKeepPromises,
   'server projections handle each event once': projectionsHandleOnce,
+  'server projections catch up': projectionsCatchUp,
   'server projections come to rest': projectionsComeToRest,
   'server projections forget erased events': projectionsForget,
   'a late snapshot is ignored': lateSnapshotIsIgnored,

@@ -55,6 +55,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/security/accounts/admin-reset.ts',
   'src/cli/access/reset-admin.ts',
   'src/security/authentication/authenticator.ts',
+  'src/jobs/projections/status.ts',
   'src/security/open-operations.ts',
   'src/security/authentication/jwt/jwt-verifier.ts',
   'operator/observe/members/member-tls.ts',

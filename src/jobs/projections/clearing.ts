@@ -106,7 +106,9 @@ async function dueRanges(
   return ranges.slice(0, limits.erasureRanges);
 }
 
-/** Erases the ranges. If the stream begins with the first range, its events also leave the stream. */
+/**
+ * Erases the ranges. If the stream begins with the first range, its events also leave the stream.
+ */
 async function removalOf(store: StoreReads, name: string, streamId: string, ranges: Ranges): Promise<StreamAppend[]> {
   const [first, ...others] = ranges;
   if (first === undefined) return [];

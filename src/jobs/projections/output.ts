@@ -2,8 +2,8 @@
  * The output of a projection: its emitted events, links and results. They are ordinary events. This
  * file gives them their streams, ids and tags. Pure, except for the random ids.
  *
- * Invariant: the tags of an output event name every projection that has led to it, and none of those
- * gets the event. So a chain of events ends, however the scripts feed each other.
+ * Invariant: the tags of an output event name every projection that has led to it, and none of
+ * those gets the event. So a chain of events ends, however the scripts feed each other.
  */
 import { randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';

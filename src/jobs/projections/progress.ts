@@ -3,8 +3,8 @@
  *
  * Invariant: every transaction expects the revision of the last checkpoint, so a deposed leader
  * changes nothing. When the fence fails or an outcome is unknown, the job's instance ends, and the
- * next one reads what is stored. Unlike `FencedCheckpoint`, it leaves retries to its caller, because
- * a transaction can also be refused for its output.
+ * next one reads what is stored. Unlike `FencedCheckpoint`, it leaves retries to its caller,
+ * because a transaction can also be refused for its output.
  */
 import type { AppendResult, ExpectedVersion, StreamAppend } from '../../domain/append.ts';
 import { isStoreError, notServing } from '../../domain/errors.ts';
@@ -12,7 +12,7 @@ import type { ErrorCode } from '../../domain/errors.ts';
 import { defined } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
-import { checkpointPart, checkpointStream, removalParts } from './records.ts';
+import { checkpointPart, isFence, removalParts } from './records.ts';
 import type { Checkpoint, StoredProjection } from './records.ts';
 
 export interface WriteParts {
@@ -57,8 +57,7 @@ export async function writeFenced(
     return defined(results[0], 'a result').lastRevision;
   } catch (error) {
     const isRefused = results === undefined && isStoreError(error) && REFUSALS.has(error.code);
-    const isFenced =
-      isRefused && error.is('WRONG_EXPECTED_VERSION') && error.details.streamId === checkpointStream(name);
+    const isFenced = isRefused && error.is('WRONG_EXPECTED_VERSION') && isFence(name, error.details.streamId);
     if (isRefused && !isFenced) throw error;
     const reason = notServing('the server projections are being read again, because the leader may have changed');
     discard(reason);

@@ -10,7 +10,7 @@ import type { ServerProjection } from '../../domain/server-projection.ts';
 import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
-import { unlessAborted, withAnySignal } from '../../lib/flow/deadline.ts';
+import { unlessAborted, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { Store } from '../../ports/store.ts';
@@ -70,6 +70,7 @@ export interface ProjectionState {
 const CLEARING_MILLIS = 3000;
 /** The usual memory of a step, with its events, states and transaction. */
 const STEP_BYTES = 8 * MiB;
+const MEASURE_MILLIS = 5000;
 const STATE_READS_MAX = 16;
 
 export class Projections {
@@ -125,7 +126,9 @@ export class Projections {
     return this.#change(name, { clearing: { extent, deletes: true } }, call);
   }
 
-  /** Goes on after the event of the fault. The position keeps a repeated call from skipping more. */
+  /**
+   * Goes on after the event of the fault. The position keeps a repeated call from skipping more.
+   */
   async skip(name: string, position: number, call: ProjectionCall): Promise<void> {
     const directory = await this.#directoryFor('projection-admin', name, call);
     const runner = directory.runner(name);
@@ -152,8 +155,18 @@ export class Projections {
   }
 
   /** Like {@link list}, for metrics: it waits for no other member. Only the leader has any. */
-  measure(): Promise<ServerProjection[]> {
-    return this.#summaries(this.#started?.parts.signal.aborted === false ? this.#started.runners : []);
+  async measure(): Promise<ServerProjection[]> {
+    const { clock, logger } = this.#options;
+    if (this.#started?.parts.signal.aborted !== false) return [];
+    const { runners, parts } = this.#started;
+    const late = (): Error => new Error('the storage is too slow');
+    try {
+      return await withDeadline(clock, MEASURE_MILLIS, parts.signal, late, () => this.#summaries(runners));
+    } catch (error) {
+      // The other metrics are needed most when the storage fails.
+      logger.warn('cannot measure the server projections', { error });
+      return [];
+    }
   }
 
   /**
@@ -180,6 +193,7 @@ export class Projections {
       call.guard?.check('projection-read', name);
       const { end, clearing, emptyAt } = runner.checkpoint;
       if (clearing !== null) return { state: null, result: null, position: null };
+      runner.checkNotLost();
       try {
         const { state, result } = await this.#stateReads.run(() => runner.states.read(partition));
         const wasReset = runner.checkpoint.clearing !== null || runner.checkpoint.emptyAt !== emptyAt;

@@ -8,6 +8,7 @@ import type { ExpectedVersion, StreamAppend } from '../../domain/append.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { CHECKPOINT_TYPE } from '../../domain/server-projection.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Owner } from '../../security/owner.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
@@ -47,6 +48,8 @@ export interface Checkpoint {
    * happens through links, the output of other projections, and earlier scripts.
    */
   readonly isMixed: boolean;
+  /** Whether a salvage has renumbered the events, so that only a reset can go on. */
+  readonly isLost: boolean;
   /** The reset or deletion that is under way. */
   readonly clearing: { readonly extent: Extent; readonly deletes: boolean } | null;
 }
@@ -62,22 +65,34 @@ export const ANY: ExpectedVersion = { kind: 'any' };
 
 const DEFINITIONS = '$graveyar-projection:';
 const DEFINITION_TYPE = '$projection-defined';
-const CHECKPOINT_TYPE = '$projection-checkpoint';
 
-/** Returns the stream whose revision fences every write of the projection. */
-export function checkpointStream(name: string): string {
+/** Returns whether a conflict in this stream shows that another leader has written. */
+export function isFence(name: string, streamId: string): boolean {
+  return streamId === checkpointStream(name) || streamId === DEFINITIONS + name;
+}
+
+function checkpointStream(name: string): string {
   return `$graveyar-projection-checkpoint:${name}`;
 }
 
 /** Returns the checkpoint of a projection that has handled nothing. */
 export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' | 'erasuresEnd'>): Checkpoint {
-  return { ...known, end: 0, handledEvents: 0, skipped: null, hasEmitted: false, isMixed: false, clearing: null };
+  return {
+    ...known,
+    end: 0,
+    handledEvents: 0,
+    skipped: null,
+    hasEmitted: false,
+    isMixed: false,
+    isLost: false,
+    clearing: null,
+  };
 }
 
 /** Returns the part that replaces the definition. */
-export function definitionPart(definition: Definition): StreamAppend {
+export function definitionPart(definition: Definition, expectedVersion = ANY): StreamAppend {
   const events = [jsonEvent(DEFINITION_TYPE, definition)];
-  return { streamId: DEFINITIONS + definition.name, events, expectedVersion: ANY };
+  return { streamId: DEFINITIONS + definition.name, events, expectedVersion };
 }
 
 /** Returns the part that replaces the checkpoint. */
@@ -87,7 +102,8 @@ export function checkpointPart(name: string, checkpoint: Checkpoint, expectedVer
 
 /** Returns the parts that create a projection, beginning with the checkpoint. */
 export function creationParts(definition: Definition, checkpoint: Checkpoint): StreamAppend[] {
-  const parts = [checkpointPart(definition.name, checkpoint, { kind: 'no-stream' }), definitionPart(definition)];
+  // A salvage may have left a checkpoint without its definition.
+  const parts = [checkpointPart(definition.name, checkpoint, ANY), definitionPart(definition, { kind: 'no-stream' })];
   return [...parts, ...parts.map(({ streamId }) => keepNewest(streamId))];
 }
 

@@ -11,6 +11,7 @@ import type { ServerProjectionFault } from '../../domain/server-projection.ts';
 import { validateEvent } from '../../domain/validate/validate-append.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
+import { allEnded } from '../../lib/flow/all-ended.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Deletion, Feed } from './feed.ts';
@@ -56,11 +57,14 @@ export class Round {
   /** The round has ended before this event. */
   fault: Fault | null = null;
   readonly #parts: RoundParts;
+  readonly #committing: Transaction | undefined;
   /** The stored states that the script's current call has got. */
   readonly #loaded = new Map<string, PartitionState>();
   readonly #writable = new Set<string>();
 
-  constructor(parts: RoundParts, from: number) {
+  /** `committing` is the transaction of the round before, if that may not be stored yet. */
+  constructor(parts: RoundParts, from: number, committing?: Transaction) {
+    this.#committing = committing;
     this.#parts = parts;
     this.end = from;
   }
@@ -101,7 +105,9 @@ export class Round {
     return last;
   }
 
-  /** Replaces a partition's state after a removal. A result that is refused must not prevent that. */
+  /**
+   * Replaces a partition's state after a removal. A result that is refused must not prevent that.
+   */
   async replace(
     partition: string,
     before: PartitionState,
@@ -177,14 +183,14 @@ export class Round {
       for (let bytes = 0; found.length < partitions.length && bytes < LOADED_BYTES;) {
         const group = partitions.slice(found.length, found.length + LOADS_AT_ONCE);
         const load = async (partition: string): Promise<void> => {
-          const state = states.cached(partition) ?? (await states.read(partition));
-          states.remember(partition, state);
+          const known = this.#committing?.states.get(partition) ?? states.cached(partition);
+          const state = known ?? (await states.read(partition));
+          if (known === undefined) states.remember(partition, state);
           this.#loaded.set(partition, state);
           bytes += stateBytes(state);
         };
         // No load may outlast the round, or it could put an outdated state into the cache.
-        const loads = await Promise.allSettled(group.filter((key) => !this.transaction.states.has(key)).map(load));
-        for (const loaded of loads) if (loaded.status === 'rejected') throw loaded.reason;
+        await allEnded(group.filter((key) => !this.transaction.states.has(key)).map(load));
         for (const partition of group) found.push(this.#stateOf(partition).state);
       }
       return found;

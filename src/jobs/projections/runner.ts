@@ -16,6 +16,7 @@ import { isSystemEvent } from '../../domain/system-events.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
+import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import type { AccessControl } from '../../security/access-control.ts';
@@ -58,9 +59,17 @@ export interface Change {
   readonly redefined?: { readonly definition: Definition; readonly script: Script };
 }
 
-/** A step ends after about this time, so that others get their turn. */
-const STEP_MILLIS = 250;
-/** While a projection keeps up, its rounds begin at most this often. That bounds their fixed cost. */
+/**
+ * A round ends after about this time. The longer it lasts, the fewer states it stores per event.
+ */
+const ROUND_MILLIS = 1000;
+/** The same while other work waits. */
+const AWAITED_MILLIS = 100;
+/** After a round with this many events, the next round begins at once. */
+const BUSY_EVENTS = 50;
+/**
+ * While a projection keeps up, its rounds begin at most this often. That bounds their fixed cost.
+ */
 const PACE_MILLIS = 15;
 /** The pause after a failed step grows by this much each time, up to {@link FAILURES_MAX} times. */
 const RETRY_MILLIS = 200;
@@ -111,6 +120,16 @@ export class Runner {
   hasFollowed(erasuresEnd: number): boolean {
     const { checkpoint, feed } = this;
     return checkpoint.erasuresEnd >= erasuresEnd || checkpoint.clearing !== null || feed?.isPerStream === false;
+  }
+
+  /** Throws PROJECTION_NOT_READY if the states and the position do not fit the events. */
+  checkNotLost(): void {
+    if (!this.checkpoint.isLost) return;
+    throw projectionError(
+      'PROJECTION_NOT_READY',
+      this.definition.name,
+      'needs a reset, because the store was salvaged',
+    );
   }
 
   /** Works until the projection is gone, or the instance ends. It never rejects. */
@@ -185,6 +204,12 @@ export class Runner {
     return this.checkpoint.isStarted && this.fault === null;
   }
 
+  /** Whether a change, an erasure or another projection waits for the end of this step. */
+  get #isAwaited(): boolean {
+    const { turns, erasuresEnd } = this.#parts;
+    return this.#alone.isAwaited || turns.isAwaited || this.checkpoint.erasuresEnd < erasuresEnd();
+  }
+
   #hasWork(): boolean {
     const { clearing, end, erasuresEnd } = this.checkpoint;
     if (clearing !== null || this.feed === null || this.#failures > 0) return true;
@@ -209,12 +234,23 @@ export class Runner {
     }
   }
 
+  /** Runs a round. While there is much to do, the script runs the next round during each commit. */
   async #fold(feed: Feed): Promise<void> {
-    const round = this.#newRound(feed);
+    this.checkNotLost();
+    let round = this.#newRound(feed);
     await round.run(this.#timer());
+    while (round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
+      const next = this.#newRound(feed, round);
+      await allEnded([next.run(this.#timer()), this.#store(round)]);
+      round = next;
+    }
+    await this.#store(round);
+  }
+
+  async #store(round: Round): Promise<void> {
     const { end, handledEvents, hasEmitted, isMixed, fault } = round;
     const before = this.checkpoint;
-    if (handledEvents === 0 && round.transaction.states.size === 0) {
+    if (handledEvents === 0 && round.transaction.states.size === 0 && (before.isMixed || !isMixed)) {
       await this.#progress.advance({ end });
     } else {
       // States are system events, and would otherwise use up the reserve that deletions need.
@@ -224,17 +260,20 @@ export class Runner {
         end,
         handledEvents: before.handledEvents + handledEvents,
         hasEmitted: before.hasEmitted || hasEmitted,
-        isMixed: before.isMixed || isMixed,
       });
     }
     this.logs = [...this.logs, ...round.logs].slice(-LOGS_MAX);
     this.fault = fault;
+    this.problem = null;
+    this.changes.changed();
     if (fault === null) return;
     const fields = { projection: this.definition.name, position: fault.position, line: fault.line };
     this.#parts.logger.warn('a server projection cannot handle an event; see "graveyar projections show"', fields);
   }
 
-  async #commit({ transaction }: Round, change: Partial<Checkpoint>, first: StreamAppend[] = []): Promise<void> {
+  async #commit(round: Round, given: Partial<Checkpoint>, first: StreamAppend[] = []): Promise<void> {
+    const { transaction, isMixed } = round;
+    const change = isMixed ? { ...given, isMixed } : given;
     const parts = await transaction.parts(this.definition, this.states, this.#parts.store);
     await this.#progress.commit(change, [...first, ...parts]);
     for (const [partition, state] of transaction.states) this.states.remember(partition, state);
@@ -248,7 +287,11 @@ export class Runner {
       for (const event of chunk.filter(({ revision }) => revision < end)) {
         const streamId = isSystemEvent(event) ? decodeErasure(event.data)?.streamId : undefined;
         const followed = { erasuresEnd: event.revision + 1 };
-        if (streamId !== undefined && !isSystemStream(streamId)) {
+        if (
+          streamId !== undefined &&
+          !isSystemStream(streamId) &&
+          (this.checkpoint.isMixed || feed.mayRead(streamId))
+        ) {
           // Both may quote what is erased. If the fault's cause remains, the next round finds it.
           this.fault = null;
           this.logs = [];
@@ -304,18 +347,18 @@ export class Runner {
     }
   }
 
-  #newRound(feed: Feed): Round {
+  #newRound(feed: Feed, committing?: Round): Round {
     const { store, access, signal } = this.#parts;
     const { definition, states } = this;
     const rights = new OwnerRights(definition.name, access.actingFor(definition.owner));
-    const tombstoned = this.#tombstoned;
-    return new Round({ definition, feed, states, store, rights, tombstoned, signal }, this.checkpoint.end);
+    const parts = { definition, feed, states, store, rights, tombstoned: this.#tombstoned, signal };
+    return new Round(parts, committing?.end ?? this.checkpoint.end, committing?.transaction);
   }
 
   #timer(): () => boolean {
     const { clock } = this.#parts;
-    const end = clock.monotonicMillis() + STEP_MILLIS;
-    return () => clock.monotonicMillis() >= end;
+    const began = clock.monotonicMillis();
+    return () => clock.monotonicMillis() - began >= (this.#isAwaited ? AWAITED_MILLIS : ROUND_MILLIS);
   }
 
   #failed(error: unknown): void {

@@ -44,7 +44,9 @@ export function stateBytes({ state, result }: PartitionState): number {
   return ENTRY_BYTES + 2 * ((state?.length ?? 0) + (result === state ? 0 : (result?.length ?? 0)));
 }
 
-/** Returns a short name for a partition. A key may be personal data, and stream ids stay forever. */
+/**
+ * Returns a short name for a partition. A key may be personal data, and stream ids stay forever.
+ */
 export function partitionHash(projectionId: string, partition: string): string {
   return hash('sha256', projectionId + JSON.stringify(partition), 'base64url').slice(0, 32);
 }

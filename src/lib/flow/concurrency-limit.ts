@@ -11,6 +11,11 @@ export class ConcurrencyLimit {
     this.#most = most;
   }
 
+  /** Whether any task waits for room. */
+  get isAwaited(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   /** Runs `work` as soon as there is room, and returns its result. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#active >= this.#most) {

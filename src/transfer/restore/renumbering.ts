@@ -12,7 +12,9 @@ import { decodeErasure, encodeErasure, ERASURES_STREAM, mergeRanges } from '../.
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { decodeRetention, encodeRetention } from '../../domain/removal/retention.ts';
 import { readMetadataRules, subjectOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
+import { CHECKPOINT_TYPE, LOST_CHECKPOINT } from '../../domain/server-projection.ts';
 import { defined } from '../../lib/assert.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
 import { endOf } from '../../ports/record-source.ts';
 import { eraseEvents } from '../../record/erase-events.ts';
 import { encodeGroup } from '../../record/group.ts';
@@ -106,6 +108,11 @@ export class Renumbering {
   }
 
   #translated(event: RecordedEvent): RecordedEvent {
+    if (event.type === CHECKPOINT_TYPE) {
+      // A projection cannot go back as a consumer group does: it would emit its events again.
+      const checkpoint = { ...parseObject(new TextDecoder().decode(event.data)), ...LOST_CHECKPOINT };
+      return { ...event, data: Buffer.from(JSON.stringify(checkpoint)) };
+    }
     const subject = subjectOf(event.streamId);
     if (subject !== null && event.erased !== true) {
       const retention = decodeRetention(event.metadata);

@@ -44,6 +44,12 @@ const BODIES: Readonly<Record<string, object>> = {
   '/groups/{group}/parked/discard': { selection: { ids: [1] } },
   '/sign-in': {},
   '/sign-out': {},
+  '/projections': { name: 'p', script: 'fromStream("s").when({ t() {} })' },
+  '/projections/{name}': { emit: true },
+  '/projections/{name}/start': {},
+  '/projections/{name}/stop': {},
+  '/projections/{name}/reset': {},
+  '/projections/{name}/skip': { position: 0 },
   '/password': { currentPassword: ADMIN.password, newPassword: ADMIN.password },
   '/users/{name}': { password: 'long enough' },
   '/roles/{name}': { grants: [{ actions: ['read'], streams: 's' }] },
@@ -86,7 +92,7 @@ it('requires and bounds the fields of each body as the server does', async () =>
     for (const [change, body, isAllowed] of variants(defined(BODIES[path], `a body for ${path}`), schema)) {
       const answer = await api.failure(`${verb} ${path.replace(/\{\w+\}/, 'n')}`, body as object);
       const isValid = isAllowed && !ALTERNATIVES.includes(change);
-      if (!(isValid ? /^(200|404 STREAM|409)/ : /^40[01]/).test(answer))
+      if (!(isValid ? /^(200|404 STREAM|404 PROJECTION|409)/ : /^40[01]/).test(answer))
         disagreements.push(`${path}, ${change}: ${answer}`);
     }
   }

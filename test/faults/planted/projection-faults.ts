@@ -64,4 +64,11 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
     replace: '',
     caughtBy: FORGET,
   },
+  {
+    name: 'projection-round-misses-states',
+    mistake: 'a round does not see the states that are still being committed',
+    find: 'this.#committing?.states.get(partition) ?? states.cached(partition)',
+    replace: 'states.cached(partition)',
+    caughtBy: { scenario: 'server projections catch up' },
+  },
 ];

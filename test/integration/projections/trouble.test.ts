@@ -1,14 +1,21 @@
 // Server projections when something around them goes wrong. The rules that planted faults must
-// break are in test/faults/projection-scenarios.ts.
+// break are in test/support/projections/scenarios.ts.
 import { expect, it, vi } from 'vitest';
 import { appendEvents } from '../../../src/domain/append-size.ts';
 import { diskFull } from '../../../src/domain/errors.ts';
 import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { eventsOf } from '../../../src/jobs/projections/store-events.ts';
+import { encodeGroup } from '../../../src/record/group.ts';
+import { recordsIn } from '../../../src/record/removed-records.ts';
+import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { Renumbering } from '../../../src/transfer/restore/renumbering.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
 
 it('stays within a transaction and a small cache, and keeps only the newest states', async () => {
   await using scene = await Scene.open();
@@ -72,6 +79,31 @@ it('keeps the content of events out of the store and the log when a script quote
   expect(await scene.holds('Ann Smith')).toBe(false);
 });
 
+it('asks for a reset after a salvage, instead of skipping renumbered events', async () => {
+  await using scene = await Scene.open();
+  const old = await scene.lead();
+  await add(old.client, 'in', 'lost', 'lost', 'lost');
+  await add(old.client, 'in', 1);
+  await old.client.serverProjections.create('p', collecting('fromAll()', 'emit("out", "T", e.data)'), { emit: true });
+  await collected(old.client, 'p');
+  const renumbering = new Renumbering(0);
+  const kept = (await Array.fromAsync(scene.store.records(3))).flat().filter(({ firstPosition }) => firstPosition >= 3);
+  const state = await EventState.open(new MemoryKeyValue());
+  const appends = recordsIn(kept.flatMap((item) => renumbering.take(item))).map((record) => {
+    const { streamId, streamNumber, firstRevision, firstPosition, createdAt } = record;
+    return { streamId, streamNumber, firstRevision, firstPosition, createdAt, events: eventsOf(record) };
+  });
+  await state.apply([{ index: state.appliedIndex + 1, term: 1, group: encodeGroup(appends) }]);
+
+  await using salvaged = await Scene.open(MemoryStore.over(state));
+  const { client } = await salvaged.lead();
+  await expect(client.serverProjections.state('p')).rejects.toThrow('needs a reset');
+  await inStatus(client, 'p', 'blocked');
+  await client.serverProjections.reset('p');
+  expect(await collected(client, 'p')).toEqual([1]);
+  expect(await texts(client, 'out')).toEqual(['{"v":1}']);
+});
+
 it("runs with its owner's current rights", async () => {
   const service = await startSecured();
   const admin = service.as();
@@ -103,5 +135,6 @@ it("runs with its owner's current rights", async () => {
   await admin.eraseEvents('shop-1', [1], { reason: 'request' });
   await expect(admin.serverProjections.state('shop-p', { partition: 'shop-1' })).rejects.toThrow('was erased');
   await admin.serverProjections.update('shop-p', {});
-  expect(await collected(admin, 'shop-p', 'shop-1')).toEqual([2]);
+  // The partition is rebuilt for the new owner, who may follow the link.
+  expect(await collected(admin, 'shop-p', 'shop-1')).toEqual(['linked', 2]);
 });

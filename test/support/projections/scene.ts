@@ -32,8 +32,8 @@ export class Scene extends AsyncDisposableStack {
     this.pipeline = this.adopt(createPipeline(store), (pipeline) => pipeline.stop());
   }
 
-  static async open(): Promise<Scene> {
-    return new Scene(await MemoryStore.open());
+  static async open(store?: Store): Promise<Scene> {
+    return new Scene(store ?? (await MemoryStore.open()));
   }
 
   /** Starts a leader. Earlier leaders go on, as if they did not know that they are deposed. */

@@ -19,7 +19,9 @@ export async function add(client: GraveyarClient, streamId: string, ...values: u
   ).lastPosition;
 }
 
-/** Returns what a partition of a {@link collecting} script has, once the projection has caught up. */
+/**
+ * Returns what a partition of a {@link collecting} script has, once the projection has caught up.
+ */
 export async function collected(client: GraveyarClient, name: string, partition = ''): Promise<unknown[] | undefined> {
   return (await client.serverProjections.state<{ all: unknown[] }>(name, { partition, atLeast: 'end' })).state?.all;
 }

@@ -2,16 +2,19 @@
  * The rules of server projections that keep their answers right, for faults that are planted there.
  */
 import assert from 'node:assert/strict';
-import { StoreError } from '../../src/domain/errors.ts';
-import { eventually } from '../support/eventually.ts';
-import { Scene } from '../support/projections/scene.ts';
-import { add, collected, collecting, texts } from '../support/projections/scripts.ts';
+import { notServing, StoreError } from '../../../src/domain/errors.ts';
+import { yieldToEventLoop } from '../../../src/lib/clock.ts';
+import { eventually } from '../eventually.ts';
+import { Scene } from './scene.ts';
+import { add, collected, collecting, texts } from './scripts.ts';
 
 const EMIT = { emit: true };
 const COPY = collecting('fromStream("in")', 'emit("out", "T", e.data)');
 const copies = (...values: unknown[]): string[] => values.map((v) => JSON.stringify({ v }));
 
-/** A transaction loses its answer, and another arrives after a new leader has done the same work. */
+/**
+ * A transaction loses its answer, and another arrives after a new leader has done the same work.
+ */
 export async function projectionsHandleOnce(): Promise<void> {
   await using scene = await Scene.open();
   const old = await scene.lead();
@@ -37,6 +40,26 @@ export async function projectionsHandleOnce(): Promise<void> {
   resumed.resolve(null);
   assert.deepEqual(await collected(old.client, 'p'), [1, 2, 3, 4]);
   assert.deepEqual(await texts(client, 'out'), copies(1, 2, 3, 4));
+}
+
+/** More output than one transaction takes, so that rounds overlap with commits. */
+export async function projectionsCatchUp(): Promise<void> {
+  await using scene = await Scene.open();
+  const leader = await scene.lead();
+  const { client } = leader;
+  const values = Array.from({ length: 1300 }, (_, n) => n);
+  await add(client, 'in', ...values);
+  let transactions = 0;
+  leader.intercept = async (store) => {
+    // The next round gets its states before this transaction is stored. The first one is refused.
+    await yieldToEventLoop();
+    if (++transactions === 2) throw notServing('the store is busy');
+    return store();
+  };
+  const script = 'fromStream("in").when({ $init: () => ({ v: 0 }), added(s) { emit("out", "T", { v: s.v++ }) } })';
+  await client.serverProjections.create('p', script, EMIT);
+  await collected(client, 'p');
+  assert.deepEqual(await texts(client, 'out'), copies(...values));
 }
 
 /** Two projections answer every event, including those of each other. */

@@ -20,6 +20,7 @@ import { CROWD_SETTINGS } from '../support/consumer-groups/group-life.ts';
 import { runNemesis } from './nemesis.ts';
 import type { FaultReport } from './nemesis.ts';
 import type { Network } from './network/network.ts';
+import { createProjections, judgeProjections, untilProjected } from './projections.ts';
 import { Recorder } from '../support/client/recorder.ts';
 import { StoreUnderTest } from './store-under-test.ts';
 import { SdkSubscriber } from '../support/client/sdk-subscriber.ts';
@@ -101,11 +102,13 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     await store.start(START_MILLIS);
     onEvent('serving');
     await createGroups(connect());
+    await createProjections(store.addresses);
     if (target !== null) await untilArchived(store, 1);
     const faults = await underLoad(options, store, recorder, random, crowd);
     const logs = await readFinalLogs(store.members, directory);
     const [log = []] = logs.values();
     const violations = judgeHistory(recorder.lines, logs).map(({ kind, message }) => `${kind}: ${message}`);
+    violations.push(...(await judgeProjections(store.addresses, log)));
     const events = Map.groupBy(log, ({ stream }) => stream);
     const ends = Array.from(events, ([stream, { length }]) => ({ stream, events: length }));
     await crowd.finish(ends, RECOVERY_MILLIS);
@@ -198,6 +201,7 @@ async function underLoad(
     await Promise.race([lone.progress(RECOVERY_MILLIS), clients]);
     ended.abort();
     await within(RECOVERY_MILLIS, 'the clients to stop', Promise.all([clients, consuming]));
+    await untilProjected(addresses);
     await catchUp(store, subscribers);
     return faults;
   } finally {

@@ -27,6 +27,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     ],
     groups: ['bench/consumer-groups/run-groups.ts', 'consumer groups'],
     webhooks: ['bench/consumer-groups/run-webhooks.ts', 'webhooks against a bare HTTP client'],
+    projections: ['bench/projections/run-projections.ts', 'a server projection, compared with the bare sandbox'],
     kurrent: ['bench/kurrent.ts', 'the KurrentDB API, compared with our own'],
     security: ['bench/security.ts', 'the cost of TLS, tokens and JWTs'],
     page: ['bench/page.ts', 'the web page: its size, its cost to appends, and its memory in a live tail'],

@@ -1,0 +1,58 @@
+// `graveyar projections` against real servers, through a fault, an erasure and a restore.
+import { writeFile } from 'node:fs/promises';
+import { expect, it, onTestFinished } from 'vitest';
+import { runInProcess } from '../support/processes/in-process.ts';
+import { startServerProcess } from '../support/processes/server-process.ts';
+import { collecting } from '../support/projections/scripts.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+it('operates server projections, which go back with a restore', async () => {
+  const { path, remove } = await temporaryDirectory();
+  let server = await startServerProcess({ dataDirectory: `${path}/data` });
+  onTestFinished(() => server.stop().then(remove));
+  const run = async (line: string, succeeds = true): Promise<string> => {
+    const { code, stdout, stderr } = await runInProcess(line.split(' '), [], { GRAVEYAR_ADDRESS: server.address });
+    expect(code === 0, `${line}: ${stderr}`).toBe(succeeds);
+    return (succeeds ? stdout : stderr).trim();
+  };
+  const append = async (v: number): Promise<string> =>
+    (await run(`append in --type t --data {"v":${v}}`)).replace(/.* /, '');
+  const script = collecting('fromStream("in")', 'if (e.data.v < 0) throw new Error("\\x1b[2J")');
+  await writeFile(`${path}/all.js`, `\uFEFF${script.replaceAll('\n', '\r\n')}`, 'utf16le');
+  await writeFile(`${path}/each.js`, collecting('fromAll().foreachStream()'));
+  for (const name of ['all', 'each']) await run(`projections create ${name} ${path}/${name}.js`);
+  expect(await run('projections show all --script')).toBe(script);
+  expect(await run('projections state all', false)).toContain('has no state');
+
+  await append(1);
+  const bad = await append(-1);
+  expect(await run('projections state all --wait', false)).toContain('is faulted');
+  expect(await run('projections show all')).toMatch(/line 2: .*\\u001b.*\nevent +revision 1 of stream in/);
+  expect(await run('projections list')).toMatch(/all +faulted.*\neach +running/);
+  expect(await (await fetch(new URL('/metrics', server.metricsUrl))).text()).toContain(
+    'graveyar_projection_failing{projection="all"} 1',
+  );
+  await run(`projections skip all ${bad}`);
+  const answer = await fetch(new URL('/api/v1/projections/each/state?partition=in&wait=true', server.metricsUrl));
+  expect(await answer.json()).toMatchObject({ state: { all: [1, -1] } });
+
+  await run(`backup create --to ${path}/backup`);
+  const later = await append(2);
+  const erased = await run('stream erase in --revisions 1 --reason request --yes --wait');
+  expect(erased.match(/server projection "\w+"/g)).toEqual(['server projection "all"']);
+  expect(await run('projections reset all', false)).toContain('--yes');
+  await run('projections reset all --yes');
+  expect(await run('projections state all --wait')).toBe('{"all":[1,2]}');
+
+  await run(`backup create --to ${path}/backup`);
+  await server.stop();
+  await run(`backup restore --from ${path}/backup --into ${path}/restored --to-position ${later}`);
+  server = await startServerProcess({ dataDirectory: `${path}/restored` });
+  expect(await run('projections state each in')).toBe('{"all":[1]}');
+  expect(await run('projections state all', false)).toContain('reset the projection');
+  await run('projections update all --reset --yes');
+  await append(3);
+  expect(await run('projections state all --wait')).toBe('{"all":[1,3]}');
+  await run('projections delete all --yes');
+  expect(await run('projections delete all --yes', false)).toContain('does not exist');
+});

@@ -48,6 +48,8 @@ const CASES: readonly (readonly [alert: string, series: string, sound: string, f
   ['ArchiveBehind', 'archive_failing{', '0x90', '1x90'],
   ['ConsumerLag', 'consumer_group_lag_seconds{group="g",', '300x90', '301x90'],
   ['ParkedEvents', 'consumer_group_parked{group="g",', '0x90', '1x90'],
+  ['ProjectionLag', 'projection_lag_seconds{projection="p",', '300x90', '301x90'],
+  ['ProjectionFailing', 'projection_failing{projection="p",', '0x90', '1x90'],
   ['Errors', 'calls_total{code="UNAVAILABLE",', '0+5x90', '0+6x90'],
   ['DamagedData', 'damaged_reads_total{', '1x90', '0x80 1x10'],
   ['ClockWrong', 'clock_ahead_seconds{', '0x90', '9x90'],

@@ -77,6 +77,22 @@ groups:
         annotations:
           summary: 'The consumer group {{ $labels.group }} has parked events: {{ $value }}.'
           runbook_url: docs/operating/monitoring.md#graveyarparkedevents
+      - alert: GraveyarProjectionLag
+        expr: >-
+          max by (projection) (graveyar_projection_lag_seconds{job="graveyar"}) > 300
+          unless max by (projection) (graveyar_projection_stopped{job="graveyar"}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The server projection {{ $labels.projection }} is {{ $value | humanizeDuration }} behind.'
+          runbook_url: docs/operating/monitoring.md#graveyarprojectionlag
+      - alert: GraveyarProjectionFailing
+        expr: max by (projection) (graveyar_projection_failing{job="graveyar"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The server projection {{ $labels.projection }} is faulted or blocked.'
+          runbook_url: docs/operating/monitoring.md#graveyarprojectionfailing
       - alert: GraveyarErrors
         expr: >-
           sum(rate(graveyar_calls_total{job="graveyar",code=~"INTERNAL|UNKNOWN|DATA_LOSS|UNAVAILABLE|DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED"}[5m]))

@@ -15,9 +15,10 @@ import type { AccessStream } from './access-events.ts';
 import { Accounts } from './accounts/accounts.ts';
 import { Audit } from './audit/audit.ts';
 import type { AuditScope } from './audit/audit.ts';
-import { AuditedPipeline } from './audit/audited-pipeline.ts';
+import { ALL_STREAMS, AuditedPipeline } from './audit/audited-pipeline.ts';
 import { AuditTrail } from './audit/audit-trail.ts';
 import type { AuditStreamOptions } from './audit/audit-trail.ts';
+import type { Polling } from './audit/polled-reads.ts';
 import { Authenticator } from './authentication/authenticator.ts';
 import type { Caller, Credentials } from './caller.ts';
 import { mayManage, mayUseProjection } from './decide.ts';
@@ -87,8 +88,8 @@ export interface CallInfo {
   readonly client: string | null;
   /** Whether the method's end is in the audit, so that its appends need not be. */
   readonly audited: boolean;
-  /** Whether the client says that it keeps repeating its reads. */
-  readonly polls?: boolean | undefined;
+  /** What the client says that it keeps repeating. */
+  readonly polls?: Polling | undefined;
   /** Whether a refusal of the call is in the log already. */
   isLogged: boolean;
 }
@@ -329,8 +330,9 @@ export class AccessControl {
     if (call.audited) return guarded;
     const { method, forwarded, client } = call;
     const { address } = caller;
-    return new AuditedPipeline(guarded, this.audit.coversUse, (use, target, outcome) => {
-      this.audit.used(use, { caller, address, method, target, outcome, forwarded, client }, call.polls);
+    return new AuditedPipeline(guarded, this.audit.coversUse, (use, used, outcome) => {
+      const target = call.polls === 'lookups' ? ALL_STREAMS : used;
+      this.audit.used(use, { caller, address, method, target, outcome, forwarded, client }, call.polls !== undefined);
     });
   }
 

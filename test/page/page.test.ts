@@ -241,4 +241,14 @@ describe('three members with login', () => {
     await visitor.sees('All 3 members are healthy');
     expect(other.errors).toEqual([]);
   });
+
+  it('signs in while there is no leader', async () => {
+    const others = site.cluster.nodes.filter((node) => !visitor.page.url().startsWith(site.urlOf(node)));
+    await visitor.open('overview');
+    await Promise.all(others.map((node) => node.kill()));
+    await visitor.press('Sign out');
+    await visitor.signIn();
+    await visitor.sees('only in this tab');
+    await visitor.sees('There is no leader');
+  });
 });

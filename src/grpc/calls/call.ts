@@ -5,6 +5,7 @@
  */
 import type { PeerCertificate } from 'node:tls';
 import type { Metadata } from '@grpc/grpc-js';
+import type { Polling } from '../../security/audit/polled-reads.ts';
 import type { CallStatus } from '../../wire/status.ts';
 import type { CallStream } from './call-stream.ts';
 
@@ -45,8 +46,8 @@ export interface Call {
    * counts it.
    */
   readonly countsRequests?: boolean;
-  /** Whether the client says that it keeps repeating its reads, as the web page does. */
-  readonly polls?: boolean;
+  /** What the client says that it keeps repeating, as the web page does. */
+  readonly polls?: Polling | undefined;
   /** The listener gets the headers at once, and each message only after {@link startRead}. */
   start(listener: CallListener): void;
   startRead(): void;

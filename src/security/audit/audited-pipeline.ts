@@ -24,7 +24,8 @@ import type { Use } from './audit.ts';
 /** Receives what was used, and "ok" or the code of the error. Must not throw. */
 export type RecordUse = (use: Use, target: string, outcome: string) => void;
 
-const ALL_STREAMS = 'all streams';
+/** The target of a read of the whole store. */
+export const ALL_STREAMS = 'all streams';
 
 export class AuditedPipeline implements CallerPipeline {
   readonly #pipeline: CallerPipeline;

@@ -1,11 +1,17 @@
 /**
  * Merges the reads that the web page repeats to stay current, which would otherwise fill the audit.
  *
- * Invariants: a client that claims to poll hides nothing, because the first of equal reads is
+ * Invariants: a client that claims to poll hides no read, because the first of equal reads is
  * reported at once, and all others are counted. Memory is bounded.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import type { LogFields } from '../../telemetry/logger.ts';
+
+/**
+ * What a client keeps repeating. Lookups return no payloads, and name the streams of a whole list.
+ * So they are audited like the read of that list, without the names.
+ */
+export type Polling = 'reads' | 'lookups';
 
 /** How often the counts are reported. */
 export const POLLED_REPORT_MILLIS = 15 * 60_000;

@@ -15,12 +15,14 @@ import { PAYLOAD_STYLES } from '../json/payload.ts';
 import { readMessage } from '../json/read-message.ts';
 import { readInteger, readWord } from '../json/scalars.ts';
 import { writeMessage } from '../json/write-message.ts';
+import { POLLING } from '../page-headers.ts';
 import { refuse, sendJson } from '../refusal.ts';
 import { answerPage } from './event-page.ts';
 import { refusalOf, withJsonName } from './failures.ts';
 import { answerRevision } from './find-revision.ts';
 import { findRoute } from './find-route.ts';
 import { HttpCall } from './http-call.ts';
+import type { Exchange } from './http-call.ts';
 import { answerLive } from './live-events.ts';
 import { answerLookup } from './look-up-events.ts';
 import { memberMethods } from './member-methods.ts';
@@ -134,7 +136,9 @@ export class HttpApi {
     };
     response.once('close', finish);
     const deadline = route.answer === 'live' ? Infinity : clock.nowMicros() / 1000 + millis;
-    const exchange = { request, response, deadline, signal: controller.signal };
+    const repeated = route.answer === 'lookup' ? 'lookups' : 'reads';
+    const polls = request.headers[POLLING] === 'true' ? repeated : undefined;
+    const exchange: Exchange = { request, response, deadline, polls, signal: controller.signal };
     const call: ServedRequest['call'] = (path, parts) =>
       new HttpCall(exchange, parts).run(defined(this.#methods.get(path), `the method ${path}`), this.#handlers);
     return { ...exchange, route, parameters, payloads, payloadBytesMax, call, finish, keepOpen };

@@ -23,10 +23,9 @@ import { AUTHORIZATION, REQUIRE_LEADER } from '../../wire/headers.ts';
 import { PassedOnFailure, statusOf } from '../../wire/status.ts';
 import type { CallStatus } from '../../wire/status.ts';
 import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
-import { POLLING } from '../page-headers.ts';
 
 /** One HTTP request. */
-export interface Exchange {
+export interface Exchange extends Pick<Call, 'polls'> {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /** The deadline in milliseconds since the epoch, or Infinity if there is none. */
@@ -83,8 +82,8 @@ export class HttpCall implements Call, CallStream {
     return this.#exchange.request.headers.host ?? '';
   }
 
-  get polls(): boolean {
-    return this.#exchange.request.headers[POLLING] === 'true';
+  get polls(): Call['polls'] {
+    return this.#exchange.polls;
   }
 
   get peer(): string {

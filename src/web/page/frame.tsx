@@ -3,11 +3,11 @@
  */
 import type { ComponentChildren, FunctionComponent, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { Account } from './access/account.tsx';
 import { Audit } from './access/audit.tsx';
 import { Roles } from './access/roles.tsx';
 import { Tokens } from './access/tokens.tsx';
 import { Users } from './access/users.tsx';
-import { hasCredentials, setCredentials } from './core/api.ts';
 import { useSession } from './core/rights.ts';
 import type { Session } from './core/rights.ts';
 import { link, useRoute } from './core/route.ts';
@@ -21,6 +21,7 @@ import { Overview } from './overview/overview.tsx';
 import { TOAST } from './parts/dialog.tsx';
 import { Heading } from './parts/heading.tsx';
 import { Empty } from './parts/states.tsx';
+import { StoreName } from './parts/store-name.tsx';
 import { Text } from './parts/text.tsx';
 import { SearchBox } from './search/search-box.tsx';
 import { Timeline } from './search/timeline.tsx';
@@ -64,6 +65,7 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
         <a class="brand" href="#/">
           graveyar_db
         </a>
+        <StoreName />
         <nav aria-label="Views">
           {offered.map(([name, label]) => (
             <a key={name} href={link(name)} aria-current={(name === view || name === `${view}s`) && 'page'}>
@@ -71,12 +73,7 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
             </a>
           ))}
         </nav>
-        <div class="user">
-          <span class="note">
-            {session.authentication ? <Text of={session.user ?? ''} /> : 'Authentication is off'}
-          </span>
-          {session.authentication && hasCredentials() && <button onClick={() => setCredentials(null)}>Sign out</button>}
-        </div>
+        <Account />
       </header>
       <main class="stack">
         {session.maySome('read') && <SearchBox {...route} />}

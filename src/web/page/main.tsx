@@ -6,8 +6,10 @@ import { render } from 'preact';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { ApiError, get, unless } from './core/api.ts';
+import { currentCredentials } from './core/credentials.ts';
 import { SessionContext, sessionOf } from './core/rights.ts';
 import type { Me } from './core/shapes.ts';
+import { signOut } from './core/sign-in.ts';
 import { useFeed } from './core/use-load.ts';
 import { Frame } from './frame.tsx';
 import { Login } from './login.tsx';
@@ -20,7 +22,8 @@ const ASK_MILLIS = 3_000;
 async function followUser(signal: AbortSignal, show: (me: Me | null) => void): Promise<void> {
   for (;;) {
     const me = await get<Me>('me', {}, signal).catch(unless('UNAUTHENTICATED'));
-    show(me);
+    // The server sees only the sign-in token, but CLI commands need what the user has typed.
+    show(me && { ...me, by: (me.by === 'token' ? currentCredentials()?.by : null) ?? me.by ?? '' });
     if (me === null) return;
     await sleep(ASK_MILLIS, signal);
   }
@@ -41,12 +44,14 @@ function Page(): VNode {
       <main class="alone stack">
         {gone}
         <Await on={me}>{() => <Login />}</Await>
+        {/* Without a leader, a member cannot tell that a saved token is outdated. */}
+        {me.error && currentCredentials() && <button onClick={() => void signOut()}>Sign in again</button>}
       </main>
     );
   }
   return (
     <SessionContext.Provider value={session}>
-      <Frame gone={gone} />
+      <Frame key={session.user} gone={gone} />
     </SessionContext.Provider>
   );
 }

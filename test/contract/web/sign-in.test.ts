@@ -96,12 +96,13 @@ it('audits the first of equal polled reads and counts the others, but merges not
   const count = (name: string): number =>
     service.audit.reduce((sum, line) => sum + (String(line['method']).endsWith(name) ? Number(line['count']) : 0), 0);
   for (let n = 0; n < 3; n++) {
-    await page.ok('POST /streams/s/events', { events: [{ type: 't' }] });
-    await page.ok('GET /streams/s/events');
+    await page.ok(`POST /streams/s${n}/events`, { events: [{ type: 't' }] });
+    await page.ok(`GET /events/lookup?event=0@s${n}`);
+    await page.ok('GET /streams/s0/events');
     await admin.ok('GET /streams');
   }
   await service.access.trail.flush();
-  expect(['ReadStream', 'AppendEvent', 'ListStreams'].map(count)).toEqual([1, 3, 3]);
+  expect(['ReadStream', 'AppendEvent', 'ListStreams'].map(count)).toEqual([2, 3, 3]);
   service.access.stop();
-  expect(count('ReadStream')).toBe(3);
+  expect(count('ReadStream')).toBe(6);
 });

@@ -27,7 +27,12 @@ export interface Site {
 }
 
 /** Starts the members, and waits until the administrator can call them. */
-export async function startSite(members: number, hasLogin: boolean, archives = false): Promise<Site> {
+export async function startSite(
+  members: number,
+  hasLogin: boolean,
+  archives = false,
+  flags: readonly string[] = [],
+): Promise<Site> {
   const directory = await temporaryDirectory();
   const file = (name: string, content: string | Buffer): string => {
     writeFileSync(join(directory.path, name), content);
@@ -42,7 +47,7 @@ export async function startSite(members: number, hasLogin: boolean, archives = f
   const ports = await freePorts(members);
   const portOf = (name: string): string => String(ports[Number(name.slice('node-'.length)) - 1]);
   const cluster = await startCluster(directory.path, members, {
-    flags: (name) => ['--metrics-port', portOf(name), ...(hasLogin ? secured : []), ...archived],
+    flags: (name) => ['--metrics-port', portOf(name), ...(hasLogin ? secured : []), ...archived, ...flags],
     client: hasLogin ? { tls: { ca: testTls.cert }, credentials: { username: 'admin', password: PASSWORD } } : {},
   });
   const client = cluster.client();

@@ -4,11 +4,13 @@
 import type { VNode } from 'preact';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { grouped } from '../core/format.ts';
+import { go, link } from '../core/route.ts';
 import type { Route } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { eventLink } from '../events/event-cells.tsx';
 import { EventList, listCommand } from '../events/event-list.tsx';
 import { CommandButton } from '../parts/copy.tsx';
+import { Field, Select, valuesOf } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Empty } from '../parts/states.tsx';
 import type { Column } from '../parts/table.tsx';
@@ -16,6 +18,7 @@ import { Badge, Text, Time } from '../parts/text.tsx';
 
 /** An entry is shorter than this. */
 const SOURCE = { streamId: '$audit', payloadBytesMax: 4_096 };
+const OUTCOMES = { '': 'any', ok: 'ok', denied: 'denied', limited: 'limited' };
 
 const COLUMNS: Column<StoredEvent>[] = [
   ['Entry', (event) => <a href={eventLink(event)}>{grouped(event.revision)}</a>, 'place'],
@@ -29,18 +32,39 @@ const COLUMNS: Column<StoredEvent>[] = [
 
 /** Shows the audit trail. */
 export function Audit({ params }: Route): VNode {
+  const [user = '', outcome = '', text = ''] = ['user', 'outcome', 'text'].map((name) => params.get(name) ?? '');
+  // The server writes entries as compact JSON, so a search for text can match a whole field.
+  const texts = [user && `"user":${JSON.stringify(user)}`, outcome && `"outcome":${JSON.stringify(outcome)}`, text];
+  const isFiltered = texts.some(Boolean);
+  const { streamId: stream, payloadBytesMax } = SOURCE;
+  const source = isFiltered ? { stream, includeSystem: true, text: texts.filter(Boolean), payloadBytesMax } : SOURCE;
+  const onSubmit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const values = valuesOf(new FormData(event.target as HTMLFormElement));
+    go(link('audit', { user: values('user').trim(), outcome: values('outcome'), text: values('text').trim() }));
+  };
   return (
     <>
       <Heading title="Audit trail">
-        <CommandButton command={listCommand(SOURCE, params)} />
+        <CommandButton command={listCommand(source, params)} />
       </Heading>
-      <EventList source={SOURCE} params={params} columns={COLUMNS}>
-        <Empty title="The store has no audit entries">
-          <p>
-            Start all members with <code>--authentication --audit-retention 90d</code> to keep refusals and
-            administrative calls here. Without a retention, they are only in the members’ logs.
-          </p>
-        </Empty>
+      <form class="filters" onSubmit={onSubmit}>
+        <Field label="User" name="user" value={user} />
+        <Select label="Outcome" name="outcome" value={outcome} options={OUTCOMES} />
+        <Field label="Text" name="text" value={text} placeholder="Method, target or address" />
+        <button>Filter</button>
+      </form>
+      <EventList source={source} params={params} columns={COLUMNS}>
+        {isFiltered ? (
+          <Empty title="No audit entry matches" />
+        ) : (
+          <Empty title="The store has no audit entries">
+            <p>
+              Start all members with <code>--authentication --audit-retention 90d</code> to keep refusals and
+              administrative calls here. Without a retention, they are only in the members’ logs.
+            </p>
+          </Empty>
+        )}
       </EventList>
     </>
   );

@@ -1,20 +1,24 @@
 /**
- * Calls the HTTP API of the member that served the page. The credentials stay in this tab.
+ * Calls the HTTP API of the member that served the page.
  */
+import { POLLING, STORE_NAME } from '../../page-headers.ts';
 import { sleep } from '../time.ts';
-import { refresh } from './refresh.ts';
+import { currentCredentials, setCredentials } from './credentials.ts';
 
 type Value = string | number | boolean | null | undefined;
 /** Parameters of a URL. A list repeats its name; empty values and `false` are left out. */
 export type Query = Readonly<Record<string, Value | readonly string[]>>;
 
-/** A proxy may serve several stores under one origin, and none may get the password of another. */
-const CREDENTIALS = `graveyar-credentials:${location.pathname}`;
 /** The server's own deadline is 30 seconds. */
 const ANSWER_MILLIS = 35_000;
 const ATTEMPTS_MAX = 10;
 /** The pause before a call is repeated. */
 export const RETRY_MILLIS = 1_000;
+const ADDRESS = location.host + location.pathname.replace(/\/[^/]*$/, '');
+
+/** The name of the store that has answered last, or the page's address if the store has none. */
+export let storeName = ADDRESS;
+let renewal: Promise<unknown> = Promise.resolve();
 
 /** A call has failed. `status` is that of HTTP, or 0 if the member did not answer. */
 export class ApiError extends Error {
@@ -41,16 +45,17 @@ export function unless(...codes: string[]): (error: unknown) => null {
   };
 }
 
-/** Sets the header Authorization of all later calls; null signs out. */
-export function setCredentials(header: string | null): void {
-  if (header === null) sessionStorage.removeItem(CREDENTIALS);
-  else sessionStorage.setItem(CREDENTIALS, header);
-  refresh();
+/** Runs `renew`, which replaces the credentials. A read that is refused meanwhile is repeated. */
+export function whileRenewing(renew: () => Promise<void>): Promise<void> {
+  const renewed = renew();
+  renewal = Promise.allSettled([renewed]);
+  return renewed;
 }
 
-/** Returns false if a certificate or a proxy has signed the user in, or nobody is signed in. */
-export function hasCredentials(): boolean {
-  return sessionStorage.getItem(CREDENTIALS) !== null;
+/** Sends a POST request without a body, with other credentials than the current ones. */
+export function sendAs<T>(authorization: string, path: string, query: Query): Promise<T> {
+  // A sign-out must arrive even if the user closes the tab right away.
+  return call(path + queryText(query), { method: 'POST', keepalive: true }, authorization);
 }
 
 /** Returns the query of a URL with its question mark, or nothing. */
@@ -91,13 +96,19 @@ async function call<T>(url: string, init: RequestInit, authorization?: string): 
 }
 
 async function request(url: string, init: RequestInit, given?: string): Promise<Response> {
-  const authorization = given ?? sessionStorage.getItem(CREDENTIALS);
-  const headers = { 'content-type': 'application/json', ...(authorization === null ? {} : { authorization }) };
+  const authorization = given ?? currentCredentials()?.header;
+  const headers = { 'content-type': 'application/json', [POLLING]: 'true', ...(authorization && { authorization }) };
   const response = await fetch(`api/v1/${url}`, { ...init, headers }).catch(noAnswer);
+  if (response.ok || response.status === 401)
+    storeName = decodeURIComponent(response.headers.get(STORE_NAME) ?? '') || ADDRESS;
   if (response.ok) return response;
-  // Credentials that were refused are not sent again: the server delays those who guess.
-  const isStored = authorization !== null && authorization === sessionStorage.getItem(CREDENTIALS);
-  if (response.status === 401 && isStored) setCredentials(null);
+  // Only reads count, because a change of the password gets this status for a typing error too.
+  if (response.status === 401 && given === undefined && init.method === undefined) {
+    await renewal;
+    if (authorization !== currentCredentials()?.header) return request(url, init);
+    // Credentials that were refused are not sent again: the server delays those who guess.
+    if (authorization !== undefined) setCredentials(null);
+  }
   const { error } = (await response.json().catch(() => ({}))) as { error?: { code: string; message: string } };
   if (error !== undefined) throw new ApiError(response.status, error.code, error.message);
   // The answer is that of a proxy.

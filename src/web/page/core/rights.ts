@@ -16,7 +16,7 @@ export interface Session extends Me {
   /** Whether the user may take the action on at least some streams. */
   readonly maySome: (action: 'read' | 'append') => boolean;
   readonly mayOn: (need: keyof typeof NEEDS, streamId: string, acl?: Metadata['acl']) => boolean;
-  readonly mayChange: (group: Group) => boolean;
+  readonly mayChange: (group: Group, action?: GroupAction) => boolean;
 }
 
 export const SessionContext = createContext<Session | null>(null);
@@ -37,11 +37,11 @@ export function sessionOf(me: Me): Session {
       if (NEEDS[need].action !== 'read' && streamId.startsWith('$')) return false;
       return mayTouch(rights, NEEDS[need], streamId, { ...NO_LISTS, ...acl });
     },
-    mayChange: ({ source: { streamId, all } }) => {
+    mayChange: ({ source: { streamId, all } }, action = 'group-admin') => {
       const prefix = all?.filter?.streamPrefix;
       const filter = prefix === undefined ? null : ({ kind: 'stream-prefix', prefix } as const);
       const whole = { kind: 'all', filter, includeSystem: all?.includeSystem ?? false } as const;
-      return mayTouchSource(rights, 'group-admin', streamId === undefined ? whole : { kind: 'stream', streamId });
+      return mayTouchSource(rights, action, streamId === undefined ? whole : { kind: 'stream', streamId });
     },
   };
 }

@@ -1,6 +1,7 @@
 /**
  * The parts of the HTTP API's answers that the page uses. `proto/graveyar/v1` describes the fields.
  */
+import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { StreamAcl } from '../../../domain/removal/metadata-document.ts';
 import type { Grant } from '../../../security/role.ts';
 
@@ -120,7 +121,7 @@ export interface Group {
     readonly streamId?: string;
     readonly all?: { readonly filter?: Filter; readonly includeSystem: boolean };
   };
-  readonly settings: { readonly strategy: string; readonly retriesMax: number };
+  readonly settings: GroupSettings;
   readonly consumers: readonly { readonly name: string; readonly inFlight: number }[];
   readonly inFlight: number;
   readonly delayed: number;
@@ -129,6 +130,18 @@ export interface Group {
   readonly lagMillis: number;
   readonly lagIsUpperBound: boolean;
   readonly stall?: { readonly message: string };
+  readonly webhook?: Webhook;
+}
+
+export interface Webhook {
+  readonly url: string;
+  readonly headerNames: readonly string[];
+  readonly hasAuthority: boolean;
+  readonly batchMax: number;
+  readonly requestsMax: number;
+  readonly refusals: readonly number[];
+  readonly owner: string;
+  readonly overlapMillis: number;
 }
 
 export interface Role {

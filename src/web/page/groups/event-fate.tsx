@@ -120,7 +120,7 @@ function FateItem({ group, state, reason, attempts, parkedId, parkedAt }: Fate):
         </a>{' '}
         <Badge tone={tone}>{word}</Badge>{' '}
         <span class="note">
-          {attempts > 0 && counted(attempts, 'attempt')} {parkedAt !== undefined && <Time of={parkedAt} />}
+          {attempts > 0 && counted(attempts, 'attempt')} {parkedAt !== undefined && ['· ', <Time of={parkedAt} />]}
         </span>
         <p class={state === 'parked' ? '' : 'note'}>
           <Text of={reason || usual} />

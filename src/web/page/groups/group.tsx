@@ -1,9 +1,9 @@
 /**
- * One consumer group: its lag, its consumers, and its parked events to replay or discard.
+ * One consumer group: its lag, its consumers or webhook, and its parked events.
  */
 import type { VNode } from 'preact';
 import { counted } from '../../../lib/text/quantities.ts';
-import { get, send } from '../core/api.ts';
+import { get, send, unless } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { here, link } from '../core/route.ts';
@@ -11,13 +11,17 @@ import type { Route } from '../core/route.ts';
 import type { Group, StoredEvent } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { eventLink } from '../events/event-cells.tsx';
+import { Chart } from '../overview/charts.tsx';
+import { isUnattended } from '../overview/problems.ts';
 import { CommandButton, CommandLine } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty, Notice } from '../parts/states.tsx';
 import { Pager, Table } from '../parts/table.tsx';
 import { Facts, Text, Time } from '../parts/text.tsx';
+import { GroupActions } from './group-form.tsx';
 import { lagText, sourceText } from './groups.tsx';
+import { WebhookSection } from './webhook.tsx';
 
 const POLL_MILLIS = 2_000;
 /**
@@ -25,6 +29,7 @@ const POLL_MILLIS = 2_000;
  * changes, they are loaded at once.
  */
 const PARKED_POLL_MILLIS = 10_000;
+const HISTORY_POLL_MILLIS = 5_000;
 const PAGE_EVENTS = 50;
 
 interface Parked {
@@ -37,6 +42,7 @@ interface Parked {
 
 /** Shows the consumer group that the URL names. */
 export function GroupView({ params }: Route): VNode {
+  const { mayChange } = useSession();
   const name = params.get('name') ?? '';
   const loaded = useLoad((signal) => get<{ group: Group }>('groups/-', { name }, signal), name, POLL_MILLIS);
   return (
@@ -45,6 +51,7 @@ export function GroupView({ params }: Route): VNode {
         <CommandButton command={{ verb: 'groups show', name }}>
           <CommandLine command={{ verb: 'groups parked', name }} />
         </CommandButton>
+        {loaded.value && mayChange(loaded.value.group) && <GroupActions group={loaded.value.group} />}
       </Heading>
       <Await on={loaded}>
         {({ group }) => (
@@ -54,6 +61,7 @@ export function GroupView({ params }: Route): VNode {
                 <Text of={group.stall.message} />
               </Notice>
             )}
+            {isUnattended(group) && <Notice tone="warning" title="This consumer group has work, but no consumer" />}
             <Facts
               as="tiles"
               of={[
@@ -71,13 +79,37 @@ export function GroupView({ params }: Route): VNode {
                 ['Strategy', group.settings.strategy, <Text of={sourceText(group)} />],
               ]}
             />
-            <h2>Consumers</h2>
-            <Consumers group={group} />
+            <LagCharts name={name} />
+            {(group.webhook === undefined || group.consumers.length > 0) && (
+              <>
+                <h2>Consumers</h2>
+                <Consumers group={group} />
+              </>
+            )}
             <ParkedEvents group={group} after={params.get('after')} />
+            <WebhookSection group={group} />
           </>
         )}
       </Await>
     </>
+  );
+}
+
+function LagCharts({ name }: { name: string }): VNode {
+  type Answer = { history?: Record<'time' | 'lagEvents' | 'lagMillis', number[]> };
+  const { value } = useLoad(
+    // A member of an older release refuses the parameter. The view above reports all other errors.
+    (signal) => get<Answer>('groups/-', { name, includeHistory: true }, signal).catch(unless('INVALID_ARGUMENT')),
+    name,
+    HISTORY_POLL_MILLIS,
+  );
+  const { time = [], lagEvents = [], lagMillis = [] } = value?.history ?? {};
+  const blank = 'The leader has no samples yet';
+  return (
+    <div class="charts">
+      <Chart title="Lag, events" blank={blank} time={time} values={lagEvents} />
+      <Chart title="Oldest waiting, seconds" blank={blank} time={time} values={lagMillis.map((one) => one / 1000)} />
+    </div>
   );
 }
 
@@ -135,9 +167,9 @@ function ParkedEvents({ group, after }: { group: Group; after: string | null }):
                     ) : (
                       'removed'
                     ),
-                  'lead',
+                  'lead parked-event',
                 ],
-                ['Type', ({ event }) => <Text of={event?.type ?? ''} />],
+                ['Type', ({ event }) => <Text of={event?.type ?? ''} />, 'parked-type'],
                 ['Reason', ({ reason }) => <Text of={reason} />],
                 ['Attempts', ({ attempts }) => grouped(attempts), 'number'],
                 ['Parked', ({ parkedAt }) => <Time of={parkedAt} />, 'time'],

@@ -9,11 +9,13 @@ import { here, link } from '../core/route.ts';
 import type { Route } from '../core/route.ts';
 import type { Group } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
+import { isUnattended } from '../overview/problems.ts';
 import { CommandButton, CommandLine } from '../parts/copy.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
 import { Pager, Table } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
+import { NewGroup } from './group-form.tsx';
 
 const POLL_MILLIS = 2_000;
 
@@ -30,6 +32,7 @@ export function Groups({ params }: Route): VNode {
     <>
       <Heading title="Consumer groups">
         <CommandButton command={{ verb: 'groups list' }} />
+        {may('group-admin') && <NewGroup />}
       </Heading>
       <Await on={loaded}>
         {({ groups, more }) => (
@@ -104,7 +107,10 @@ export function sourceText({ source: { streamId, all } }: Group): string {
   return kinds.find(Boolean) ?? 'all';
 }
 
-function GroupState({ group: { stall, consumers } }: { group: Group }): VNode {
+function GroupState({ group }: { group: Group }): VNode {
+  const { stall, consumers, webhook } = group;
   if (stall !== undefined) return <Badge tone="bad">stalled</Badge>;
+  if (isUnattended(group)) return <Badge tone="warning">needs a consumer</Badge>;
+  if (webhook !== undefined && consumers.length > 0) return <Badge tone="good">pushing</Badge>;
   return consumers.length === 0 ? <Badge>no consumers</Badge> : <Badge tone="good">running</Badge>;
 }

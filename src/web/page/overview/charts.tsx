@@ -72,7 +72,8 @@ interface ChartProps {
   values: (number | null)[];
 }
 
-function Chart({ title, blank, time, values }: ChartProps): VNode {
+/** Shows one series over time. */
+export function Chart({ title, blank, time, values }: ChartProps): VNode {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
   const [pointed, setPointed] = useState<number | null>(null);

@@ -155,9 +155,19 @@ function ofCertificates({ name, certificates, now }: Server): Problem[] {
   });
 }
 
-function ofGroup({ name: group, stall, parked }: Group): Problem[] {
-  if (stall !== undefined) return [bad(`The consumer group ${group} is stalled`, stall.message, { group })];
-  const title = `The consumer group ${group} has ${counted(parked, 'parked event')}`;
-  const advice = `Remove the cause, and then replay or discard ${parked === 1 ? 'it' : 'them'}.`;
-  return parked === 0 ? [] : [warning(title, advice, { group })];
+/** Returns whether events wait although nobody handles them. A webhook reports a stall instead. */
+export function isUnattended({ consumers, lagEvents, webhook }: Group): boolean {
+  return consumers.length === 0 && lagEvents > 0 && webhook === undefined;
+}
+
+function ofGroup(status: Group): Problem[] {
+  const { name: group, stall, parked, lagMillis } = status;
+  const subject = `The consumer group ${group}`;
+  if (stall !== undefined) return [bad(`${subject} is stalled`, stall.message, { group })];
+  const toStart = `The oldest event has waited ${age(lagMillis)}. Start a consumer, or delete the consumer group.`;
+  const toSettle = `Remove the cause, and then replay or discard ${parked === 1 ? 'it' : 'them'}.`;
+  return [
+    isUnattended(status) && warning(`${subject} has work, but no consumer`, toStart, { group }),
+    parked > 0 && warning(`${subject} has ${counted(parked, 'parked event')}`, toSettle, { group }),
+  ].filter((problem) => problem !== false);
 }

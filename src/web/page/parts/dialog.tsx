@@ -7,6 +7,7 @@ import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { refresh } from '../core/refresh.ts';
 import { Form } from './form.tsx';
 import type { FormProps, Values } from './form.tsx';
+import { StoreName } from './store-name.tsx';
 
 /** The name of the event on `document` whose detail is the text of a toast. */
 export const TOAST = 'graveyar-toast';
@@ -46,6 +47,7 @@ export function Dialog({ title, onClose, drawer = false, children }: DialogProps
       onCancel={onCancel}
       onMouseDown={onMouseDown}
     >
+      <StoreName />
       <div class="title">
         <h2 id={id}>{title}</h2>
         <button type="button" class="quiet" aria-label="Close" onClick={onClose}>

@@ -77,7 +77,7 @@ interface FieldProps {
   hint?: string | undefined;
   placeholder?: string;
   required?: boolean;
-  type?: 'password';
+  type?: 'password' | 'datetime-local';
   autocomplete?: string;
   /** Setting this makes the field a text area. */
   rows?: number;
@@ -101,6 +101,29 @@ export function Field({ label, value = '', hint, rows, type, ...rest }: FieldPro
         <textarea {...shared} {...described} rows={rows} />
       )}
       {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+interface SelectProps extends Pick<FieldProps, 'label' | 'name' | 'value'> {
+  /** The labels by their values. The first is the default. */
+  options: Readonly<Record<string, string>>;
+}
+
+/** A list to choose from, with its label. */
+export function Select({ label, name, value, options }: SelectProps): VNode {
+  const id = useId();
+  useLayoutEffect(() => {
+    if (value !== undefined) (document.getElementById(id) as HTMLSelectElement).value = String(value);
+  }, [value]);
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <select id={id} name={name}>
+        {Object.entries(options).map(([option, text]) => (
+          <option value={option}>{text}</option>
+        ))}
+      </select>
     </div>
   );
 }

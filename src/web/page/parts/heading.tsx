@@ -5,6 +5,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { printable } from '../../../lib/text/printable.ts';
+import { storeName } from '../core/api.ts';
 import { Text } from './text.tsx';
 
 interface HeadingProps {
@@ -19,7 +20,9 @@ interface HeadingProps {
 export function Heading({ title, above, children }: HeadingProps): VNode {
   const heading = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => {
-    document.title = `${printable(title)} · graveyar_db`;
+    document.title = printable(`${title} · ${storeName} · graveyar_db`);
+  });
+  useLayoutEffect(() => {
     if (document.querySelector('dialog[open]') === null) heading.current?.focus();
   }, [title]);
   return (

@@ -1,0 +1,190 @@
+/**
+ * The dialogs that create, change and delete a consumer group. The server validates the values.
+ */
+import type { VNode } from 'preact';
+import { formatDuration } from '../../../config/duration.ts';
+import { DEFAULT_GROUP_SETTINGS } from '../../../domain/consumer-group.ts';
+import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
+import { counted } from '../../../lib/text/quantities.ts';
+import { send } from '../core/api.ts';
+import { parseList } from '../core/format.ts';
+import { useSession } from '../core/rights.ts';
+import { go, link } from '../core/route.ts';
+import type { Group } from '../core/shapes.ts';
+import { Action } from '../parts/dialog.tsx';
+import { Check, Field, Select } from '../parts/form.tsx';
+import type { Values } from '../parts/form.tsx';
+import { Text } from '../parts/text.tsx';
+import { requiredCount, requiredMillis } from './required-numbers.ts';
+import { ShownSecret, WebhookFields, webhookOf } from './webhook.tsx';
+
+const SOURCES: Readonly<Record<string, string>> = {
+  streamPrefix: 'Stream prefix',
+  streamId: 'Stream',
+  query: 'Types and tags',
+  typePrefix: 'Type prefix',
+  streamRegex: 'Regular expression for streams',
+  typeRegex: 'Regular expression for types',
+  all: 'All events',
+};
+const STARTS = { first: 'With the first event', end: 'With new events', time: 'At a time', after: 'After an event' };
+const STRATEGIES = {
+  ordered: 'ordered: in order for each stream',
+  'by-tag': 'by-tag: in order for each tag',
+  'round-robin': 'round-robin: without order',
+  single: 'single: one consumer, the others stand by',
+};
+const POLICIES = { continue: 'Deliver the later events', hold: 'Park the later events of its stream or tag' };
+const NUMBERS: readonly (readonly [keyof GroupNumbers, string])[] = [
+  ['retriesMax', 'Retries'],
+  ['acknowledgeMillis', 'Time limit'],
+  ['firstRetryMillis', 'First retry'],
+  ['longestRetryMillis', 'Longest retry'],
+  ['consumersMax', 'Most consumers'],
+  ['inFlightMax', 'In flight per consumer'],
+  ['checkpointEvents', 'Events per checkpoint'],
+  ['checkpointMillis', 'Checkpoint interval'],
+  ['bufferEvents', 'Buffered events'],
+];
+
+/** The action that creates a consumer group, perhaps with a webhook. */
+export function NewGroup(): VNode {
+  const { may } = useSession();
+  const run = async (values: Values): Promise<string | VNode> => {
+    const name = values('name');
+    const settings = changedSettings(values, DEFAULT_GROUP_SETTINGS);
+    const group = { name, source: sourceOf(values), ...startOf(values), settings };
+    if (values('pushes') !== '') {
+      await send('POST', 'webhooks', {}, { group, webhook: webhookOf(values) });
+      return <ShownSecret secret={values('secret')} />;
+    }
+    await send('POST', 'groups', {}, group);
+    go(link('group', { name }));
+    return `Created the consumer group ${name}`;
+  };
+  return (
+    <Action label="New consumer group" title="New consumer group" button="Create" run={run}>
+      {(values) => (
+        <>
+          <Field label="Name" name="name" required />
+          <SourceFields values={values} />
+          <SettingFields values={values} settings={DEFAULT_GROUP_SETTINGS} isOpen={false} />
+          {may('group-push') && <Check name="pushes">Push the events to a webhook</Check>}
+          {values('pushes') !== '' && <WebhookFields values={values} />}
+        </>
+      )}
+    </Action>
+  );
+}
+
+/** The actions that change and delete a consumer group. */
+export function GroupActions({ group: { name, settings, parked } }: { group: Group }): VNode {
+  const change = async (values: Values): Promise<string> => {
+    await send('PATCH', 'groups/-', { name }, { settings: changedSettings(values, settings) });
+    return `Saved the consumer group ${name}`;
+  };
+  const remove = async (): Promise<string> => {
+    await send('DELETE', 'groups/-', { name });
+    go(link('groups'), 'replace');
+    return `Deleted the consumer group ${name}`;
+  };
+  return (
+    <>
+      <Action label="Settings" title={<Text of={`Settings of ${name}`} />} button="Save" run={change}>
+        {(values) => (
+          <>
+            <SettingFields values={values} settings={settings} isOpen />
+            <p class="note">After a change, the consumers connect again.</p>
+          </>
+        )}
+      </Action>
+      <Action danger label="Delete" title={<Text of={`Delete the consumer group ${name}?`} />} run={remove}>
+        <p>
+          Its consumers stop. Its progress and its list of {counted(parked, 'parked event')} are lost for good. The
+          streams do not change.
+        </p>
+      </Action>
+    </>
+  );
+}
+
+function SourceFields({ values }: { values: Values }): VNode {
+  const kind = values('source') || 'streamPrefix';
+  return (
+    <>
+      <div class="columns pairs">
+        <Select label="Select events by" name="source" options={SOURCES} />
+        {kind === 'query' && <Field label="Types" name="types" hint="Any of these, separated by commas" />}
+        {kind === 'query' && <Field label="Tags" name="tags" hint="All of these, separated by commas" />}
+        {kind !== 'query' && kind !== 'all' && <Field label={SOURCES[kind] ?? ''} name="selected" required />}
+      </div>
+      <div class="columns pairs">
+        <Select label="Start" name="start" options={STARTS} />
+        {values('start') === 'time' && <Field label="Local time" name="time" type="datetime-local" required />}
+        {values('start') === 'after' && (
+          <Field label={kind === 'streamId' ? 'After revision' : 'After position'} name="after" required />
+        )}
+      </div>
+    </>
+  );
+}
+
+function sourceOf(values: Values): object {
+  const kind = values('source');
+  if (kind === 'streamId') return { streamId: values('selected') };
+  if (kind === 'all') return { all: {} };
+  if (kind !== 'query') return { all: { filter: { [kind]: values('selected') } } };
+  // An empty list would select nothing, so it is left out.
+  const lists = ['types', 'tags'].map((name) => [name, parseList(values(name))] as const);
+  const given = lists.filter(([, list]) => list.length > 0);
+  if (given.length === 0) throw new Error('name at least one type or one tag');
+  return { all: { filter: { query: { items: [Object.fromEntries(given)] } } } };
+}
+
+function startOf(values: Values): object {
+  const start = values('start');
+  if (start === 'time') return { fromTime: new Date(values('time')).toISOString() };
+  if (start === 'after') return { after: requiredCount(values('after'), 'the start') };
+  return start === 'end' ? { end: true } : {};
+}
+
+function SettingFields(props: { values: Values; settings: GroupSettings; isOpen: boolean }): VNode {
+  const { values, settings, isOpen } = props;
+  return (
+    <>
+      <Select label="Strategy" name="strategy" options={STRATEGIES} value={settings.strategy} />
+      {values('strategy') === 'by-tag' && (
+        <Field label="Tag prefix" name="tagPrefix" value={settings.tagPrefix} placeholder="customer:" required />
+      )}
+      <Select label="After an event is parked" name="parkedPolicy" options={POLICIES} value={settings.parkedPolicy} />
+      <details open={isOpen}>
+        <summary>Retries and limits</summary>
+        <div class="columns pairs">
+          {NUMBERS.map(([name, label]) => (
+            <Field
+              label={label}
+              name={name}
+              value={isDuration(name) ? formatDuration(settings[name]) : settings[name]}
+            />
+          ))}
+        </div>
+      </details>
+    </>
+  );
+}
+
+/** Returns only what the user has changed, so that the changes of other people stay. */
+function changedSettings(values: Values, before: GroupSettings): object {
+  const words = ['strategy', 'parkedPolicy', 'tagPrefix'] as const;
+  const typed: (readonly [keyof GroupSettings, string | number])[] = [
+    ...words.map((name) => [name, values(name) || before[name]] as const),
+    ...NUMBERS.map(
+      ([name, label]) => [name, (isDuration(name) ? requiredMillis : requiredCount)(values(name), label)] as const,
+    ),
+  ];
+  return Object.fromEntries(typed.filter(([name, value]) => value !== before[name]));
+}
+
+function isDuration(name: string): boolean {
+  return name.endsWith('Millis');
+}

@@ -33,7 +33,7 @@ export async function openShop(client: GraveyarClient): Promise<void> {
   await worker.finished;
 }
 
-/** The id of the first event is the correlation id, and each service spells the keys its own way. */
+/** The id of the first event is the correlation id. Each service spells the keys its own way. */
 async function checkOut(client: GraveyarClient, orderId: number): Promise<void> {
   const append = async (stream: string, event: NewEvent): Promise<string> => {
     const id = uuid();

@@ -25,6 +25,7 @@ const COMMANDS = new Map<string, () => Promise<AddCommand>>([
   ['append', async () => (await import('./events/append-command.ts')).addAppendCommand],
   ['read', async () => (await import('./events/read-command.ts')).addReadCommand],
   ['tail', async () => (await import('./events/tail-command.ts')).addTailCommand],
+  ['query', async () => (await import('./projections/query-command.ts')).addQueryCommand],
   ['streams', async () => (await import('./events/streams-command.ts')).addStreamsCommand],
   ['stream', async () => (await import('./stream/stream-command.ts')).addStreamCommand],
   ['projections', async () => (await import('./projections/projections-command.ts')).addProjectionsCommand],

@@ -27,6 +27,7 @@ describe('a script', () => {
     { erased: true },
     { streamId: 'links', type: '$>', data: '1@order-10' },
     { streamId: 'links', type: '$>', data: '9@gone' },
+    { streamId: '$projections-other-result' },
   ];
   it.each([
     ['fromAll()', [0, 1, 2]],
@@ -39,6 +40,11 @@ describe('a script', () => {
     ['fromQuery({ items: [{ tags: ["x"] }] })', [1]],
   ])('selects by %s', async (source, indexes) => {
     expect(await seen(any('', source), mixed)).toEqual(indexes);
+  });
+
+  it('puts a linked event into the partition of the link', async () => {
+    const { states } = await fold(any('return e.streamId', 'fromStream("links").foreachStream()'), mixed);
+    expect(states).toEqual({ links: '"order-10"' });
   });
 
   it('partitions, transforms, filters, emits and links, in TypeScript', async () => {

@@ -14,6 +14,8 @@ import type { FoldHost, ScriptDefinition, ScriptInput } from './script.ts';
 
 /** An event without a content type may be JSON too. */
 const MAY_BE_JSON = /^$|[/+]json\s*(?:;|$)/i;
+/** Results, and the links of system projections. KurrentDB's scripts do not expect them. */
+const OF_PROJECTIONS = /^\$(?:projections-|bc-|category-|streams$)/;
 const utf8 = new TextDecoder();
 
 /** The events of one script. */
@@ -42,7 +44,7 @@ export class Selection {
     if (input.isDeletion === true) return handlesDeleted;
     if (input.type === LINK_TYPE ? source === null && !includesLinks : !this.#isHandled(input)) return false;
     if (this.#streams.has(input.streamId)) return true;
-    if (isSystemStream(input.streamId)) return false;
+    if (isSystemStream(input.streamId) || OF_PROJECTIONS.test(input.streamId)) return false;
     return source === null || this.#filters.some((filter) => matchesFilter(filter, input));
   }
 
@@ -70,7 +72,7 @@ export class Selection {
       data: isTooLarge ? null : textOf(event.data),
       metadata: textOf(event.metadata) ?? '',
       linkMetadata: event === input ? '' : (textOf(input.metadata) ?? ''),
-      partition: this.#definition.partitioning === 'stream' ? streamId : '',
+      partition: this.#definition.partitioning === 'stream' ? input.streamId : '',
     };
     return input.isDeletion === true ? { ...sent, kind: 'deletion', type: '$deleted', data: null, metadata: '' } : sent;
   }

@@ -12,6 +12,7 @@ export interface Declared {
   readonly calls: [string, unknown[]][];
   handlers?: Readonly<Record<string, Callback>>;
   partitionBy?: Callback;
+  transforms?: true;
 }
 
 /** Defines the global functions. Returns a function that runs a top level from a clean slate. */
@@ -24,6 +25,7 @@ export function declarations(): (topLevel: () => void) => Declared {
       declared.calls.push([name, values]);
       if (name === 'when') declared.handlers = values[0] as Record<string, Callback>;
       else if (name === 'partitionBy') declared.partitionBy = values[0] as Callback;
+      else if (name === 'transformBy' || name === 'filterBy') declared.transforms = true;
       return chain;
     });
 

@@ -94,7 +94,7 @@ export function handling(
     },
     handle(headerText, data, stateText) {
       const header = JSON.parse(headerText) as Header;
-      const { calls, handlers = {} } = declare(script);
+      const { calls, handlers = {}, transforms = false } = declare(script);
       const type = header[1];
       const isNamed = Object.hasOwn(handlers, type) && type !== '$init' && type !== '$deleted';
       const name = header[10] === 'deletion' ? '$deleted' : isNamed ? type : '$any';
@@ -102,18 +102,17 @@ export function handling(
       const returned = handlers[name]?.(before, eventOf(header, data));
       const after = returned === undefined ? before : returned;
       const state = stringify(after, 'the state');
+      if (!transforms) return state;
       let result: unknown = after;
-      let isTransformed = false;
       for (const call of calls) {
         const callback = call[1][0] as (state: unknown) => unknown;
         if (call[0] === 'transformBy') {
           const transformed = callback(result);
           if (transformed === null) return `${state}\n`;
           result = transformed ?? result;
-          isTransformed = true;
         } else if (call[0] === 'filterBy' && !callback(result)) return `${state}\n`;
       }
-      return isTransformed ? `${state}\n${stringify(result, 'the result')}` : state;
+      return `${state}\n${stringify(result, 'the result')}`;
     },
   };
 }

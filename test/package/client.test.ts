@@ -84,6 +84,19 @@ describe.each(VERSIONS)('on Node %s', (version) => {
     expect(await node(version, permission, '--allow-fs-read=*', 'main.mjs')).toBe(OUTPUT);
   });
 
+  it('runs a server projection in the test store, in TypeScript if Node can', async () => {
+    const program = `import { startTestStore } from 'graveyar-client/testing';
+      const { client, stop } = await startTestStore();
+      const count = (type) => 'fromAll().when({ $init: () => 0, $any: (n' + type + ') => n + 1 })';
+      await client.append('cart', [{ type: 'added' }]);
+      await client.serverProjections.create('count', count(''));
+      console.log((await client.serverProjections.state('count', { atLeast: 0 })).state);
+      console.log(await client.serverProjections.create('typed', count(': number')).then(() => 'created', String));
+      await stop();`;
+    const output = await node(version, '--input-type=module', '-e', program);
+    expect(output).toMatch(version === OLDEST ? /^1\n.*TypeScript needs Node 22.13/ : /^1\ncreated/);
+  });
+
   it('gives import and require the same classes, under their own names', async () => {
     const program = `import('graveyar-client').then((imported) => {
       const same = Object.entries(require('graveyar-client')).filter(([name, one]) => imported[name] === one);

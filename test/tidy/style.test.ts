@@ -9,7 +9,15 @@ const FOREIGN_NAMES = new Set([
   ...['maxBackgroundJobs', 'maxConnections', 'maxOpenFiles', 'maxWriteBufferNumber'],
   ...['maxAppendSize', 'maxCheckpointCount', 'maxCheckPointCount', 'maxRetryCount', 'maxSubscriberCount'],
   ...['maxLength', 'maxProperties', 'maxSchemaAgreementWaitSeconds', 'maxSessionMemory', 'MAX_SAFE_INTEGER'],
-  ...['maxAttempts', 'maxItems', 'maxOutputLength', 'maxSockets', 'maxYoungGenerationSizeMb'],
+  ...[
+    'maxAttempts',
+    'maxItems',
+    'maxOutputLength',
+    'maxSockets',
+    'maxYoungGenerationSizeMb',
+    'maxOldGenerationSizeMb',
+    'maxStackSize',
+  ],
 ]);
 
 describe('names', () => {

@@ -37,6 +37,8 @@ export interface ProjectionsOptions {
   readonly logger: Logger;
   /** The bytes for cached states and for transactions, besides the sandbox. Default: 64 MiB. */
   readonly memory?: number;
+  /** The memory of the whole server, which must have room for the sandbox. */
+  readonly memoryLimit?: number;
 }
 
 /** One call of a client. The guard is null without authentication. */
@@ -75,7 +77,7 @@ const STATE_READS_MAX = 16;
 
 export class Projections {
   readonly #options: ProjectionsOptions;
-  readonly #sandbox = new Sandbox();
+  readonly #sandbox: Sandbox;
   readonly #job: LeaderJob<Directory>;
   readonly #stateReads = new ConcurrencyLimit(STATE_READS_MAX);
   /** The newest instance that has started. */
@@ -84,6 +86,7 @@ export class Projections {
   constructor(options: ProjectionsOptions) {
     const { leadership, clock } = options;
     this.#options = options;
+    this.#sandbox = new Sandbox(options);
     this.#job = new LeaderJob({ leadership, clock, starts: 'at-once', start: (signal) => this.#open(signal) });
   }
 

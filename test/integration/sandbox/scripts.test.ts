@@ -191,7 +191,7 @@ describe('a fault', () => {
   });
 
   it('ends a script that is slow in few steps, and no other script', async () => {
-    const hasty = new Sandbox(3);
+    const hasty = new Sandbox({ seconds: 3 });
     const slow = any('const bytes = new Uint8Array(2e7); while (e.position === 1) bytes.fill(1)');
     const [stuck, other] = await Promise.all(
       [slow, any('return e.position')].map((text) => foldAll(hasty, text, [{}, {}])),

@@ -24,6 +24,8 @@ import type { Emitted, ScriptFault, Step } from './script.ts';
 
 /** QuickJS calls its interrupt handler once in so many branches and calls. */
 const STEPS_PER_INTERRUPT = 10_000;
+/** A call of `emit`, `log` or `Math.random` takes about as long as this many steps. */
+const STEPS_PER_HOST_CALL = 200;
 const LOGS_PER_EVENT = 10;
 const LONG_NUMBER = /(?<![\d."])\d{16}/;
 const GUEST = `'use strict'; (host) => {
@@ -174,6 +176,7 @@ export class Machine {
       // The library copies a returned handle, and leaves the original to us.
       let last: JSValueHandle | undefined;
       const callback = (...values: JSValueHandle[]): JSValueHandle => {
+        this.#usage.steps += STEPS_PER_HOST_CALL;
         last?.dispose();
         last = vm.hostToHandle(run(...values.map(String)));
         return last;

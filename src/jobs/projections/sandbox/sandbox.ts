@@ -10,23 +10,35 @@ import { faultText, scriptLimits } from './script.ts';
 import type { Script } from './script.ts';
 import { ScriptThread } from './thread.ts';
 
-/** The memory of the thread while scripts exceed their limits. Each script adds 1 MiB. */
-export const SANDBOX_BYTES = 128 * MiB;
+/** The thread takes up to 128 MiB, and 1 MiB for each script. A smaller server has no such room. */
+const MEMORY_LIMIT_MIN = 512 * MiB;
+
+export interface SandboxOptions {
+  /** The time limit for one event. */
+  readonly seconds?: number;
+  /** The bytes that the whole process may use. Default: no limit. */
+  readonly memoryLimit?: number;
+}
 
 /** The scripts of one server or command. */
 export class Sandbox {
   readonly #thread: ScriptThread;
   readonly #open = new Set<number>();
+  readonly #memoryLimit: number;
   #nextId = 0;
 
-  /** `seconds`: the time limit for one event. */
-  constructor(seconds: number = scriptLimits.seconds) {
+  constructor({ seconds = scriptLimits.seconds, memoryLimit = Infinity }: SandboxOptions = {}) {
+    this.#memoryLimit = memoryLimit;
     this.#thread = new ScriptThread(seconds);
   }
 
   /** Checks and loads a script in JavaScript or TypeScript. Throws INVALID_ARGUMENT. */
   async load(text: string): Promise<Script> {
     validateText(text, 1, scriptLimits.scriptBytes, () => 'script');
+    if (this.#memoryLimit < MEMORY_LIMIT_MIN) {
+      const problem = `cannot run, because the server's memory limit is ${Math.floor(this.#memoryLimit / MiB)} MiB`;
+      throw invalidArgument('script', problem, `a server with at least ${MEMORY_LIMIT_MIN / MiB} MiB`);
+    }
     const scriptId = this.#nextId++;
     this.#open.add(scriptId);
     const close = (): void => {

@@ -68,7 +68,7 @@ export class ScriptThread {
     signal.throwIfAborted();
     const worker = this.#worker ?? (await this.#start());
     const late = Promise.withResolvers<[string]>();
-    let cancelTick = (): void => {};
+    let cancelTick = (): void => undefined;
     const tick = (left: number): void => {
       if (left === 0) late.resolve([`the script takes longer than ${this.#seconds} seconds`]);
       else cancelTick = systemClock.setTimer((this.#seconds * 1000) / TICKS, () => tick(left - 1));

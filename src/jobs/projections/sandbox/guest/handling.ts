@@ -38,7 +38,7 @@ export function handling(
   seal: () => void,
   tooLarge: string,
 ): Guest {
-  let script = (): void => {};
+  let script = (): void => undefined;
   const fail = (message: string): never => {
     throw new Error(message);
   };

@@ -1,0 +1,56 @@
+// Runaway scripts on a real server with the least memory that runs scripts.
+import { expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient } from '../../../src/client/index.ts';
+import { Sandbox } from '../../../src/jobs/projections/sandbox/sandbox.ts';
+import { MiB } from '../../../src/lib/sizes.ts';
+import { peakOf } from '../../abuse/memory-group.ts';
+import { startServerProcess } from '../../support/processes/server-process.ts';
+import { IS_LONG_TIER } from '../../support/runs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const LIMIT_MIB = 512;
+const RUNAWAYS = Object.entries({
+  loop: ['for (;;) try { for (;;); } catch {}', 'steps'],
+  pattern: ['/(a+)+b/.test("a".repeat(99))', 'steps'],
+  recursion: ['(function f() { f() })()', 'call stack'],
+  objects: ['const all = []; for (;;) all.push({})', 'MiB of memory'],
+  buffers: ['const all = []; for (;;) all.push(new Uint8Array(1e6).fill(1))', 'MiB of memory'],
+  state: ['s.text = (s.text ?? "x").repeat(200)', 'the state'],
+  events: ['for (;;) emit("out", "t", {})', '1,001 events'],
+  bytes: ['for (;;) emit("out", "t", "x".repeat(1e6))', 'the output of one event'],
+  ...(IS_LONG_TIER ? { slow: ['const all = new Uint8Array(2e7); for (;;) all.fill(1)', '10 seconds'] } : {}),
+});
+
+it('each is stopped, while appends and another projection go on', async () => {
+  const directory = await temporaryDirectory();
+  const server = await startServerProcess({
+    dataDirectory: directory.path,
+    flags: ['--memory-limit', `${LIMIT_MIB}MiB`],
+  });
+  using client = new GraveyarClient(server.address);
+  onTestFinished(async () => {
+    server.kill('SIGKILL');
+    await server.exited;
+    await directory.remove();
+  });
+  const projections = client.serverProjections;
+  await projections.create('count', 'fromStream("in").when({ $init: () => 0, t: (n) => n + 1 })');
+  for (const [name, [body = '']] of RUNAWAYS)
+    await projections.create(name, `fromStream("in").when({ t(s) { ${body} } })`, { emit: true });
+
+  let appends = 0;
+  do {
+    await client.append('in', [{ type: 't' }], { deadlineMillis: 5000 });
+    appends += 1;
+  } while ((await projections.list()).filter(({ status }) => status !== 'faulted').length > 1);
+
+  for (const [name, [, error]] of RUNAWAYS) expect((await projections.get(name)).error, name).toContain(error);
+  await expect.poll(() => projections.state('count'), { timeout: 30_000 }).toMatchObject({ state: appends });
+  expect(await Array.fromAsync(client.listStreams({ prefix: 'out' }))).toEqual([]);
+  console.log(`${appends} appends meanwhile; peak memory ${peakOf(server.pid)} MiB`);
+  expect(peakOf(server.pid)).toBeLessThan(LIMIT_MIB);
+});
+
+it('a server with less memory refuses scripts', async () => {
+  await expect(new Sandbox({ memoryLimit: LIMIT_MIB * MiB - 1 }).load('fromAll()')).rejects.toThrow('at least 512 MiB');
+});

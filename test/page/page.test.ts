@@ -9,6 +9,7 @@ import { IS_LONG_TIER } from '../support/runs.ts';
 import { ADMIN_TASKS } from './admin-tasks.ts';
 import { EVENT_TASKS } from './event-tasks.ts';
 import { investigates } from './investigations.ts';
+import { PROJECTION_TASKS } from './projection-tasks.ts';
 import { Visitor } from './visitor.ts';
 
 const browser = await launchBrowser();
@@ -52,7 +53,7 @@ function useSite(members: number, hasLogin: boolean, archives = false): void {
 }
 
 function doesAllTasks(inspects: boolean): void {
-  it.each(Object.entries({ ...EVENT_TASKS, ...ADMIN_TASKS }))('%s', (_, task) => {
+  it.each(Object.entries({ ...EVENT_TASKS, ...ADMIN_TASKS, ...PROJECTION_TASKS }))('%s', (_, task) => {
     visitor.inspects = inspects;
     return task(visitor);
   });

@@ -121,7 +121,7 @@ function leaves(type: DescMessage, above: readonly DescField[] = []): Accepted[]
 
 function ownParameters({ answer, method }: Route): [string, Accepted][] {
   const count = { type: 'integer', minimum: 0 };
-  const hasEvents = answer === 'page' || answer === 'live' || method.endsWith('/ListParked');
+  const hasPayloads = answer === 'page' || answer === 'live' || /\/(?:ListParked|GetProjectionState)$/.test(method);
   const schemas: Record<string, Schema> = {
     ...(answer === 'page' && { limit: { ...count, ...PAGE_EVENTS, description: 'Maximum number of events.' } }),
     ...(method.endsWith('/ReadAll') && {
@@ -148,7 +148,7 @@ function ownParameters({ answer, method }: Route): [string, Accepted][] {
     ...(method === MEMBER_SERVICE.history.path && {
       after: { ...count, description: 'Only later samples, in seconds since the epoch.' },
     }),
-    ...(hasEvents && {
+    ...(hasPayloads && {
       payloads: {
         type: 'string',
         enum: PAYLOAD_STYLES,

@@ -25,6 +25,8 @@ import { StoreName } from './parts/store-name.tsx';
 import { Text } from './parts/text.tsx';
 import { SearchBox } from './search/search-box.tsx';
 import { Timeline } from './search/timeline.tsx';
+import { ProjectionView } from './projections/projection.tsx';
+import { Projections } from './projections/projections.tsx';
 import { Stream } from './streams/stream.tsx';
 import { Streams } from './streams/streams.tsx';
 
@@ -37,6 +39,7 @@ const VIEWS: readonly [string, string, (session: Session) => boolean, View][] = 
   ['events', 'All events', ({ maySome }) => maySome('read'), AllEvents],
   ['append', 'Append', ({ maySome }) => maySome('append'), Append],
   ['groups', 'Consumer groups', ({ may }) => may('group-consume'), Groups],
+  ['projections', 'Projections', ({ may }) => may('projection-read'), Projections],
   ['users', 'Users', ({ may }) => may('users'), Users],
   ['roles', 'Roles', ({ may }) => may('users'), Roles],
   ['tokens', 'Tokens', ({ may }) => may('users'), Tokens],
@@ -47,6 +50,7 @@ const DETAILS = new Map<string, View>([
   ['stream', Stream],
   ['timeline', Timeline],
   ['group', GroupView],
+  ['projection', ProjectionView],
   ['append', Append],
 ]);
 

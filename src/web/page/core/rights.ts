@@ -3,19 +3,27 @@
  */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { mayManage, mayTouch, mayTouchSome, mayTouchSource, NEEDS } from '../../../security/decide.ts';
+import {
+  mayManage,
+  mayTouch,
+  mayTouchSome,
+  mayTouchSource,
+  mayUseProjection,
+  NEEDS,
+} from '../../../security/decide.ts';
 import { ADMINISTRATOR } from '../../../security/role.ts';
-import type { ClusterAction, GroupAction } from '../../../security/role.ts';
+import type { ClusterAction, GroupAction, ProjectionAction } from '../../../security/role.ts';
 import type { Group, Me, Metadata } from './shapes.ts';
 
 const NO_LISTS = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 
 /** The user, and what the user may do. */
 export interface Session extends Me {
-  readonly may: (action: ClusterAction | GroupAction) => boolean;
+  readonly may: (action: ClusterAction | GroupAction | ProjectionAction) => boolean;
   /** Whether the user may take the action on at least some streams. */
   readonly maySome: (action: 'read' | 'append') => boolean;
   readonly mayOn: (need: keyof typeof NEEDS, streamId: string, acl?: Metadata['acl']) => boolean;
+  readonly mayChangeProjection: (name: string) => boolean;
   readonly mayChange: (group: Group, action?: GroupAction) => boolean;
 }
 
@@ -37,6 +45,7 @@ export function sessionOf(me: Me): Session {
       if (NEEDS[need].action !== 'read' && streamId.startsWith('$')) return false;
       return mayTouch(rights, NEEDS[need], streamId, { ...NO_LISTS, ...acl });
     },
+    mayChangeProjection: (name) => mayUseProjection(rights, 'projection-admin', name),
     mayChange: ({ source: { streamId, all } }, action = 'group-admin') => {
       const prefix = all?.filter?.streamPrefix;
       const filter = prefix === undefined ? null : ({ kind: 'stream-prefix', prefix } as const);

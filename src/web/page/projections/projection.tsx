@@ -1,0 +1,192 @@
+/**
+ * One server projection: its status and fault, the state of a partition, its script and its log.
+ */
+import type { VNode } from 'preact';
+import { printableLines } from '../../../lib/text/printable.ts';
+import { get, send } from '../core/api.ts';
+import { age, grouped } from '../core/format.ts';
+import { useSession } from '../core/rights.ts';
+import { go, here, link } from '../core/route.ts';
+import type { Route } from '../core/route.ts';
+import { useLoad } from '../core/use-load.ts';
+import { Payload } from '../events/payload.tsx';
+import { CommandButton } from '../parts/copy.tsx';
+import { Action } from '../parts/dialog.tsx';
+import { Field, Form } from '../parts/form.tsx';
+import { Heading } from '../parts/heading.tsx';
+import { Await, Empty, Notice } from '../parts/states.tsx';
+import { Facts, Text } from '../parts/text.tsx';
+import { POLL_MILLIS } from './projections.tsx';
+import type { Projection } from './projections.tsx';
+
+/** Shows the projection and the partition that the URL names. */
+export function ProjectionView({ params }: Route): VNode {
+  const name = params.get('name') ?? '';
+  const mayChange = useSession().mayChangeProjection(name);
+  const loaded = useLoad(
+    (signal) => get<{ projection: Projection }>('projections/-', { name }, signal),
+    name,
+    POLL_MILLIS,
+  );
+  return (
+    <>
+      <Heading title={name || 'Server projection'} above={<a href={link('projections')}>Server projections</a>}>
+        {mayChange && loaded.value && <Actions {...loaded.value.projection} />}
+        <CommandButton command={{ verb: 'projections show', name }} />
+      </Heading>
+      <Await on={loaded}>
+        {({ projection }) => (
+          <>
+            <Summary {...projection} />
+            <h2>State</h2>
+            <Partition name={name} partition={params.get('partition') ?? ''} />
+            <Lines
+              title="Script"
+              lines={projection.script.trimEnd().split(/\r\n?|\n/)}
+              marked={projection.fault?.line}
+            />
+            {projection.logs.length > 0 && <Lines title="Log" lines={projection.logs} />}
+          </>
+        )}
+      </Await>
+    </>
+  );
+}
+
+function Summary({ status, error, fault, owner, position, handledEvents, lagPositions, lagMillis }: Projection): VNode {
+  return (
+    <>
+      {error !== undefined && (
+        <Notice tone="bad" title={`This projection is ${status}`}>
+          <p>
+            <Text of={error} />
+          </p>
+          {fault && (
+            <a href={here({ stream: fault.streamId, revision: fault.revision })}>
+              Event {fault.revision} of <Text of={fault.streamId} />, at position {grouped(fault.position)}
+            </a>
+          )}
+        </Notice>
+      )}
+      <Facts
+        as="tiles"
+        of={[
+          ['Status', status, owner && <Text of={`with the rights of ${owner}`} />],
+          [
+            'Lag in positions',
+            grouped(lagPositions),
+            lagPositions === 0 ? 'no event waits' : `the oldest has waited ${age(lagMillis)}`,
+          ],
+          ['Handled events', grouped(handledEvents), position !== undefined && `up to position ${grouped(position)}`],
+        ]}
+      />
+    </>
+  );
+}
+
+function Actions({ name, status, fault }: Projection): VNode {
+  const change =
+    (verb: string, done: string, body = {}) =>
+    async (): Promise<string> => {
+      await send('POST', `projections/-/${verb}`, { name }, body);
+      return done;
+    };
+  // The keys close an open dialog when its subject changes, so that it cannot act on another one.
+  return (
+    <>
+      {fault && (
+        <Action
+          key={fault.position}
+          label="Skip the event"
+          title={`Skip the event at position ${fault.position}?`}
+          danger
+          run={change('skip', 'The event was skipped', { position: fault.position })}
+        >
+          <p>The states and the output will lack the effects of this event.</p>
+        </Action>
+      )}
+      {status === 'stopped' ? (
+        <Action
+          key="start"
+          label="Start"
+          title="Start this projection?"
+          run={change('start', 'The projection was started')}
+        >
+          <p>It goes on from its checkpoint.</p>
+        </Action>
+      ) : (
+        <Action
+          key="stop"
+          label="Stop"
+          title="Stop this projection?"
+          run={change('stop', 'The projection was stopped')}
+        >
+          <p>Its states stay readable, and fall behind until you start it again.</p>
+        </Action>
+      )}
+    </>
+  );
+}
+
+function Partition({ name, partition }: { name: string; partition: string }): VNode {
+  // As text, numbers keep all their digits.
+  const query = { name, partition, payloads: 'text' };
+  const loaded = useLoad(
+    (signal) => get<{ stateText?: string; resultText?: string }>('projections/-/state', query, signal),
+    query,
+    POLL_MILLIS,
+  );
+  return (
+    <>
+      <Form
+        button="Show"
+        submit={(values) => {
+          go(here({ partition: values('partition') }));
+          return Promise.resolve();
+        }}
+      >
+        <Field
+          name="partition"
+          label="Partition"
+          value={partition}
+          hint="Leave it empty if the script has no partitions."
+        />
+      </Form>
+      <Await on={loaded}>
+        {({ stateText, resultText }) =>
+          stateText ? (
+            <>
+              <Payload title="State" file="state" text={stateText} base64={undefined} />
+              {resultText !== stateText && (
+                <Payload title="Result" file="result" text={resultText} base64={undefined} />
+              )}
+            </>
+          ) : (
+            <Empty title={partition === '' ? 'There is no state without a partition' : 'This partition has no state'} />
+          )
+        }
+      </Await>
+    </>
+  );
+}
+
+function Lines({
+  title,
+  lines,
+  marked,
+}: {
+  title: string;
+  lines: readonly string[];
+  marked?: number | undefined;
+}): VNode {
+  return (
+    <>
+      <h2>{title}</h2>
+      <ol class="card lines" aria-label={title}>
+        {lines.map((line, at) => (
+          <li>{at + 1 === marked ? <mark>{printableLines(line)}</mark> : printableLines(line)}</li>
+        ))}
+      </ol>
+    </>
+  );
+}

@@ -10,7 +10,9 @@ it('prints results up to a point, follows links, names a bad event, and stores n
   const service = await serviceOfTest();
   const client = service.client();
   const sold = (cents: number) => [{ type: 'sold', data: { cents } }];
-  await client.transaction([{ streamId: 'till-1', events: sold(1), createdAt: Date.UTC(2020, 0, 1) * 1000 }], { sequence: true });
+  await client.transaction([{ streamId: 'till-1', events: sold(1), createdAt: Date.UTC(2020, 0, 1) * 1000 }], {
+    sequence: true,
+  });
   await client.append('till-2', [...sold(2), ...sold(4)]);
   await client.append(
     'links',

@@ -11,7 +11,7 @@ import { BUILD_MILLIS, PROGRAMS, run } from './sdk-programs.ts';
 
 const MODULE = 'github.com/kurrent-io/KurrentDB-Client-Go';
 /** The first three only repeat other suites. */
-const LEFT_OUT = '^Test(Streams|PersistentSubscriptions|Misc|ProjectionSuite|OAuthAuthenticationSuite)$';
+const LEFT_OUT = '^Test(Streams|PersistentSubscriptions|Misc|OAuthAuthenticationSuite)$';
 
 it('the suite of the Go SDK has the documented results', { timeout: BUILD_MILLIS }, async () => {
   const { path, remove } = await temporaryDirectory();

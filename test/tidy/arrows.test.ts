@@ -46,6 +46,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'record',
   ],
   'grpc/kurrent': [
+    'jobs/projections',
     'grpc',
     'wire',
     'security',

@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { addServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
@@ -46,8 +47,9 @@ store skips the events whose ids it has. A line without "id" gets one derived fr
 in its stream, and its text. If one of these changes, the event is appended again. Use --name to give a renamed file its
 original name, or to name standard input.
 
---from copies a running KurrentDB or EventStoreDB instead: streams, metadata, ids, times and order, but no system streams
-(users, persistent subscriptions, projections). It reads the events back to verify them. This store must be new, as for
+--from copies a running KurrentDB or EventStoreDB instead: streams, metadata, ids, times and order, and the scripts of
+projections, which arrive stopped. It copies no users, persistent subscriptions or other system streams.
+It reads the events back to verify them. This store must be new, as for
 --keep-times. After an interruption, run the same command again. For a short downtime, import with --events-only while
 the source is in use, stop its writers, and import once more without the flag. The source must not scavenge in between.
 
@@ -95,7 +97,7 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   // Loads the code of the other protocol, which no other client command needs.
   const { runStoreImport } = await import('./from-store/run-store-import.ts');
   const result = await runStoreImport(from, flags, terminal);
-  const { renumbered, leftOut } = result;
+  const { renumbered, leftOut, projections } = result;
   const lines = flags.dryRun === true ? [] : ['verified: the events match the source'];
   if (renumbered.length > 0) {
     lines.push(
@@ -103,6 +105,11 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
     );
   }
   if (leftOut.length > 0) lines.push(`left out ${counted(leftOut.length, 'stream')} ${LEFT_OUT}`);
+  for (const { name, emit, refusal } of projections) {
+    const stopped = `is stopped${emit ? '; starting it emits the events again that it has emitted in the source' : ''}`;
+    const outcome = refusal === null ? stopped : `was left out (--json has its script): ${refusal}`;
+    lines.push(printable(`the projection "${name}" ${outcome}`));
+  }
   await report(result, lines, flags, terminal);
 }
 

@@ -9,6 +9,7 @@ import { unary } from '../calls/unary-call.ts';
 import { GossipService } from '../../wire/gen/bigint/kurrent/v1/gossip.ts';
 import { OperationsService } from '../../wire/gen/bigint/kurrent/v1/operations.ts';
 import { PersistentSubscriptionsService } from '../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import { ProjectionsService } from '../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
 import { ServerFeaturesService } from '../../wire/gen/bigint/kurrent/v1/serverfeatures.ts';
 import { StreamsService } from '../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { UsersService } from '../../wire/gen/bigint/kurrent/v1/users.ts';
@@ -21,6 +22,7 @@ import { clusterInfo } from './gossip.ts';
 import { groupMethods } from './consumer-groups/group-methods.ts';
 import { operationMethods } from './operations.ts';
 import type { StoreParts } from './parts.ts';
+import { projectionMethods } from './projections/projection-methods.ts';
 import { readMethod } from './read/read-call.ts';
 import { RULES } from './rules.ts';
 import { supportedMethods } from './server-features.ts';
@@ -34,7 +36,7 @@ const identity = (message: Uint8Array): Uint8Array => message;
 const nothing = (): null => null;
 
 /** The methods, for `createGrpcServer`. */
-export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster, access }, context) => {
+export const kurrentMethods: MoreMethods = ({ pipeline, groups, projections, cluster, access }, context) => {
   const { clock } = context;
   const admin = cluster?.admin ?? null;
   const parts: StoreParts = { pipeline, pipelineOf: pipelineForCalls(pipeline, context), cluster: admin, clock };
@@ -63,6 +65,15 @@ export const kurrentMethods: MoreMethods = ({ pipeline, groups, cluster, access 
   return [
     ...bindMethods(StreamsService, streams, RULES.streams, context, withLeaderStatus(errorStatus)),
     ...ofGroups,
+    ...(projections === null
+      ? []
+      : bindMethods(
+          ProjectionsService,
+          projectionMethods(parts, projections),
+          RULES.projections,
+          context,
+          errorStatus,
+        )),
     ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
     ...bindMethods(OperationsService, operationMethods(admin), RULES.operations, context, errorStatus),
     ...bindMethods(SessionService, session, RULES.sessions, context, withLeaderStatus(multiStreamErrorStatus)),

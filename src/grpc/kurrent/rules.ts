@@ -4,7 +4,7 @@
  */
 import { METHOD_RULES } from '../access/method-rules.ts';
 
-const { eventStore, groups, access, cluster, health } = METHOD_RULES;
+const { eventStore, groups, projections, access, cluster, health } = METHOD_RULES;
 
 /** The rules of all services. */
 export const RULES = {
@@ -25,6 +25,18 @@ export const RULES = {
     list: groups.listGroups,
     replayParked: groups.replayParked,
     restartSubsystem: groups.updateGroup,
+  },
+  projections: {
+    create: projections.createProjection,
+    update: projections.updateProjection,
+    delete: projections.deleteProjection,
+    enable: projections.startProjection,
+    disable: projections.stopProjection,
+    reset: projections.resetProjection,
+    statistics: projections.listProjections,
+    state: projections.getProjectionState,
+    result: projections.getProjectionState,
+    restartSubsystem: projections.startProjection,
   },
   users: {
     create: access.setUser,

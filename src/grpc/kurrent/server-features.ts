@@ -9,6 +9,7 @@ const COMPATIBLE_VERSION = '26.1.0';
 
 const STREAMS = 'event_store.client.streams.streams';
 const GROUPS = 'event_store.client.persistent_subscriptions.persistentsubscriptions';
+const PROJECTIONS = 'event_store.client.projections.projections';
 const SESSIONS = 'kurrentdb.protocol.v2.streams.streamsservice';
 /** Persistent subscriptions to a stream, and to the whole store. */
 const TARGETS = ['stream', 'all'];
@@ -27,6 +28,10 @@ const METHODS: readonly (readonly [service: string, method: string, ...features:
   [GROUPS, 'replayparked', ...TARGETS],
   [GROUPS, 'list', ...TARGETS],
   [GROUPS, 'restartsubsystem'],
+  [PROJECTIONS, 'create', 'track_emitted_streams'],
+  ...['update', 'delete', 'enable', 'disable', 'reset', 'state', 'result', 'statistics', 'restartsubsystem'].map(
+    (method) => [PROJECTIONS, method] as const,
+  ),
   [SESSIONS, 'appendsession'],
   [SESSIONS, 'appendrecords'],
 ];

@@ -43,6 +43,37 @@ function listed(...events: readonly Partial<RecordedEvent>[]): Pick<SourceStore,
 }
 
 describe('an import from a store', () => {
+  it('brings the newest scripts along, stopped, and names those that cannot run', async () => {
+    const client = (await compatibleService()).client();
+    const defined = (name: string, definition: object): Partial<RecordedEvent> => ({
+      streamId: `$projections-${name}`,
+      type: '$ProjectionUpdated',
+      data: Buffer.from(JSON.stringify({ query: 'fromAll()', mode: 'Continuous', enabled: true, ...definition })),
+    });
+    const source = listed(
+      ...['$streams', 'kept', 'gone'].map((name) => defined(name, {})),
+      defined('kept', { query: 'fromStream("s")', emitEnabled: true }),
+      defined('gone', { deleted: true }),
+      defined('shared', { query: 'fromAll().when({ $initShared() {} })' }),
+      defined('odd', { query: null }),
+      {},
+    );
+    await importStore(source, client, { ...OPTIONS, eventsOnly: true });
+    expect(await client.serverProjections.list()).toEqual([]);
+    for (let run = 0; run < 2; run++) {
+      expect((await importStore(source, client, OPTIONS)).projections).toMatchObject([
+        { name: 'kept', refusal: null },
+        { name: 'shared', refusal: expect.stringContaining('$initShared') as string },
+        { name: 'odd', refusal: 'its definition has an unknown format' },
+      ]);
+    }
+    expect(await client.serverProjections.get('kept')).toMatchObject({
+      script: 'fromStream("s")',
+      emit: true,
+      status: 'stopped',
+    });
+  });
+
   it('brings events, metadata and tombstones over, with a password, and can be repeated', async () => {
     const [source, target] = [await startSecured({ more: kurrentMethods }), await serviceOfTest()];
     const [old, fresh] = [source.as(), target.client()];

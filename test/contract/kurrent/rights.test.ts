@@ -18,8 +18,10 @@ const OPEN = /^(Gossip|ServerFeatures)/;
 async function scene() {
   const service = await startSecured({ more: kurrentMethods });
   const admin = service.as();
-  await admin.access.setRole('owner', [{ actions: ['read', 'append', 'delete', 'group-admin'], streams: 'own-*' }]);
-  await admin.access.setRole('consumer', [{ actions: ['read', 'group-consume'], streams: 'own-*' }]);
+  await admin.access.setRole('owner', [
+    { actions: ['read', 'append', 'delete', 'group-admin', 'projection-admin'], streams: 'own-*' },
+  ]);
+  await admin.access.setRole('consumer', [{ actions: ['read', 'group-consume', 'projection-read'], streams: 'own-*' }]);
   for (const { username, password } of [OWNER, CONSUMER])
     await admin.access.setUser(username, { password, roles: [username] });
   const { client } = service.raw();
@@ -46,9 +48,9 @@ it('the samples and the manual have every method, and all others are unimplement
 });
 
 it.each([
-  ['an owner', 'own-1', OWNER, /^Streams|Persistent/],
+  ['an owner', 'own-1', OWNER, /^Streams|Persistent|Projections/],
   ['an owner', 'foreign-1', OWNER, /Restart/],
-  ['a consumer', 'own-1', CONSUMER, /Read|GetInfo|List/],
+  ['a consumer', 'own-1', CONSUMER, /Read|GetInfo|List|Stat|Result/],
   ['a stranger', 'own-1', null, OPEN],
 ])('%s may call only some methods for %s', async (_, stream, user, allowed) => {
   const { call } = await scene();

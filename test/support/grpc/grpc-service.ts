@@ -13,6 +13,7 @@ import { Status } from '../../../src/wire/gen/google/rpc/status.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { InvariantViolation } from '../../../src/lib/assert.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
+import { Projections } from '../../../src/jobs/projections/projections.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
@@ -44,6 +45,13 @@ export interface GrpcService {
   readonly stop: () => Promise<void>;
 }
 
+const ALWAYS_LEADS = {
+  leader: () => ({ leaderId: 1, endpoint: null, self: true }),
+  async *watch() {
+    // The leader never changes.
+  },
+};
+
 /** Starts a server. `options` override the defaults. */
 export async function startService(options: Partial<GrpcServerOptions> = {}): Promise<GrpcService> {
   const store = await MemoryStore.open();
@@ -58,6 +66,15 @@ export async function startService(options: Partial<GrpcServerOptions> = {}): Pr
       errors.push({ message, fields });
     },
   };
+  const job = {
+    pipeline,
+    store,
+    leadership: ALWAYS_LEADS,
+    access: { actingFor: () => null },
+    clock: systemClock,
+    logger,
+  };
+  const projections = own === null ? null : new Projections(job);
   const server = createGrpcServer({
     pipeline,
     logger,
@@ -69,6 +86,7 @@ export async function startService(options: Partial<GrpcServerOptions> = {}): Pr
     },
     workers: planWorkers({ workers: TEST_WORKERS, garbage: 256 * 1024 * 1024 }),
     ...groups,
+    ...(projections && { projections }),
     ...options,
   });
   const { port } = await server.start();
@@ -94,6 +112,7 @@ export async function startService(options: Partial<GrpcServerOptions> = {}): Pr
     async stop() {
       for (const each of close) each();
       await server.stop(2_000);
+      await projections?.close();
       if (options.pipeline === undefined) await pipeline.stop();
     },
   };

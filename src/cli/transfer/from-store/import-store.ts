@@ -12,6 +12,8 @@ import { EventTimes, withOriginalTime } from '../event-times.ts';
 import { REFUSALS_MAX } from '../import-events.ts';
 import type { ImportResult } from '../import-events.ts';
 import { EventCopy, EXCLUDE, placeOf } from './event-copy.ts';
+import { SourceProjections } from './source-projections.ts';
+import type { ImportedProjection } from './source-projections.ts';
 import { applyEntry, isRenumbered, StreamLedger } from './stream-ledger.ts';
 
 export interface StoreImportOptions {
@@ -30,6 +32,8 @@ export interface StoreImportResult extends Omit<ImportResult, 'notes'> {
   readonly renumbered: readonly string[];
   /** Streams that were not copied, because their names begin with `$`. */
   readonly leftOut: readonly string[];
+  /** They come last, like the metadata. */
+  readonly projections: readonly ImportedProjection[];
 }
 
 /** The part of the progress bar for copying. The rest is for verifying. */
@@ -44,6 +48,7 @@ export async function importStore(
 ): Promise<StoreImportResult> {
   const end = await source.end();
   const ledger = new StreamLedger(exclude);
+  const projections = new SourceProjections();
   const copy = new EventCopy(client, dryRun, interrupted);
   const times = new EventTimes(null);
   const refusals: string[] = [];
@@ -55,6 +60,7 @@ export async function importStore(
     if (event.position > end) break;
     stopIfInterrupted(interrupted);
     onProgress(events, (COPYING * event.position) / Math.max(1, end));
+    if (!exclude.includes(event.streamId)) projections.add(event);
     const revision = ledger.add(event);
     if (revision === null) continue;
     let copied = { ...event, revision, createdAt: times.next(event.createdAt, placeOf(event)) };
@@ -95,5 +101,6 @@ export async function importStore(
     refusals,
     renumbered,
     leftOut: [...ledger.leftOut],
+    projections: eventsOnly || dryRun ? [] : await projections.createIn(client),
   };
 }

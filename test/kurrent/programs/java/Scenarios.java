@@ -25,9 +25,7 @@ public class Scenarios {
     groups(groups);
     all(groups);
     redirection(args[2]);
-    var refused = failure(() -> KurrentDBProjectionManagementClient.from(client).list().get());
-    assert String.valueOf(refused).contains("UNIMPLEMENTED");
-    System.out.println("projections");
+    projections(KurrentDBProjectionManagementClient.from(client));
     client.multiStreamAppend(List.of(part("a"), part("b")).iterator()).get();
     assert ids(name + "b").size() == 1;
     System.out.println("session\nwaiting");
@@ -112,6 +110,18 @@ public class Scenarios {
     assert seen.take().getEvent().getEventId().equals(own.get(1).getEventId());
     consumer.stop();
     System.out.println("all");
+  }
+
+  static void projections(KurrentDBProjectionManagementClient manager) throws Exception {
+    var script = "fromStream('" + stream + "').when({ $init: () => ({ n: 0 }), $any(s) { s.n++ } }).outputState()";
+    manager.create(name, script, CreateProjectionOptions.get().emitEnabled(true)).get();
+    while (manager.getStatus(name).get().getEventsProcessedAfterRestart() < 3) Thread.sleep(200);
+    assert ((Number) manager.getState(name, Map.class).get().get("n")).intValue() == 3;
+    assert ids("$projections-" + name + "-result").size() == 3;
+    manager.disable(name).get();
+    assert manager.list().get().stream().anyMatch(one -> one.getName().equals(name) && one.getStatus().equals("Stopped"));
+    manager.delete(name).get();
+    System.out.println("projections");
   }
 
   static void redirection(String follower) throws Exception {

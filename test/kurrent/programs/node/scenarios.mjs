@@ -77,7 +77,15 @@ assert(listed.some(({ groupName }) => groupName === name));
 await until(() => writer.appendToStream(`${name}_redirected`, first, { streamState: 'no_stream' }));
 console.log('redirection');
 
-await assert.rejects(client.listProjections(), /UNIMPLEMENTED/);
+await client.createProjection(
+  name,
+  `fromStream('${stream}').when({ $init: () => ({ n: 0 }), $any(s) { s.n++ } }).outputState()`,
+);
+await until(async () => (await client.getProjectionState(name)).n === 3);
+assert.equal((await ids(`$projections-${name}-result`)).length, 3);
+await client.disableProjection(name);
+assert.equal((await client.getProjectionStatus(name)).projectionStatus, sdk.STOPPED);
+await client.deleteProjection(name);
 console.log('projections');
 
 await client.multiStreamAppend(

@@ -1,4 +1,5 @@
 """The scenarios of ../../README.md."""
+import json
 import sys
 import time
 from unittest import TestCase
@@ -85,9 +86,24 @@ assert name in [info.group_name for info in redirected(lambda to: to.list_subscr
 redirected(lambda to: to.append_to_stream(name + "_redirected", current_version=StreamState.NO_STREAM, events=first))
 print("redirection")
 
-with raises(exceptions.GrpcError) as refused:
-    client.list_all_projection_statistics()
-assert "UNIMPLEMENTED" in str(refused.exception)
+script = "fromStream('" + stream + "').when({ $init: () => ({ n: 0 }), $any(s) { s.n++ } }).outputState()"
+client.create_projection(name=name, query=script)
+with raises(exceptions.AlreadyExistsError):
+    client.create_projection(name=name, query=script)
+client.update_projection(name, query=script, emit_enabled=True)
+client.reset_projection(name)
+until(lambda: client.get_projection_state(name).value == {"n": 3})
+results = client.get_stream(f"$projections-{name}-result")
+assert [json.loads(result.data)["n"] for result in results] == [1, 2, 3]
+assert json.loads(results[0].metadata)["$causedBy"] == str(first[0].id)
+assert name in [one.name for one in redirected(lambda to: to.list_all_projection_statistics())]
+with raises(exceptions.OperationFailedError):
+    client.delete_projection(name)
+client.disable_projection(name)
+assert client.get_projection_statistics(name).status == "Stopped"
+client.delete_projection(name)
+with raises(exceptions.NotFoundError):
+    client.get_projection_state(name + "_none")
 print("projections")
 
 assert [member.state for member in client.read_gossip()].count("NODE_STATE_LEADER") == 1

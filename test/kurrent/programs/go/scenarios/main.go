@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -124,8 +123,16 @@ func redirection() {
 }
 
 func projections() {
-	_, err := k.NewProjectionClientFromExistingClient(client).ListAll(ctx, k.GenericProjectionOptions{})
-	check(err != nil && strings.Contains(err.Error(), "Unimplemented"))
+	manager, options := k.NewProjectionClientFromExistingClient(client), k.GenericProjectionOptions{}
+	script := "fromStream('" + stream + "').when({ $init: () => ({ n: 0 }), $any(s) { s.n++ } }).outputState()"
+	must(0, manager.Create(ctx, name, script, k.CreateProjectionOptions{}))
+	until(func() bool {
+		return must(manager.GetResult(ctx, name, k.GetResultProjectionOptions{})).GetStructValue().AsMap()["n"] == 3.0
+	})
+	check(len(must(ids("$projections-"+name+"-result"))) == 3)
+	must(0, manager.Disable(ctx, name, options))
+	check(must(manager.GetStatus(ctx, name, options)).Status == "Stopped")
+	must(0, manager.Delete(ctx, name, k.DeleteProjectionOptions{}))
 	fmt.Println("projections")
 }
 

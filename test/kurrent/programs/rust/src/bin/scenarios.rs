@@ -16,8 +16,7 @@ async fn main() -> std::result::Result<(), Box<dyn std::error::Error>> {
     groups(&client, stream).await?;
     all(&client, &args[2], stream).await?;
     redirection(args[3].parse()?, &args[2]).await?;
-    let refused = ProjectionClient::from(client.clone()).restart_subsystem(&Default::default()).await;
-    assert!(matches!(refused, Err(Error::UnsupportedFeature)));
+    ProjectionClient::from(client.clone()).restart_subsystem(&Default::default()).await?;
     println!("projections");
     users(client.clone().into()).await?;
     operations(client.clone().into()).await?;

@@ -1,0 +1,59 @@
+/**
+ * Brings the scripts of the source's projections along. Its gRPC API does not return scripts, so
+ * they are taken from the events that define them.
+ */
+import { GraveyarError } from '../../../client/index.ts';
+import type { GraveyarClient } from '../../../client/index.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
+
+/** What has become of a projection of the source. */
+export interface ImportedProjection {
+  readonly name: string;
+  readonly script: string;
+  readonly emit: boolean;
+  /** Why it was not created, or null. */
+  readonly refusal: string | null;
+}
+
+/** The names of system projections begin with `$`. */
+const DEFINITION_STREAM = /^\$projections-([^$].*)$/su;
+/** A projection that this store or this user cannot have must not fail the import of the events. */
+const REFUSALS = new Set(['INVALID_ARGUMENT', 'PERMISSION_DENIED', 'UNIMPLEMENTED']);
+
+/** The newest definition of each continuous projection that is not deleted. */
+export class SourceProjections {
+  readonly #found = new Map<string, ImportedProjection>();
+
+  /** Takes the next event of the source. */
+  add({ streamId, type, data }: RecordedEvent): void {
+    const name = type === '$ProjectionUpdated' ? DEFINITION_STREAM.exec(streamId)?.[1] : undefined;
+    if (name === undefined) return;
+    const { query, emitEnabled, deleted, deleting, mode } = parseObject(new TextDecoder().decode(data)) ?? {};
+    if (deleted === true || deleting === true || mode === 'OneTime' || mode === 'Transient') this.#found.delete(name);
+    else if (typeof query === 'string')
+      this.#found.set(name, { name, script: query, emit: emitEnabled === true, refusal: null });
+    else this.#found.set(name, { name, script: '', emit: false, refusal: 'its definition has an unknown format' });
+  }
+
+  /** Creates the projections, stopped. Those that exist stay as they are. */
+  async createIn(client: GraveyarClient): Promise<ImportedProjection[]> {
+    const outcomes: ImportedProjection[] = [];
+    for (const projection of this.#found.values()) {
+      outcomes.push({ ...projection, refusal: projection.refusal ?? (await create(client, projection)) });
+    }
+    return outcomes;
+  }
+}
+
+async function create(client: GraveyarClient, { name, script, emit }: ImportedProjection): Promise<string | null> {
+  try {
+    await client.serverProjections.create(name, script, { emit, stopped: true });
+    return null;
+  } catch (error) {
+    if (!(error instanceof GraveyarError)) throw error;
+    if (REFUSALS.has(error.code)) return error.message;
+    if (error.code !== 'PROJECTION_EXISTS') throw error;
+    return (await client.serverProjections.get(name)).script === script ? null : 'it exists here with another script';
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * The Projections service, over server projections. The job checks the rights, and a follower
+ * redirects the client. A system projection is stored only from its first Enable on.
+ */
+import { status as Code } from '@grpc/grpc-js';
+import { isStoreError } from '../../../domain/errors.ts';
+import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import type { ProjectionCall, Projections } from '../../../jobs/projections/projections.ts';
+import { SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
+import { clip } from '../../../wire/error-details.ts';
+import * as wire from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
+import { decodeRequest } from '../../../wire/request-reader.ts';
+import { StreamingCall } from '../../calls/streaming-call.ts';
+import { unary } from '../../calls/unary-call.ts';
+import type { CallFactory } from '../../calls/unary-call.ts';
+import { projectionCall } from '../../native/projection-methods.ts';
+import { CompatibleError } from '../compatible-error.ts';
+import { positionsOf } from '../parts.ts';
+import type { StoreParts } from '../parts.ts';
+import { detailsOf, FILTERS, SYSTEM_NAMES, unstoredDetails } from './statistics.ts';
+
+const NO_FIELDS = new Uint8Array(0);
+
+/** Creates the calls of each method. */
+export function projectionMethods(
+  parts: StoreParts,
+  job: Projections,
+): Record<keyof typeof wire.ProjectionsService, CallFactory> {
+  // The messages of State and Result have the same fields.
+  const reading = (part: 'state' | 'result'): CallFactory =>
+    method(optionsOf(wire.StateReq), async ({ name, partition }, call) => {
+      const found = await unlessUnstored(name, job.state(name, partition, null, call));
+      // Clients expect an empty object before the first event, and null after `filterBy`.
+      const json = found === null || found.state === null ? '{}' : (found[part] ?? 'null');
+      return wire.StateResp.encode({ state: JSON.parse(json) as unknown }).finish();
+    });
+  return {
+    create: method(readCreate, (projection, call) => job.create(projection, call)),
+    update: method(optionsOf(wire.UpdateReq), ({ name, query, emitOption }, call) => {
+      refuseAmong(SYSTEM_NAMES, name, 'configured');
+      const emit = emitOption?.$case === 'emitEnabled' ? emitOption.emitEnabled : undefined;
+      return job.update(name, { script: query, emit }, call);
+    }),
+    delete: method(optionsOf(wire.DeleteReq), async ({ name, deleteEmittedStreams }, call) => {
+      refuseAmong(SYSTEM_NAMES, name, 'deleted');
+      call.guard?.check('projection-admin', name);
+      if ((await job.get(name, call)).status === 'running') throw stillRunning(name);
+      await job.delete(name, deleteEmittedStreams ? 'emitted' : 'states', call);
+    }),
+    enable: method(optionsOf(wire.EnableReq), ({ name }, call) => enable(job, name, call)),
+    disable: method(optionsOf(wire.DisableReq), ({ name }, call) => {
+      refuseAmong(FILTERS, name, 'stopped');
+      return unlessUnstored(name, job.stop(name, call));
+    }),
+    reset: method(optionsOf(wire.ResetReq), ({ name }, call) => unlessUnstored(name, job.reset(name, call))),
+    state: reading('state'),
+    result: reading('result'),
+    statistics: (base, context, path) =>
+      new StreamingCall(base, context, path, {
+        read: optionsOf(wire.StatisticsReq),
+        run: (options: wire.StatisticsReq_Options, signal, call) =>
+          statistics(parts, job, options, projectionCall(signal, call)),
+        encode: (details) => wire.StatisticsResp.encode({ details }).finish(),
+        endless: false,
+      }),
+    // All progress is stored, so a restart comes down to another attempt at each fault.
+    restartSubsystem: method(
+      () => ({ name: '' }),
+      async (_, call) => {
+        for (const { name, status } of await job.list(call)) {
+          if (status === 'faulted' && call.guard?.may('projection-admin', name) !== false) await job.start(name, call);
+        }
+      },
+    ),
+  };
+}
+
+/** The response has no fields, unless `run` returns its bytes. */
+function method<Options extends { readonly name: string }>(
+  read: (message: Uint8Array) => Options,
+  run: (options: Options, call: ProjectionCall) => Promise<unknown>,
+): CallFactory {
+  return unary({
+    read,
+    target: ({ name }) => clip(name),
+    run: async (options, signal, call) => run(options, projectionCall(signal, call)),
+    encode: (response) => (response instanceof Uint8Array ? response : NO_FIELDS),
+  });
+}
+
+function optionsOf<Options>(type: wire.MessageFns<{ options: Options | undefined }>): (message: Uint8Array) => Options {
+  return (message) => {
+    const { options } = decodeRequest(type, message);
+    if (options === undefined) throw invalidArgument('options', 'must be set');
+    return options;
+  };
+}
+
+function readCreate(message: Uint8Array): Parameters<Projections['create']>[0] {
+  const { mode, query } = optionsOf(wire.CreateReq)(message);
+  if (mode?.$case !== 'continuous') {
+    throw invalidArgument('options.mode', 'one-time and transient projections are not supported; use "graveyar query"');
+  }
+  const { name, emitEnabled, trackEmittedStreams } = mode.continuous;
+  return { name, script: query, emit: emitEnabled, tracksStreams: trackEmittedStreams, stopped: false };
+}
+
+async function enable(job: Projections, name: string, call: ProjectionCall): Promise<void> {
+  const script = SYSTEM_SCRIPTS.get(name);
+  if ((await unlessUnstored(name, job.start(name, call))) !== null || script === undefined) return;
+  try {
+    await job.create({ name, script, emit: true, stopped: false }, call);
+  } catch (error) {
+    // Several instances of an application may enable it at the same time.
+    if (!isStoreError(error) || !error.is('PROJECTION_EXISTS')) throw error;
+  }
+}
+
+async function* statistics(
+  parts: StoreParts,
+  job: Projections,
+  { mode }: wire.StatisticsReq_Options,
+  call: ProjectionCall,
+): AsyncGenerator<wire.StatisticsResp_Details> {
+  if (mode?.$case === 'oneTime' || mode?.$case === 'transient') return;
+  if (mode?.$case === 'name') {
+    const found = await unlessUnstored(mode.name, job.get(mode.name, call));
+    yield found === null ? unstoredDetails(mode.name) : detailsOf(found, await positionsOf(parts, call.signal));
+    return;
+  }
+  const stored = await job.list(call);
+  const positions = await positionsOf(parts, call.signal);
+  for (const name of SYSTEM_NAMES) {
+    const isVisible = call.guard?.may('projection-read', name) ?? true;
+    if (isVisible && !stored.some((one) => one.name === name)) yield unstoredDetails(name);
+  }
+  for (const projection of stored) yield detailsOf(projection, positions);
+}
+
+/** Resolves with null if the call is about a system projection that is not stored. */
+async function unlessUnstored<T>(name: string, outcome: Promise<T>): Promise<T | null> {
+  try {
+    return await outcome;
+  } catch (error) {
+    if (SYSTEM_NAMES.includes(name) && isStoreError(error) && error.is('PROJECTION_NOT_FOUND')) return null;
+    throw error;
+  }
+}
+
+function refuseAmong(names: readonly string[], name: string, change: string): void {
+  if (names.includes(name)) throw invalidArgument('options.name', `the system projection ${name} cannot be ${change}`);
+}
+
+/** The Python SDK searches the message for the text in parentheses. */
+function stillRunning(name: string): Error {
+  const message = `disable the projection "${name}" first (Envelope callback expected Updated, received OperationFailed instead)`;
+  return new CompatibleError(Code.UNKNOWN, message, 'operation-failed', {});
+}

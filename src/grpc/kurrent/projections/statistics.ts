@@ -1,0 +1,66 @@
+/**
+ * Server projections as KurrentDB's clients list them, together with its system projections. Pure.
+ */
+import type { ServerProjection, ServerProjectionStatus } from '../../../domain/server-projection.ts';
+import { SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
+import type { StatisticsResp_Details as Details } from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
+import type { Positions } from '../values/position.ts';
+
+/** The system projections whose streams are filters here, and so are always up to date. */
+export const FILTERS = ['$by_category', '$by_event_type'];
+export const SYSTEM_NAMES = [...FILTERS, ...SYSTEM_SCRIPTS.keys()];
+
+/** A blocked projection must not look healthy to a client that watches for `Faulted`. */
+const STATUSES: Record<ServerProjectionStatus, string> = {
+  running: 'Running',
+  stopped: 'Stopped',
+  faulted: 'Faulted',
+  blocked: 'Faulted',
+  resetting: 'Preparing',
+  deleting: 'Deleting/Stopped',
+};
+
+/** Describes a system projection that is not stored: a filter, or one that was never enabled. */
+export function unstoredDetails(name: string): Details {
+  const isFilter = FILTERS.includes(name);
+  return {
+    name,
+    effectiveName: name,
+    mode: 'Continuous',
+    status: STATUSES[isFilter ? 'running' : 'stopped'],
+    stateReason: '',
+    progress: isFilter ? 100 : 0,
+    version: 0n,
+    epoch: 0n,
+    position: '',
+    lastCheckpoint: '',
+    checkpointStatus: '',
+    eventsProcessedAfterRestart: 0n,
+    coreProcessingTime: 0n,
+    bufferedEvents: 0n,
+    partitionsCached: 0,
+    readsInProgress: 0,
+    writesInProgress: 0,
+    writePendingEventsBeforeCheckpoint: 0,
+    writePendingEventsAfterCheckpoint: 0,
+  };
+}
+
+/** Describes a stored projection. */
+export function detailsOf(projection: ServerProjection, positions: Positions): Details {
+  const { name, status, error, fault, position, lagPositions } = projection;
+  const number = position === null ? 0 : positions.write(position);
+  const checkpoint = `C:${number}/P:${number}`;
+  const done = (position ?? -1) + 1;
+  return {
+    ...unstoredDetails(name),
+    status: STATUSES[status],
+    stateReason: `${fault === null ? '' : `event ${fault.revision}@${fault.streamId}: `}${error ?? ''}`,
+    // Clients wait for 100, so rounding must not get there early.
+    progress: lagPositions === 0 ? 100 : Math.min(99.9, (100 * done) / (done + lagPositions)),
+    version: BigInt(projection.version),
+    position: checkpoint,
+    lastCheckpoint: checkpoint,
+    eventsProcessedAfterRestart: BigInt(projection.handledEvents),
+  };
+}

@@ -1,0 +1,86 @@
+// The Projections service, through the published Node SDK.
+import { expect, it } from 'vitest';
+import type { KurrentDBClient } from '@kurrent/kurrentdb-client';
+import { compatibleService } from '../../../support/kurrent/compatible-service.ts';
+import { loadSdk, sdkClient } from '../../../support/kurrent/node-sdk.ts';
+
+const sdk = await loadSdk('@kurrent/kurrentdb-client');
+const SOON = { timeout: 30_000, interval: 10 };
+
+async function scene() {
+  const service = await compatibleService();
+  const client = sdkClient(sdk, service.address) as unknown as KurrentDBClient;
+  const read = (stream: string) =>
+    Array.fromAsync(client.readStream(stream, { resolveLinkTos: true }), ({ event }) => event);
+  return { own: service.client(), client, read };
+}
+
+it('a projection runs from its creation to its deletion', async () => {
+  const { own, client, read } = await scene();
+  const sum = (amount: string) => `fromCategory('buyer').foreachStream()
+    .when({ $init: () => 0, sold: (sum, e) => sum + ${amount} }).transformBy((sum) => ({ sum })).outputState()`;
+  const links = `fromStream('till').when({ sold(s, e) { linkTo('buyer-' + e.data.to, e) } })`;
+  await client.createProjection('by buyer', links, { emitEnabled: true, trackEmittedStreams: true });
+  await client.createProjection('sum', sum('e.data.price.cents'));
+  await expect(client.createProjection('sum', links)).rejects.toThrow('ALREADY_EXISTS');
+  const ann = { partition: 'buyer-ann' };
+  expect(await client.getProjectionState('sum', ann)).toEqual({});
+
+  await own.append(
+    'till',
+    [{ cents: 5 }, null].map((price) => ({ type: 'sold', data: { to: 'ann', price } })),
+  );
+  const status = () => client.getProjectionStatus('sum');
+  await expect.poll(status, SOON).toMatchObject({ projectionStatus: 'Faulted', eventsProcessedAfterRestart: 1n });
+  expect((await status()).stateReason).toMatch(/buyer-ann.*line 2/);
+  expect((await status()).progress).toBeLessThan(100);
+  await client.updateProjection('sum', sum('(e.data.price?.cents ?? 1)'));
+  await expect.poll(status, SOON).toMatchObject({ projectionStatus: 'Running', version: 1n, progress: 100 });
+  expect([await client.getProjectionState('sum', ann), await client.getProjectionResult('sum', ann)]).toEqual([
+    6,
+    { sum: 6 },
+  ]);
+  for (const stream of ['$projections-sum-buyer-ann-result', '$projections-sum-result']) {
+    expect(await read(stream)).toMatchObject([5, 6].map((sum) => ({ type: 'Result', data: { sum } })));
+  }
+  expect(await read('$projections-by buyer-emittedstreams')).toMatchObject([{ type: '$StreamTracked' }]);
+
+  await client.disableProjection('sum');
+  await client.resetProjection('sum');
+  await expect.poll(status, SOON).toMatchObject({ projectionStatus: 'Stopped', eventsProcessedAfterRestart: 0n });
+  await client.enableProjection('sum');
+  await expect.poll(() => client.getProjectionState('sum', ann), SOON).toBe(6);
+  expect(await read('$projections-sum-result')).toHaveLength(2);
+
+  await expect(client.deleteProjection('by buyer')).rejects.toThrow('disable the projection "by buyer" first');
+  await client.abortProjection('by buyer');
+  await client.deleteProjection('by buyer', { deleteEmittedStreams: true });
+  await expect
+    .poll(() => client.getProjectionStatus('by buyer').catch((error: unknown) => error), SOON)
+    .toMatchObject({ type: 'not-found' });
+  await expect(read('buyer-ann')).rejects.toMatchObject({ type: 'stream-not-found' });
+});
+
+it('system projections run, or can be switched on', async () => {
+  const { own, client, read } = await scene();
+  const named = async (status: string) =>
+    (await client.listProjections())
+      .filter(({ projectionStatus }) => projectionStatus === status)
+      .map(({ name }) => name);
+  expect(await named('Running')).toEqual(['$by_category', '$by_event_type']);
+  await expect(client.disableProjection('$by_category')).rejects.toThrow('cannot be stopped');
+  await own.append(
+    'a-1',
+    ['\n', 'c'].map(($correlationId) => ({ type: 't', metadata: { $correlationId } })),
+  );
+  await own.append('b', [{ type: 't' }]);
+  await Promise.all(
+    ['$by_category', '$streams', ...(await named('Stopped'))].map((name) => client.enableProjection(name)),
+  );
+  const linked = async (stream: string) =>
+    (await read(stream)).map((event) => `${String(event?.revision)}@${String(event?.streamId)}`);
+  await expect
+    .poll(() => Promise.all(['$bc-c', '$streams', '$category-a'].map(linked)), SOON)
+    .toEqual([['1@a-1'], ['0@a-1', '0@b'], ['0@a-1']]);
+  expect(await named('Running')).toHaveLength(5);
+});

@@ -10,7 +10,7 @@ import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import type { ApiParts, HttpApi } from './api/http-api.ts';
 import { pageFile } from './page-files.ts';
-import { STORE_NAME } from './page-headers.ts';
+import { STORE_NAME } from '../lib/page-headers.ts';
 import { LIVE_URL, refuse } from './refusal.ts';
 import type { Refusal } from './refusal.ts';
 import { guardRequest } from './request-guard.ts';

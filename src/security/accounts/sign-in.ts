@@ -17,6 +17,7 @@ export const SIGN_INS_MAX = 20;
 
 /** Returns the `parent` of a new sign-in token. Throws if the caller cannot get such a token. */
 export function parentOf({ user, by, proof }: Caller, directory: Directory): string {
+  if (by === 'token' && directory.token(proof) === null) throw unauthenticated('the token was revoked meanwhile');
   if (by === 'token' && directory.token(proof)?.parent === undefined) return proof;
   if (by !== 'password') {
     const allowed = 'a password, or a token from CreateToken';

@@ -15,7 +15,7 @@ import { PAYLOAD_STYLES } from '../json/payload.ts';
 import { readMessage } from '../json/read-message.ts';
 import { readInteger, readWord } from '../json/scalars.ts';
 import { writeMessage } from '../json/write-message.ts';
-import { POLLING } from '../page-headers.ts';
+import { POLLING } from '../../lib/page-headers.ts';
 import { refuse, sendJson } from '../refusal.ts';
 import { answerPage } from './event-page.ts';
 import { refusalOf, withJsonName } from './failures.ts';

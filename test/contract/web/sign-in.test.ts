@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { encodeChange } from '../../../src/security/access-events.ts';
 import { SIGN_IN_MILLIS, SIGN_INS_MAX } from '../../../src/security/accounts/sign-in.ts';
-import { POLLING } from '../../../src/web/page-headers.ts';
+import { POLLING } from '../../../src/lib/page-headers.ts';
 import { ANY } from '../../support/events.ts';
 import { ADMIN, fastHasher, startSecured } from '../../support/security/secured-service.ts';
 import { basic } from '../../support/web/api-client.ts';

@@ -1,7 +1,7 @@
 /**
  * Calls the HTTP API of the member that served the page.
  */
-import { POLLING, STORE_NAME } from '../../page-headers.ts';
+import { POLLING, STORE_NAME } from '../../../lib/page-headers.ts';
 import { sleep } from '../time.ts';
 import { currentCredentials, setCredentials } from './credentials.ts';
 

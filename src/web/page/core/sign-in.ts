@@ -4,6 +4,7 @@
  * Invariant: signing in works in a store that cannot append, because people need the page most
  * then. The credentials stay in the tab's memory until the store can issue a sign-in token.
  */
+import { sleep } from '../time.ts';
 import { ApiError, get, send, sendAs, unless, whileRenewing } from './api.ts';
 import { currentCredentials, isUnsaved, setCredentials } from './credentials.ts';
 import type { Credentials } from './credentials.ts';
@@ -43,9 +44,9 @@ async function exchange(given: Credentials, pauseMillis: number): Promise<void> 
     return;
   }
   if (!isRetry) setCredentials(given);
-  setTimeout(() => {
+  void sleep(pauseMillis, new AbortController().signal).then(() => {
     if (currentCredentials() === given) void exchange(given, Math.min(2 * pauseMillis, PAUSE_MILLIS.longest));
-  }, pauseMillis);
+  });
 }
 
 /** Signs all tabs out at once, and then revokes the sign-in token. Never rejects. */

@@ -1,5 +1,5 @@
 /**
- * The HTTP headers that only the page and its server use. The page imports this file.
+ * The HTTP headers that only the page and its server use. Both import this file.
  */
 
 /** A request with the value `true` may be repeated again and again, so the audit merges it. */

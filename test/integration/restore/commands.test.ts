@@ -171,6 +171,8 @@ describe('backup restore', () => {
     const shortfall = 'the store had at least 20 events, but the archive ends at 17';
     expect((await restore('short')).stdout).toContain(`warning: ${shortfall}`);
     expect(await graveyar('backup', 'verify', ...from)).toContain(`note: ${shortfall}`);
+    const exported = await run(['export', at('rows'), '--format', 'parquet', '--archive', at('cut')]);
+    expect(exported.stderr).toContain(shortfall);
   });
 
   it('reads times that lie back', () => {

@@ -11,8 +11,7 @@ import { recordsIn } from '../../../record/removed-records.ts';
 import { retentionsIn } from '../../../storage/state/retentions.ts';
 import type { Archive } from '../../../transfer/backup/archive.ts';
 import { Continuity } from '../../../transfer/backup/continuity.ts';
-import { resolveMoment } from '../../../transfer/backup/moments.ts';
-import type { Moment } from '../../../transfer/backup/moments.ts';
+import { currentAt, resolveMoment } from '../../../transfer/backup/moments.ts';
 import { assertOneHistory } from '../../../transfer/backup/overlaps.ts';
 import { erasuresFrom, pendingErasures, recordsOfStreams, storedItems } from '../../../transfer/backup/read-archive.ts';
 import { detached } from './export-source.ts';
@@ -23,14 +22,16 @@ export async function archiveSource(
   archive: Archive,
   selects: (event: RecordedEvent) => boolean,
 ): Promise<ExportSource> {
-  const moment = await resolveMoment(archive, null);
-  await archive.retrying(() => assertOneHistory(archive, moment.position));
+  const { position: end } = await resolveMoment(archive, null);
+  await archive.retrying(() => assertOneHistory(archive, end));
   const { clusterId, lineage, ancestors } = archive.manifest;
   // An export that only adds events has asked for the removals first, and so reads no old files.
   let known = { from: Infinity, streams: new Map<string, VisibleFrom>() };
   return {
     store: { clusterId, lineage },
-    end: moment.position,
+    // The successor of a retired lineage erases in its files, and then renews this mark.
+    edition: archive.mark('retired')?.name,
+    end,
     mayRead: null,
     continues(other, position) {
       const isAncestor = ancestors.some((one) => one.lineage === other.lineage && one.position >= position);
@@ -42,7 +43,7 @@ export async function archiveSource(
       return record === undefined ? null : { position: position - 1, createdAt: record.createdAt };
     },
     async *removals(from) {
-      if (from < known.from) known = { from, streams: await visibleParts(archive, from, moment) };
+      if (from < known.from) known = { from, streams: await visibleParts(archive, from, end) };
       for (const [streamId, { revision }] of known.streams) {
         if (revision > 0) yield { kind: 'truncated', streamId, ranges: [[0, revision - 1]] };
       }
@@ -50,7 +51,7 @@ export async function archiveSource(
     },
     async *events(from, to) {
       if (from >= to) return;
-      if (from < known.from) known = { from: 0, streams: await visibleParts(archive, 0, moment) };
+      if (from < known.from) known = { from: 0, streams: await visibleParts(archive, 0, end) };
       const erased = await pendingErasures(archive);
       for await (const items of storedItems(archive, from, to)) {
         const visible = recordsIn(items.map((item) => withoutErased(item, erased))).flatMap((record) => {
@@ -67,10 +68,10 @@ export async function archiveSource(
 }
 
 /** Returns what is left of the streams whose metadata was set at `from` or later. */
-async function visibleParts(archive: Archive, from: number, moment: Moment): Promise<Map<string, VisibleFrom>> {
+async function visibleParts(archive: Archive, from: number, end: number): Promise<Map<string, VisibleFrom>> {
   const retentions = new Map<string, Retention>();
   const continuity = new Continuity(archive.target.url);
-  for await (const items of storedItems(archive, from, moment.position)) {
+  for await (const items of storedItems(archive, from, end)) {
     continuity.check(items);
     for (const [streamId, encoded] of retentionsIn(recordsIn(items))) {
       const retention = decodeRetention(encoded);
@@ -80,10 +81,9 @@ async function visibleParts(archive: Archive, from: number, moment: Moment): Pro
   }
   const capped = [...retentions].filter(([, { maxCount }]) => maxCount !== null).map(([streamId]) => streamId);
   const last = new Map<string, number>();
-  for await (const records of capped.length === 0 ? [] : recordsOfStreams(archive, capped, from, moment.position)) {
+  for await (const records of capped.length === 0 ? [] : recordsOfStreams(archive, capped, from, end)) {
     for (const { streamId, firstRevision, count } of records) last.set(streamId, firstRevision + count - 1);
   }
-  return new Map(
-    [...retentions].map(([id, retention]) => [id, visibleFrom(retention, last.get(id) ?? -1, moment.time)]),
-  );
+  const now = currentAt(archive);
+  return new Map([...retentions].map(([id, retention]) => [id, visibleFrom(retention, last.get(id) ?? -1, now)]));
 }

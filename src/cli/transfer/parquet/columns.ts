@@ -2,7 +2,7 @@
  * The columns of a Parquet export, and the conversion between events and rows. Pure.
  *
  * Invariants: a row has every byte of its event. The columns `data` and `metadata` have only JSON
- * that SQL engines can parse. They are strings, because the writer's JSON type rounds numbers.
+ * that SQL engines can parse.
  */
 import { isUtf8 } from 'node:buffer';
 import type { ColumnSource, SchemaElement } from 'hyparquet-writer';
@@ -12,6 +12,7 @@ import { asBuffer } from '../../../record/utf8.ts';
 
 const NUMBER = { type: 'INT64', repetition_type: 'REQUIRED' } as const;
 const TEXT = { type: 'BYTE_ARRAY', converted_type: 'UTF8', repetition_type: 'REQUIRED' } as const;
+const JSON_TEXT = { type: 'BYTE_ARRAY', converted_type: 'JSON', logical_type: { type: 'JSON' } } as const;
 
 export const SCHEMA: SchemaElement[] = [
   { name: 'event', num_children: 13 },
@@ -26,9 +27,9 @@ export const SCHEMA: SchemaElement[] = [
   { name: 'element', ...TEXT },
   { name: 'content_type', ...TEXT },
   { name: 'erased', type: 'BOOLEAN', repetition_type: 'REQUIRED' },
-  { name: 'data', ...TEXT, repetition_type: 'OPTIONAL' },
+  { name: 'data', ...JSON_TEXT, repetition_type: 'OPTIONAL' },
   { name: 'data_bytes', type: 'BYTE_ARRAY', repetition_type: 'OPTIONAL' },
-  { name: 'metadata', ...TEXT, repetition_type: 'OPTIONAL' },
+  { name: 'metadata', ...JSON_TEXT, repetition_type: 'OPTIONAL' },
   { name: 'metadata_bytes', type: 'BYTE_ARRAY', repetition_type: 'OPTIONAL' },
 ];
 

@@ -34,6 +34,7 @@ const MANIFEST = z.object({
   /** Whether the user may read only some streams. */
   isPartial: z.boolean(),
   store: z.object({ clusterId: z.string(), lineage: z.string() }),
+  edition: z.string().optional(),
   /** The end of the source when the last export began. */
   end: COUNT,
   /** The newest event below `end`. It reveals a store that was set back and has grown again. */
@@ -126,6 +127,8 @@ export class ExportFolder {
     const replaced = statSync(this.pathOf(from), { throwIfNoEntry: false });
     const file = await open(draft, 'wx', replaced?.mode);
     try {
+      // The umask must not lock out the readers of the replaced file.
+      if (replaced && replaced.mode !== (await file.stat()).mode) await file.chmod(replaced.mode);
       const size = await writeParquet(file, version, batches);
       await file.sync();
       const files = [...this.manifest.files.filter((other) => other.from !== from), { from, version, size }];

@@ -76,10 +76,12 @@ export async function exportParquet(
     });
   }
   const { withArchive } = await import('../../backup/archive-flags.ts');
+  const { shortfallOf } = await import('../../../transfer/backup/moments.ts');
   const { archiveSource } = await import('./archive-source.ts');
-  await withArchive({ ...flags, from: flags.archive }, terminal, (archive) =>
-    archiveSource(archive, selects).then(exportFrom),
-  );
+  await withArchive({ ...flags, from: flags.archive }, terminal, async (archive) => {
+    for (const shortfall of shortfallOf(archive)) warningsTo(terminal)(shortfall);
+    await exportFrom(await archiveSource(archive, selects));
+  });
 }
 
 /** Returns the manifest with which this export begins. Rejects if it cannot continue `found`. */
@@ -89,12 +91,15 @@ async function manifestFor(
   source: ExportSource,
   flags: ParquetFlags,
 ): Promise<Manifest> {
-  const { store, end } = source;
+  const { store, edition, end } = source;
   const selection = digestOf(flags);
   const conflict = found && (await conflictOf(found, source, selection));
   if (conflict !== null) throw new CommandFailure(`cannot continue ${path}: ${conflict} ${START_OVER}`, EXIT.conflict);
-  const empty = { selection, isPartial: source.mayRead !== null, removalsEnd: 0, next: flags.from ?? 0, files: [] };
-  return { format: 1, ...(found ?? empty), store, end, newest: await source.newestBelow(end) };
+  const empty = { selection, isPartial: source.mayRead !== null, removalsEnd: 0, next: flags.from ?? 0 };
+  // A restore may undo a deletion that happened during the last export, and so lies beyond its end.
+  const isCurrent = found?.store.lineage === store.lineage && found.edition === edition;
+  const files = found?.files.map((file) => (isCurrent ? file : { ...file, version: 'outdated' })) ?? [];
+  return { format: 1, ...(found ?? empty), store, edition, files, end, newest: await source.newestBelow(end) };
 }
 
 /** Returns the start of a refusal, or null if the source and the flags fit the folder. */

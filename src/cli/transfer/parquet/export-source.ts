@@ -8,6 +8,8 @@ import type { Batches } from './parquet-file.ts';
 
 export interface ExportSource {
   readonly store: StoreIdentity;
+  /** Changes when events have lost their content, although `removals` does not say so. */
+  readonly edition?: string | undefined;
   /** The number of events when the source was opened. */
   readonly end: number;
   /** Says whether the user may read a stream. It is null if the user may read all streams. */

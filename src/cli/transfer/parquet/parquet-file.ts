@@ -9,6 +9,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
+import { asBuffer } from '../../../record/utf8.ts';
 import { columnsOf, SCHEMA } from './columns.ts';
 import type { Row } from './columns.ts';
 
@@ -33,7 +34,8 @@ export async function writeParquet(file: FileHandle, version: string, batches: B
   const writer = new ByteWriter();
   const parquet = new ParquetWriter({
     writer,
-    schema: SCHEMA,
+    // The writer would serialize JSON values anew, and round numbers. Only the footer says JSON.
+    schema: SCHEMA.map((column) => (column.converted_type === 'JSON' ? { ...column, converted_type: 'UTF8' } : column)),
     codec: 'ZSTD',
     compressors: { ZSTD: (bytes) => zstdCompressSync(bytes, ZSTD) },
     statistics: false,
@@ -56,6 +58,7 @@ export async function writeParquet(file: FileHandle, version: string, batches: B
     }
   }
   if (group.length > 0) await writeGroup();
+  parquet.schema = SCHEMA;
   await parquet.finish();
   await file.appendFile(writer.getBytes());
   return size;
@@ -81,7 +84,10 @@ export async function* readRows<K extends keyof Row>(path: string, columns?: K[]
       file,
       metadata: await parquetMetadataAsync(file),
       compressors: { ZSTD: (bytes: Uint8Array) => zstdDecompressSync(bytes) },
-      parsers: { timestampFromMicroseconds: (micros: bigint) => micros },
+      parsers: {
+        timestampFromMicroseconds: (micros: bigint) => micros,
+        jsonFromBytes: (bytes?: Uint8Array) => bytes && asBuffer(bytes).toString(),
+      },
       utf8: false,
       ...(columns && { columns }),
     };

@@ -31,13 +31,16 @@ export async function storeSource(
   const { store, end } = await confirm(client, limits);
   const options = { ...limits, store };
   const newest = { ...options, direction: 'backwards', limit: 1, includeSystem: true } as const;
-  // One listing saves a request for each stream in the folder.
-  const listed = new Set<string>();
-  if (isPartial) for await (const { streamId } of client.listStreams(limits)) listed.add(streamId);
+  let listed: ReadonlySet<string> | undefined;
+  const isReadable = async (stream: string): Promise<boolean> => {
+    // One listing saves a request for each stream. It must be newer than the read of the notices.
+    listed ??= new Set(await Array.fromAsync(client.listStreams(limits), ({ streamId }) => streamId));
+    return listed.has(stream) || mayRead(client, stream, limits);
+  };
   return {
     store,
     end,
-    mayRead: isPartial ? async (streamId) => listed.has(streamId) || mayRead(client, streamId, limits) : null,
+    mayRead: isPartial ? isReadable : null,
     async continues(other, position) {
       if (isSameStore(store, other)) return true;
       try {

@@ -1,8 +1,8 @@
 /**
  * Brings the files of a Parquet export up to the end of their source.
  *
- * Invariant: `removalsEnd` advances only when every file is corrected, and the user could have seen
- * the removals of every row. An interrupted export applies the same removals again.
+ * Invariant: `removalsEnd` advances only when every file is corrected, and the user may read all
+ * streams. An interrupted export applies the same removals again.
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
@@ -35,17 +35,19 @@ export interface Update {
 
 /** Resolves with the number of new events. The source must continue the folder's history. */
 export async function updateFolder(update: Update): Promise<number> {
-  const { folder, source, progress, report } = update;
+  const { folder, source, progress, interrupted, report } = update;
   const { files, next } = folder.manifest;
   for (const [i, { from, version }] of files.entries()) {
     if ((await versionOf(folder.pathOf(from))) === version) continue;
     progress.update(0, i / files.length);
+    stopIfInterrupted(interrupted);
     await folder.write(from, source.events(from, files[i + 1]?.from ?? next));
     report(`exported ${folder.pathOf(from)} again, because it was missing, damaged or outdated`);
   }
   if (files.length > 0) await applyRemovals(update);
   await checkReadable(update);
-  await folder.save({ removalsEnd: source.end });
+  // A right that was missing for a moment may have hidden a notice, so the next export reads all.
+  await folder.save({ removalsEnd: source.mayRead === null ? source.end : 0 });
   return addEvents(update);
 }
 

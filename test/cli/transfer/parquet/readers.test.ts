@@ -102,11 +102,13 @@ it('gives both readers the events of the store, from the server and its archive 
       `SELECT max(data->>'id') a, max(metadata->>'id') b, count(metadata) c FROM 'events/*.parquet'`,
       `SELECT DISTINCT path_in_schema FROM parquet_metadata('events/*.parquet') WHERE stats_max_value NOTNULL ORDER BY 1`,
       `SELECT count(*) n FROM 'events/*.parquet' WHERE position BETWEEN 100 AND 199 AND created_at > '2020-01-01'`,
+      `SELECT DISTINCT typeof(data) a, typeof(metadata) b FROM 'events/*.parquet'`,
     );
     expect(answers).toEqual([
       [['9007199254740993', '9007199254740993', `${JSON_TEXTS.length}`]],
       [['created_at'], ['position']],
       [['100']],
+      [['JSON', 'JSON']],
     ]);
   });
 });

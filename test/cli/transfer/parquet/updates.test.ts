@@ -21,6 +21,17 @@ async function scene() {
   return { service, client, live: ['--address', service.address], folder: await newFolder() };
 }
 
+/** Runs `change` when the next export opens its folder (`mkdir`), or first writes (`rename`). */
+function duringExport(step: 'mkdir' | 'rename', change: () => Promise<unknown>): void {
+  const spy = vi.spyOn(fs, step).mockImplementation(async (...args: unknown[]) => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+    await change();
+    await Reflect.apply(fs[step], fs, args);
+  });
+  syncBuiltinESMExports();
+}
+
 it('adds to a small file, begins new files, and rewrites only the file with an erased event', async () => {
   const { client, live, folder } = await scene();
   const large = { type: 'large', data: Buffer.alloc(15 * MiB) };
@@ -34,11 +45,11 @@ it('adds to a small file, begins new files, and rewrites only the file with an e
     expect(filesIn(folder)).toHaveLength(files);
   }
   await client.eraseEvents('a', [1], WHY);
-  await fs.chmod(`${folder}/${FIRST}`, 0o600);
+  await fs.chmod(`${folder}/${FIRST}`, 0o660);
   expect(await exported(folder, live)).toMatch(
     /^rewrote .*0000.parquet: 1 event erased, 0 deleted\nexported 0 events/m,
   );
-  expect((await fs.stat(`${folder}/${FIRST}`)).mode & 0o777).toBe(0o600);
+  expect((await fs.stat(`${folder}/${FIRST}`)).mode & 0o777).toBe(0o660);
   await fs.rm(`${folder}/${FIRST}`);
   expect(await exported(folder, live)).toContain(`${FIRST} again`);
   expect(await rowsIn(folder)).toEqual(await rowsOf(client));
@@ -96,6 +107,16 @@ it('continues only the same history', async () => {
   await exported(folder, live, 9);
 });
 
+it('brings back the rows of a stream that was deleted during an export, and then restored', async () => {
+  const { service, client, live, folder } = await scene();
+  duringExport('mkdir', () => client.deleteStream('a'));
+  await exported(folder, live);
+  expect(await rowsIn(folder)).toHaveLength(4);
+  const restored = await forkedService(service, 6);
+  await exported(folder, ['--address', restored.address]);
+  expect(await rowsIn(folder)).toEqual(await rowsOf(restored.client()));
+});
+
 it('applies erasures for a user with few rights, and fails when the user could miss one', async () => {
   const { as, address } = await startSecured();
   const [admin, folder, ann] = [as(), await newFolder(), { username: 'ann', password: 'password 1' }];
@@ -112,10 +133,12 @@ it('applies erasures for a user with few rights, and fails when the user could m
   await admin.eraseStream('own-2', { ...WHY, tombstone: true });
   expect(await run(['--partial'])).toContain('3 events erased');
   expect(await run([], 9, ADMIN)).toContain('use the same rights');
-  await admin.setStreamMetadata('own-3', { acl: { read: [] } });
   await admin.eraseEvents('own-3', [0], WHY);
+  duringExport('mkdir', () => admin.setStreamMetadata('own-3', { acl: { read: [] } }));
   expect(await run(['--partial'], 12)).toContain('may not read the stream "own-3"');
-  await admin.setStreamMetadata('own-3', {});
+  await admin.eraseEvents('own-1', [1], WHY);
+  duringExport('rename', () => admin.setStreamMetadata('own-3', {}));
+  await run(['--partial']);
   expect(await run(['--partial'])).toContain('1 event erased');
   expect(await rowsIn(folder)).toEqual(await rowsOf(as(ann)));
 });

@@ -5,7 +5,7 @@
  * Invariant: this file only describes. The methods validate, and a test compares both.
  */
 import type { DescField } from '@bufbuild/protobuf';
-import { GROUP_NAME_BYTES_MAX, GROUP_RANGES } from '../../domain/consumer-group.ts';
+import { GROUP_NAME_BYTES_MAX, GROUP_RANGES, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
 import { limits } from '../../domain/limits.ts';
 import { TOKEN_MAX_MILLIS } from '../../grpc/native/access-methods.ts';
 import { SELECTED_IDS_MAX } from '../../grpc/native/consumer-groups/parked-messages.ts';
@@ -26,6 +26,8 @@ const REQUIRED = new Set([
   'CreateProjectionRequest.name',
   'CreateProjectionRequest.script',
   'CreateTokenRequest.user',
+  'CreateWebhookRequest.group',
+  'CreateWebhookRequest.webhook',
   'DeleteStreamRequest.streamId',
   'EraseEventsRequest.reason',
   'EraseStreamRequest.reason',
@@ -39,6 +41,10 @@ const REQUIRED = new Set([
 ]);
 
 const text = (minLength: number, maxLength: number): Schema => ({ type: 'string', minLength, maxLength });
+const ranges = (message: string, all: Readonly<Record<string, { min: number; max: number }>>): Record<string, Schema> =>
+  Object.fromEntries(
+    Object.entries(all).map(([name, { min, max }]) => [`${message}.${name}`, { minimum: min, maximum: max }]),
+  );
 const groupName = text(1, GROUP_NAME_BYTES_MAX);
 const accountName = { type: 'string', pattern: NAME.source };
 const password = text(limits.passwordBytesMin, limits.passwordBytes);
@@ -62,6 +68,7 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   'CreateTokenRequest.description': text(0, limits.tokenDescriptionBytes),
   'CreateTokenRequest.user': accountName,
   'CreateTokenRequest.validMillis': { maximum: TOKEN_MAX_MILLIS },
+  'CreateWebhookRequest.group': {},
   'DeleteGroupRequest.name': groupName,
   'EraseEventsRequest.ranges': { maxItems: limits.erasureRanges },
   'Event.contentType': text(0, limits.contentTypeBytes),
@@ -103,12 +110,8 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   'StreamMetadata.maxAgeSeconds': { minimum: 1 },
   'StreamMetadata.maxCount': { minimum: 1 },
   'UpdateGroupRequest.name': groupName,
-  ...Object.fromEntries(
-    Object.entries(GROUP_RANGES).map(([name, { min, max }]) => [
-      `GroupSettings.${name}`,
-      { minimum: min, maximum: max },
-    ]),
-  ),
+  ...ranges('GroupSettings', GROUP_RANGES),
+  ...ranges('WebhookSettings', WEBHOOK_RANGES),
 };
 
 /** Replaces comments of the protos that do not hold for JSON, or that need their surroundings. */

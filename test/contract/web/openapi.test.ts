@@ -3,9 +3,11 @@ import { expect, it } from 'vitest';
 import { defined } from '../../../src/lib/assert.ts';
 import { openApiJson } from '../../../src/web/api/openapi.ts';
 import { hasBody, ROUTES } from '../../../src/web/api/routes.ts';
-import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
+import { ADMIN } from '../../support/security/secured-service.ts';
 import { basic } from '../../support/web/api-client.ts';
 import { webOfTest } from '../../support/web/web-of-test.ts';
+import { SECRET } from '../../support/webhooks/verify.ts';
+import { webhookScene } from '../../support/webhooks/webhook-scene.ts';
 
 type Bound = 'minimum' | 'maximum' | 'minLength' | 'maxLength' | 'minItems' | 'maxItems';
 interface Schema extends Partial<Record<Bound, number>> {
@@ -42,6 +44,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/groups/{name}': { settings: { retriesMax: 1, acknowledgeMillis: 100, tagPrefix: 'a' } },
   '/groups/{group}/parked/replay': { selection: { ids: [1] } },
   '/groups/{group}/parked/discard': { selection: { ids: [1] } },
+  '/groups/{name}/webhook': { webhook: { requestsMax: 1, overlapMillis: 1 } },
   '/sign-in': {},
   '/sign-out': {},
   '/projections': { name: 'p', script: 'fromStream("s").when({ t() {} })' },
@@ -56,7 +59,14 @@ const BODIES: Readonly<Record<string, object>> = {
   '/tokens': { user: 'admin', description: 'd', validMillis: 1 },
 };
 /** Each is one of several fields of which a request needs one. Only the text says that. */
-const ALTERNATIVES = ['ranges missing', 'source all missing', 'source all filter typePrefix missing'];
+const ALTERNATIVES = [
+  'ranges missing',
+  'group source streamId missing',
+  'source all missing',
+  'source all filter typePrefix missing',
+];
+/** Only a new webhook needs these fields. */
+const NEEDED_AT_FIRST = ['webhook url missing', 'webhook secret missing'];
 
 function* variants(value: unknown, outer: Schema): Generator<Variant> {
   const schema = components.schemas[outer.$ref?.split('/').at(-1) ?? ''] ?? outer;
@@ -85,13 +95,20 @@ function* variants(value: unknown, outer: Schema): Generator<Variant> {
 }
 
 it('requires and bounds the fields of each body as the server does', async () => {
-  const api = (await webOfTest(await startSecured())).api.with(basic(ADMIN));
+  const { service, client, receiver } = await webhookScene();
+  const [stream, webhook] = ['unused', { url: receiver.url, secret: SECRET }];
+  await client.groups.create('n', { stream, webhook });
+  const bodies: typeof BODIES = {
+    ...BODIES,
+    '/webhooks': { group: { name: 'w', source: { streamId: stream } }, webhook },
+  };
+  const api = (await webOfTest(service)).api.with(basic(ADMIN));
   const disagreements: string[] = [];
   for (const { verb, path } of ROUTES.filter(hasBody)) {
     const { schema } = defined(paths[path]?.[verb.toLowerCase()], path).requestBody.content['application/json'];
-    for (const [change, body, isAllowed] of variants(defined(BODIES[path], `a body for ${path}`), schema)) {
+    for (const [change, body, isAllowed] of variants(defined(bodies[path], `a body for ${path}`), schema)) {
       const answer = await api.failure(`${verb} ${path.replace(/\{\w+\}/, 'n')}`, body as object);
-      const isValid = isAllowed && !ALTERNATIVES.includes(change);
+      const isValid = isAllowed && ![...ALTERNATIVES, ...NEEDED_AT_FIRST].includes(change);
       if (!(isValid ? /^(200|404 STREAM|404 PROJECTION|409)/ : /^40[01]/).test(answer))
         disagreements.push(`${path}, ${change}: ${answer}`);
     }

@@ -20,7 +20,10 @@ import { eventFrom, eventsOf, streamChunks } from './store-events.ts';
 /** Yields transactions. The caller must have committed each before it asks for the next. */
 export type Removals = AsyncGenerator<StreamAppend[], void, undefined>;
 
-const STREAMS_AT_ONCE = 250;
+/**
+ * Other appends wait while deletions are decided, so no more go together than a client may send.
+ */
+const STREAMS_AT_ONCE = limits.streamsPerTransaction;
 /** The events that are examined for one transaction, which bounds its time. */
 const EVENTS_AT_ONCE = 50_000;
 

@@ -12,7 +12,8 @@ const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|([\w.+-]+)/g;
 
 /**
  * Returns whether the metadata is a JSON object in which one of the keys has the value, or has an
- * array with the value. A dot in a key is part of a name, or leads into a nested object.
+ * array with the value. A dot in a key is part of a name, or leads into a nested object, which
+ * may be an item of an array.
  */
 export function hasMetadataValue(metadata: Uint8Array, keys: readonly string[], value: string): boolean {
   const text = decoder.decode(metadata);
@@ -24,9 +25,9 @@ export function hasMetadataValue(metadata: Uint8Array, keys: readonly string[], 
 function holds(object: unknown, keys: readonly string[], value: string): boolean {
   if (keys.length === 0 || typeof object !== 'object' || object === null || Array.isArray(object)) return false;
   return Object.entries(object).some(([name, member]: [string, unknown]) => {
-    if (typeof member === 'string') return member === value && keys.includes(name);
-    if (Array.isArray(member)) return keys.includes(name) && member.includes(value);
+    const items: unknown[] = Array.isArray(member) ? member : [member];
+    if (items.includes(value) && keys.includes(name)) return true;
     const inner = keys.filter((key) => key.startsWith(`${name}.`)).map((key) => key.slice(name.length + 1));
-    return holds(member, inner, value);
+    return items.some((item) => holds(item, inner, value));
   });
 }

@@ -71,6 +71,8 @@ it.each([
   ['{"id":""}', 'id', '', true],
   ['{"a":{"id":1}}', 'id', '1', false],
   ['{"a.b":{"c":{"d.e":true}}}', 'a.b.c.d.e', 'true', true],
+  ['{"a":[1,{"id":2},{"id":[3]}]}', 'a.id', '3', true],
+  ['{"a":[3,{"b":3}]}', 'a.id', '3', false],
   ['{"__proto__":"a"}', '__proto__', 'a', true],
   ['{id:a}', 'id', 'a', false],
   ['["a"]', '0', 'a', false],

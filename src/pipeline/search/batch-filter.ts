@@ -11,6 +11,8 @@ import type { EventBatch } from '../event-pipeline.ts';
 import { BYTES_AT_ONCE, numberOf, testsOf } from './event-tests.ts';
 import type { EventTest, Pause } from './event-tests.ts';
 
+const NO_BYTES = new Uint8Array(0);
+
 /** Filters one batch at a time. */
 export class BatchFilter {
   readonly #tests: readonly EventTest[];
@@ -24,8 +26,13 @@ export class BatchFilter {
     this.#pause = pause;
   }
 
-  /** Returns the first `limit` matching events, or null if there are none. */
-  async matching({ wire }: EventBatch, limit = Infinity): Promise<EventBatch | null> {
+  /**
+   * Returns the first `limit` matching events, or null if there are none. Empties the batch: the
+   * loops that have passed it on still refer to it when the memory budget no longer counts it.
+   */
+  async matching(batch: { wire: Uint8Array }, limit = Infinity): Promise<EventBatch | null> {
+    const { wire } = batch;
+    batch.wire = NO_BYTES;
     const found: Uint8Array[] = [];
     const event = new FieldCursor(wire, 0, wire.length);
     const last = { start: 0, end: 0 };

@@ -3,7 +3,8 @@
  * for its client after each batch. A search that finds nothing never does, so it would take its
  * whole time slice in every turn of the event loop.
  *
- * Invariant: searches rest only while events are appended, and each gets a step in every second.
+ * Invariant: searches rest only while events are appended and no read waits for memory. Each gets a
+ * step in every second.
  */
 import { limits } from '../../domain/limits.ts';
 import type { Search } from '../../domain/query/search.ts';
@@ -16,9 +17,17 @@ import { BatchFilter } from './batch-filter.ts';
 
 /** Under a full load of appends, searches rest this many times as long as their steps take. */
 const REST_FACTOR = 6;
-/** Each appended event justifies this much rest, so a few appends hardly slow a search. */
-const REST_MILLIS_PER_EVENT = 5;
+/**
+ * Each appended event justifies this much rest, so a few appends hardly slow a search. An append
+ * takes several turns of the event loop, and may wait for a time slice in each. If the rest is as
+ * long as these waits together, a writer keeps four fifths of its rate, however slow its disk is.
+ */
+const REST_MILLIS_PER_EVENT = 30;
 const REST_MILLIS_MAX = 1000;
+/** A resting search checks this often whether others wait for the memory of its chunk. */
+const CHECK_MILLIS = 10;
+
+type WatchedStore = Pick<StoreReads, 'appliedEnd' | 'isShortOfMemory'>;
 
 /** One search in progress. */
 export interface RunningSearch {
@@ -31,7 +40,7 @@ export interface RunningSearch {
 
 /** The searches of all reads, or those of all subscriptions. */
 export class Searches {
-  readonly #store: Pick<StoreReads, 'appliedEnd'>;
+  readonly #store: WatchedStore;
   readonly #clock: Clock;
   readonly #slices: WorkSlices;
   readonly #operations = new Operations('searches', limits.searches);
@@ -40,7 +49,7 @@ export class Searches {
   #justifiedMillis = 0;
   #restUntil = 0;
 
-  constructor(store: Pick<StoreReads, 'appliedEnd'>, clock: Clock, slices: WorkSlices) {
+  constructor(store: WatchedStore, clock: Clock, slices: WorkSlices) {
     this.#store = store;
     this.#clock = clock;
     this.#slices = slices;
@@ -58,8 +67,9 @@ export class Searches {
   }
 
   async #paced<T>(step: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    const due = this.#restUntil - this.#clock.monotonicMillis();
-    if (due >= 1) await delay(this.#clock, due, signal);
+    const until = this.#restUntil;
+    const due = (): number => (this.#store.isShortOfMemory?.() === true ? 0 : until - this.#clock.monotonicMillis());
+    for (let left = due(); left >= 1; left = due()) await delay(this.#clock, Math.min(left, CHECK_MILLIS), signal);
     const began = this.#clock.monotonicMillis();
     const result = await step();
     const now = this.#clock.monotonicMillis();

@@ -59,6 +59,17 @@ export class LiveMemory {
     return { reserved, cancel };
   }
 
+  /** Counts a batch and its copies during a search, which may take many turns. */
+  async holding<T>(batchBytes: number, search: () => Promise<T>): Promise<T> {
+    const bytes = COPIES * batchBytes;
+    this.#budget.charge(bytes);
+    try {
+      return await search();
+    } finally {
+      this.#budget.release(bytes);
+    }
+  }
+
   #releaseLater(bytes: number): void {
     const isScheduled = this.#reserved > 0;
     this.#reserved += bytes;

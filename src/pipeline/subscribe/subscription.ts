@@ -215,11 +215,13 @@ export class Subscription implements LiveConsumer {
       const { reported } = this.#progress;
       const message = await this.#step();
       if (message?.kind !== 'events') return message;
-      const batch = await search.filter.matching(message.batch);
+      const match = (): Promise<EventBatch | null> => search.filter.matching(message.batch);
+      // The store counts the batches of a pass.
+      const memory = this.#pass === null ? this.#context.memory : null;
+      const batch = await (memory?.holding(message.batch.wire.length, match) ?? match());
       if (batch !== null) return this.#events(batch);
       // The consumer does not get these events, so a checkpoint must report their positions.
       this.#progress.reported = reported;
-      this.#lent = null;
       return this.#checkpoint(this.#context.settings.checkpointPositions);
     };
     // A search that also rested among newer events might never catch up.

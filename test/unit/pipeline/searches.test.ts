@@ -13,11 +13,14 @@ import { ManualClock } from '../../support/manual-clock.ts';
 const SEARCH = { kind: 'search', conditions: [{ kind: 'text', text: 'needle' }] } as const;
 
 it.each([
-  [0, 0],
-  [3, 15],
-  [10_000, 60],
-])('after a step of 10 ms with %i appended events, a search rests %i ms', async (appended, expected) => {
-  const [store, clock] = [{ appliedEnd: 500 }, new ManualClock()];
+  [0, Infinity, 0],
+  [1, Infinity, 30],
+  [10_000, Infinity, 60],
+  [10_000, 15, 20],
+])('after 10 ms with %i new events, and memory for %d ms, a search rests %i ms', async (appended, spare, expected) => {
+  const clock = new ManualClock();
+  const shortAt = clock.monotonicMillis() + 10 + spare;
+  const store = { appliedEnd: 500, isShortOfMemory: () => clock.monotonicMillis() >= shortAt };
   const search = new Searches(store, clock, new WorkSlices(clock)).begin(SEARCH, new AbortController().signal);
   store.appliedEnd += appended;
   await search.paced(() => {
@@ -54,5 +57,5 @@ it('pauses within a large event, and goes on with its other fields', async () =>
   let pauses = 0;
   const filter = new BatchFilter(SEARCH, () => Promise.resolve(void (pauses += 1)));
   expect(await filter.matching(batch)).toMatchObject({ count: 1, lastRevision: 1, lastPosition: 2 });
-  expect(pauses).toBe(20);
+  expect([pauses, batch.wire.length]).toEqual([20, 0]);
 });

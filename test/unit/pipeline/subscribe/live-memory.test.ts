@@ -1,6 +1,7 @@
 // Large live batches wait for memory, because each subscriber copies them.
 import { expect, it, onTestFinished } from 'vitest';
 import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
+import { WorkSlices } from '../../../../src/lib/flow/work-slices.ts';
 import { createSubscriptions } from '../../../../src/pipeline/subscribe/create-subscriptions.ts';
 import { SubscriptionScene, untilTurn, waiting } from '../../../support/pipeline/subscription-scene.ts';
 
@@ -50,4 +51,25 @@ it('a subscriber that leaves no longer waits', async () => {
   one.abort.abort(new Error('gone'));
   await came.catch(() => undefined);
   expect([memory.waiting, memory.used]).toEqual([0, LIMIT]);
+});
+
+it('a search holds the memory of its batch for as many turns as it takes', async () => {
+  const scene = await SubscriptionScene.create();
+  const memory = new ByteBudget('responses', LIMIT);
+  const slices = new WorkSlices(scene.clock, 0);
+  scene.subscriptions = createSubscriptions(scene.store, { clock: scene.clock, memory, slices });
+  onTestFinished(() => scene.stop());
+  const filter = { kind: 'search', conditions: [{ kind: 'text', text: 'needle' }] } as const;
+  const target = { kind: 'all', filter, start: { kind: 'end' } } as const;
+  const data = Buffer.from(`${'n'.repeat(900_000)}needle`);
+  let [hasMatched, wasFreedEarly] = [false, false];
+  memory.watch(() => {
+    if (memory.used === 0) setImmediate(() => (wasFreedEarly ||= !hasMatched));
+  });
+  for await (const { kind } of scene.subscriptions.subscribe(target, new AbortController().signal)) {
+    if (kind === 'caught-up') await scene.writer.write({ streamId: 's', events: [{ type: 't', data }] });
+    hasMatched = kind === 'events';
+    if (hasMatched) break;
+  }
+  expect([wasFreedEarly, memory.used]).toEqual([false, 0]);
 });

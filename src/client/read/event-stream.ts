@@ -49,6 +49,8 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   readonly #limits: ReadLimits;
   readonly #streamId: string | undefined;
   #store: StoreIdentity | null = null;
+  /** It stays true if `onProgress` throws. That error is not the read's, so it is not retried. */
+  #isReporting = false;
 
   /** `streamId` is for the span; a read of the whole store has none. */
   constructor(caller: Caller, method: ReadMethod, limits: ReadLimits, streamId?: string) {
@@ -126,7 +128,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
           return;
         } catch (error) {
           const millis = Math.max(requestedPause(error), backoff.next());
-          if (!this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis))
+          if (this.#isReporting || !this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis))
             throw explainOldServer(error);
           await pause(settings.clock, millis, signal);
         }
@@ -140,7 +142,9 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     const { nextPosition: next = null, examined, remaining } = message;
     progress.next = next ?? -1;
     progress.examined = examined;
+    this.#isReporting = true;
     await this.#method.onProgress?.({ next, store: this.#store, examined, remaining });
+    this.#isReporting = false;
   }
 
   /** Collects all events in memory. Only for small reads. */

@@ -23,6 +23,7 @@ import {
   checkText,
   checkWhole,
   checkWord,
+  invalid,
 } from '../arguments.ts';
 import type { ReadMethod, ReadProgress, ReadRequest } from './event-stream.ts';
 import type { ReadLimits } from './read-limits.ts';
@@ -76,7 +77,7 @@ export interface ReadAllOptions extends ReadOptions {
   readonly filter?: ReadFilter;
   /**
    * Gets the progress of a search, also while nothing matches. It is called, and awaited, after the
-   * loop has taken all events that the progress includes.
+   * loop has taken all events that the progress includes. If it throws, the read fails.
    */
   readonly onProgress?: ((progress: SearchProgress) => unknown) | undefined;
   /** Also returns events of system streams, such as `$users`. Default: false. */
@@ -102,6 +103,9 @@ export function allRead(options: ReadAllOptions): ReadMethod {
 function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequest {
   return (progress) => {
     checkReadOptions(options);
+    // Earlier releases have ignored the other kinds of filter here, so those stay accepted.
+    if ((options as ReadAllOptions).filter?.kind === 'search')
+      throw invalid('filter', 'is not an option of readStream', 'readAll, with the stream in filter.stream');
     const first = asNumber(options.from ?? undefined);
     checkFrom(first, options);
     const limit = remaining(options, progress);

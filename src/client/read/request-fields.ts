@@ -9,6 +9,7 @@ export type ReadTime = Date | { readonly createdAt: number };
 
 /** Validates a time. Throws InvalidArgumentError. */
 export function checkTime(time: ReadTime, field: string): void {
+  if (typeof time !== 'object') throw invalid(field, 'is not a time', 'a Date, or { createdAt } in microseconds');
   if (!isDate(time)) {
     checkObject(time, field);
     checkWhole(time.createdAt, `${field}.createdAt`);

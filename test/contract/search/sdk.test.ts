@@ -4,6 +4,7 @@ import { GraveyarClient } from '../../../src/client/index.ts';
 import type { Search, SearchProgress } from '../../../src/client/index.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { readAllRequest } from '../../../src/grpc/native/read-request.ts';
+import { StoreError } from '../../../src/domain/errors.ts';
 import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { Cutter } from '../../support/net/connection-cutter.ts';
@@ -149,4 +150,20 @@ it('refuses a condition of a later release, and a repeated one', () => {
   expect(read(1, 12, 12)).toMatchObject({ filter: { kind: 'search' } });
   expect(() => read(12, 15)).toThrow('conditions[1]: has no field set that this server knows');
   expect(() => read(1, 1)).toThrow('conditions[1]: repeats a kind');
+});
+
+it('ends with the error of onProgress, even with one that a read would retry', async () => {
+  const { pipeline, client } = await serviceOfTest();
+  await client().append('s', [MATCH]);
+  const append = (): Promise<never> => Promise.reject(new StoreError('OVERLOADED', 'full', { queue: 'q', limit: 1 }));
+  const full = (await serviceOfTest({ pipeline: { ...pipeline, append } })).client();
+  const onProgress = (): Promise<unknown> => full.append('progress', [OTHER], { deadlineMillis: 200 });
+  await expect(client().readAll({ filter: NEEDLE, onProgress }).toArray()).rejects.toThrow(/full|deadline/);
+});
+
+it('says how to search one stream, and how to pass the time of an event', async () => {
+  const client = (await serviceOfTest()).client();
+  await client.append('s', [OTHER]);
+  await expect(client.readStream('s', { filter: NEEDLE } as object).toArray()).rejects.toThrow('readAll');
+  await expect(client.readAll({ filter: { ...NEEDLE, since: 5 as never } }).toArray()).rejects.toThrow('{ createdAt }');
 });

@@ -1,5 +1,5 @@
 /**
- * Tests events that come from no server, such as those of an archive.
+ * Tests events without a server: those of an archive, or of a read of one stream.
  *
  * Invariant: the filter passes through the code of the SDK and of the server, so it means the same.
  */

@@ -63,13 +63,14 @@ export function addReadCommand(program: Command, terminal: Terminal): void {
 }
 
 async function read(stream: string | undefined, flags: ReadFlags, terminal: Terminal): Promise<void> {
-  if ((stream === undefined) !== (flags.all === true)) {
+  const { filter, matches } = await searchOf(flags, stream, terminal);
+  const isFiltered = filter !== null || matches !== undefined;
+  if (flags.all === true ? stream !== undefined : stream === undefined && !isFiltered) {
     throw new CommandFailure('give either a stream or --all', EXIT.usage);
   }
   if (stream !== undefined && flags.fromTime !== undefined) {
     throw new CommandFailure('--from-time cannot be combined with a stream', EXIT.usage);
   }
-  const { filter, matches } = await searchOf(flags, stream, terminal);
   let left = flags.limit ?? Infinity;
   if (left === 0) return;
   const shared = {
@@ -101,7 +102,7 @@ async function read(stream: string | undefined, flags: ReadFlags, terminal: Term
     }
   };
   await withClient(flags, terminal, async (client) => {
-    const status = filter?.kind === 'search' ? new SearchStatus(terminal) : null;
+    const status = filter?.kind === 'search' ? new SearchStatus(terminal, flags.fromTime !== undefined) : null;
     try {
       await print(client, status);
     } catch (error) {

@@ -6,6 +6,7 @@
 import type { Command } from 'commander';
 import type { MetadataMatch, ReadFilter, ReadTime, Search } from '../../client/index.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
@@ -25,8 +26,10 @@ export interface SearchFlags extends FilterFlags {
 }
 
 /** The events that the flags select. */
-export interface SearchSelection extends Omit<Selection, 'filter'> {
+export interface SearchSelection {
   readonly filter: ReadFilter | null;
+  /** Tests what the filter leaves to the command. */
+  readonly matches?: (event: RecordedEvent) => boolean;
 }
 
 type Test = NonNullable<Selection['matches']>;
@@ -50,12 +53,24 @@ export function addSearchFlags(command: Command): Command {
     );
 }
 
-/** Returns what the flags select. `stream` is the command's argument. Throws a CommandFailure. */
+/**
+ * Returns what the flags select. `stream` is the command's argument. Its events are tested here,
+ * because a search in the server knows no revisions. Throws a CommandFailure or INVALID_ARGUMENT.
+ */
 export async function searchOf(
   flags: SearchFlags,
   stream: string | undefined,
   terminal: Terminal,
 ): Promise<SearchSelection> {
+  const selection = await selectionInStore(flags, terminal);
+  if (stream === undefined || selection.filter === null) return selection;
+  // This loads parts of the server, which other reads do not need.
+  const { localFilter } = await import('./local-filter.ts');
+  const passes = localFilter(selection.filter);
+  return { filter: null, matches: (event) => passes(event) && selection.matches?.(event) !== false };
+}
+
+async function selectionInStore(flags: SearchFlags, terminal: Terminal): Promise<SearchSelection> {
   const own = {
     stream: flags.stream,
     since: timeOf('--since', flags.since),
@@ -67,11 +82,7 @@ export async function searchOf(
   const hasOwn = Object.values(own).some((value) => value !== undefined);
   const textKeys = TEXT_FLAGS.map(([key]) => key).filter((key) => flags[key] !== undefined);
   const kinds = textKeys.length + ((flags.type ?? flags.tag) === undefined ? 0 : 1);
-  if (stream !== undefined && (hasOwn || kinds > 0)) {
-    const advice = 'read the whole store, and name the stream with --stream';
-    throw new CommandFailure(`filters cannot be combined with a stream as the argument: ${advice}`, EXIT.usage);
-  }
-  if (!hasOwn && kinds <= 1) return selectionOf(flags, stream, terminal);
+  if (!hasOwn && kinds <= 1) return selectionOf(flags, undefined, terminal);
   let search: Search = { kind: 'search', ...own, types: flags.type, tags: flags.tag };
   const tests: Test[] = [];
   for (const key of textKeys) {

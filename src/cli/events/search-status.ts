@@ -14,9 +14,11 @@ import type { Terminal } from '../terminal.ts';
 export class SearchStatus {
   readonly #terminal: Terminal;
   readonly #line: StatusLine;
+  readonly #hasFromTime: boolean;
   #progress: SearchProgress | null = null;
 
-  constructor(terminal: Terminal) {
+  constructor(terminal: Terminal, hasFromTime: boolean) {
+    this.#hasFromTime = hasFromTime;
     this.#terminal = terminal;
     this.#line = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => this.#text());
   }
@@ -37,7 +39,8 @@ export class SearchStatus {
     const { next = null, store = null } = this.#progress ?? {};
     if (hasSucceeded || next === null || store === null) return;
     const flags = `--from ${next} --store ${shellWord(store.clusterId)}:${shellWord(store.lineage)}`;
-    this.#terminal.stderr.write(`the search is incomplete; resume it with ${flags}\n`);
+    const replaced = this.#hasFromTime ? ' instead of --from-time' : '';
+    this.#terminal.stderr.write(`the search is incomplete; resume it with ${flags}${replaced}\n`);
   }
 
   #text(): string {

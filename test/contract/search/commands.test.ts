@@ -48,8 +48,26 @@ it('combines all flags', async () => {
       expect(await run(address, `${command} ${flags}`), `${command} ${flags}`).toMatchObject({ positions });
     }
   }
-  expect((await run(address, 'read pay-1 --text a')).errors).toContain('name the stream with --stream');
+  expect((await run(address, 'read --json --text 4711')).positions).toEqual([0, 1]);
   expect((await run(address, 'read --all --metadata a')).errors).toContain('--metadata: "a" is not like');
+});
+
+it('filters the stream that is the argument, and still counts in its revisions', async () => {
+  const { address, client } = await serviceOfTest();
+  const events = ['needle', 'hay', 'needle', 'needle'].map((type) => ({ type, data: { [type]: 1 } }));
+  await client().append('pay-10', events);
+  await client().append('pay-1', events);
+  for (const [line, positions] of [
+    ['read pay-1 --text NEEDLE":1', [4, 6, 7]],
+    ['read pay-1 --text needle --from 1 --limit 1', [6]],
+    ['read pay-1 --type hay --backwards --limit 1', [5]],
+    ['read pay-1 --type-regex ^(?!needle) --type-regex none', [5]],
+    ['tail pay-1 --text needle --after 0 --limit 2', [6, 7]],
+    ['tail pay-1 --since 2020-01-01 --limit 1', [4]],
+  ] as const) {
+    expect(await run(address, `${line} --json`), line).toMatchObject({ positions });
+  }
+  expect((await run(address, 'read pay-1 --event-id 7')).errors).toMatch(/^graveyar: .*UUID.*\n$/);
 });
 
 it('says how to resume an interrupted search, which only the same store accepts', async () => {
@@ -62,6 +80,8 @@ it('says how to resume an interrupted search, which only the same store accepts'
   const slow = await serviceOfTest({ pipeline: { ...pipeline, readAll } });
   const command = 'read --all --json --text needle';
   const first = await run(slow.address, command, true);
+  const timed = await run(slow.address, `${command} --from-time 2020-01-01`, true);
+  expect(timed.errors).toMatch(/--from 1 --store \S+ instead of --from-time/);
   const [, flags] = /resume it with (.*)/.exec(first.errors) ?? [];
   expect([first.positions, (await run(address, `${command} ${flags}`)).positions]).toEqual([[0], [1]]);
   expect((await run(address, `${command} ${flags}x`)).errors).toContain('the position is not valid here');

@@ -173,7 +173,7 @@ describe('an unwritable output', () => {
 
   it('is not created when a flag is invalid', async () => {
     const file = join(scratch, 'none');
-    expect((await graveyar(['export', file, '--type', 'a', '--type-prefix', 'b'])).code).toBe(2);
+    expect((await graveyar(['export', file, '--metadata', 'a'])).code).toBe(2);
     expect(existsSync(file)).toBe(false);
   });
 

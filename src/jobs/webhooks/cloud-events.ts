@@ -9,7 +9,7 @@ import { isUtf8 } from 'node:buffer';
 import { createHmac, hash } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { skipSpace, valueEnd } from '../../lib/text/json-scanner.ts';
+import { isJsonText } from '../../lib/text/json-scanner.ts';
 import { asBuffer } from '../../record/utf8.ts';
 
 const JSON_TYPE = /^$|[/+]json\s*(?:;|$)/i;
@@ -75,8 +75,7 @@ function dataMember(bytes: Buffer, contentType: string): string {
   if (bytes.length === 0) return '';
   if (JSON_TYPE.test(contentType) && isUtf8(bytes)) {
     const text = bytes.toString();
-    const end = valueEnd(text, skipSpace(text, 0));
-    if (end > 0 && skipSpace(text, end) === text.length) return `,"data":${text}`;
+    if (isJsonText(text)) return `,"data":${text}`;
   }
   return `,"data_base64":"${bytes.toString('base64')}"`;
 }

@@ -13,6 +13,26 @@ const OPEN_OBJECT = 0x7b;
 const TO_CLOSING = 2;
 const ESCAPE = /["\\/bfnrt]|u[\da-fA-F]{4}/y;
 const WORD = /(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)(?![\w.+-])/y;
+const PLAIN_RUN = String.raw`[^"\\\0-\x1f]*`;
+const STRING = String.raw`"${PLAIN_RUN}(?:\\(?:${ESCAPE.source})${PLAIN_RUN})*"`;
+/** One match is faster than a scan. The length is limited, because matching needs a stack. */
+const COMPACT = new RegExp(`^${compactValue(4)}$`);
+const COMPACT_LENGTH_MAX = 8192;
+
+/** Returns whether the whole text is one JSON value. */
+export function isJsonText(text: string): boolean {
+  if (text.length <= COMPACT_LENGTH_MAX && COMPACT.test(text)) return true;
+  const end = valueEnd(text, skipSpace(text, 0));
+  return end > 0 && skipSpace(text, end) === text.length;
+}
+
+/** Returns a pattern for values without white space. It is unambiguous, so it fails quickly. */
+function compactValue(depth: number): string {
+  if (depth === 0) return `(?:${STRING}|${WORD.source})`;
+  const value = compactValue(depth - 1);
+  const items = (item: string, close: string): string => `(?:${item}(?:,(?!${close})|(?=${close})))*${close}`;
+  return `(?:${compactValue(0)}|\\[${items(value, '\\]')}|\\{${items(`${STRING}:${value}`, '\\}')})`;
+}
 
 /** Returns the index of the first character from `at` on that is not white space. */
 export function skipSpace(text: string, at: number): number {

@@ -1,7 +1,7 @@
 // The scanner accepts exactly what JSON.parse accepts.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { skipSpace, valueEnd } from '../../../../src/lib/text/json-scanner.ts';
+import { isJsonText, skipSpace, valueEnd } from '../../../../src/lib/text/json-scanner.ts';
 import { runs } from '../../../support/runs.ts';
 
 function scans(text: string): boolean {
@@ -26,9 +26,17 @@ it('agrees with JSON.parse on JSON with a small change', () => {
   });
   const pieces = fc.array(piece, { maxLength: 7 }).map((all) => all.join(''));
   fc.assert(
-    fc.property(fc.oneof(changed, pieces), (text) => scans(text) === parses(text)),
+    fc.property(fc.oneof(changed, pieces), (text) => scans(text) === parses(text) && isJsonText(text) === parses(text)),
     { numRuns: runs(10_000) },
   );
+});
+
+it('refuses damaged values on both sides of the limits of its fast path', () => {
+  const long = [8192, 8193].map((length) => `[${'[1,"a"],'.repeat(1000).padEnd(length - 2, '1')}]`);
+  for (const text of [...long, '[{"a":[[1]]}]', '[{"a":[[[1]]]}]']) {
+    const forms = [text, text.slice(0, -1), `${text.slice(0, -1)},]`, `${text}\n1`];
+    expect(forms.map(isJsonText)).toEqual([true, false, false, false]);
+  }
 });
 
 it('takes any depth', () => {

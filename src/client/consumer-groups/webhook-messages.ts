@@ -27,7 +27,7 @@ export interface WebhookSettings {
 
 /** What the server shows of a webhook. It contains no secret. */
 export interface Webhook {
-  /** The URL, with `***` in place of its credentials and its query. */
+  /** The URL, with `***` in place of its path, query and credentials. */
   readonly url: string;
   readonly headerNames: readonly string[];
   readonly hasAuthority: boolean;

@@ -64,7 +64,8 @@ export function configured(
 
   const { authority, batchMax, requestsMax, refusals } = before ?? DEFAULT_WEBHOOK;
   return {
-    url: shownUrl(url),
+    // Many services put their secret into the path.
+    url: url.href === `${url.origin}/` ? url.href : `${url.origin}/***`,
     headerNames: headers.map(([name]) => name),
     authority: readAuthority(change.authority ?? authority, url),
     batchMax: change.batchMax ?? batchMax,
@@ -75,11 +76,6 @@ export function configured(
   };
 }
 
-function shownUrl(url: URL): string {
-  const credentials = basicOf(url) === null ? '' : '***@';
-  return `${url.protocol}//${credentials}${url.host}${url.pathname}${url.search === '' ? '' : '?***'}`;
-}
-
 function readUrl(text: string, allowed: readonly Destination[]): URL {
   const field = 'webhook.url';
   validateText(text, 1, URL_BYTES_MAX, () => field);
@@ -87,9 +83,7 @@ function readUrl(text: string, allowed: readonly Destination[]): URL {
   if (url === null || !/^https?:$/.test(url.protocol) || url.hash !== '' || url.port === '0') {
     throw invalidArgument(field, 'is not valid', 'an http or https URL without a fragment');
   }
-  if (url.username === '***' || url.search === '?***') {
-    throw invalidArgument(field, 'has *** in place of its credentials or query', 'the whole URL');
-  }
+  if (url.pathname.startsWith('/***')) throw invalidArgument(field, 'has *** in place of its path', 'the whole URL');
   if (allows(allowed, placeOf(url), null)) return url;
   throw invalidArgument(field, `the server's --webhook-allow does not allow ${printHostPort(placeOf(url))}`);
 }

@@ -11,7 +11,6 @@ import type { CancelTimer } from '../../lib/clock.ts';
 import { KiB, MiB } from '../../lib/sizes.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Dispatched } from '../consumer-groups/dispatch/delivery.ts';
-import { EventSource } from '../consumer-groups/feed/event-source.ts';
 import { messageEvent } from '../consumer-groups/feed/wire-events.ts';
 import type { GroupConsumer } from '../consumer-groups/group-consumer.ts';
 import type { GroupParts } from '../consumer-groups/group-runner.ts';
@@ -60,9 +59,6 @@ export class Pusher {
   #heldBytes = 0;
   /** This many events of refused batches come back, and each needs a request of its own. */
   #splitting = 0;
-  /** The place of the last event that the receiver has accepted. */
-  #acceptedPlace: number | null = null;
-  #isProbing = false;
   #hiddenStream: string | null = null;
   #cancelResume: CancelTimer | null = null;
   #failure: unknown = null;
@@ -99,7 +95,7 @@ export class Pusher {
   #freeRequests(now = this.#parts.clock.monotonicMillis()): number {
     const { consumer, webhook, memory } = this.#parts;
     const isFull = memory.used >= memory.limit || this.#heldBytes >= Math.min(HELD_BYTES_MAX, memory.limit / 8);
-    if (this.#isProbing || now < this.#health.resumeAt || (isFull && this.#requests > 0)) return 0;
+    if (now < this.#health.resumeAt || (isFull && this.#requests > 0)) return 0;
     const most = consumer.definition.settings.strategy === 'single' ? 1 : webhook.requestsMax;
     return Math.min(most - this.#requests, this.#health.isDown ? 1 : Infinity);
   }
@@ -109,7 +105,9 @@ export class Pusher {
     if (this.#ended.signal.aborted) return;
     const { consumer, webhook, clock } = this.#parts;
     const now = clock.monotonicMillis();
-    consumer.requestOnly(this.#freeRequests(now) * (this.#splitting > 0 ? 1 : webhook.batchMax));
+    // A receiver that seems down may only be too slow for a whole batch.
+    const size = this.#splitting > 0 || this.#health.isDown ? 1 : webhook.batchMax;
+    consumer.requestOnly(this.#freeRequests(now) * size);
     this.#cancelResume?.();
     const wait = this.#health.resumeAt - now;
     this.#cancelResume = wait > 0 ? clock.setTimer(wait, () => this.#ask()) : null;
@@ -157,7 +155,7 @@ export class Pusher {
     try {
       const { answer, outcome } = await this.#post(batch.map(({ event }) => event));
       if (outcome === 'accepted') this.#accepted(batch);
-      else await this.#notAccepted(batch, answer, outcome);
+      else this.#notAccepted(batch, answer, outcome);
     } catch (error) {
       this.#failure ??= error;
       consumer.leave(true);
@@ -193,15 +191,11 @@ export class Pusher {
   }
 
   #accepted(batch: readonly Taken[]): void {
-    const { consumer } = this.#parts;
-    consumer.acknowledge(batch.map(({ dispatched }) => dispatched.delivery));
-    for (const { event } of batch) {
-      this.#health.accepted(event.position);
-      this.#acceptedPlace = consumer.definition.source.kind === 'stream' ? event.revision : event.position;
-    }
+    this.#parts.consumer.acknowledge(batch.map(({ dispatched }) => dispatched.delivery));
+    for (const { event } of batch) this.#health.accepted(event.position);
   }
 
-  async #notAccepted(batch: readonly Taken[], answer: Answer, outcome: Outcome): Promise<void> {
+  #notAccepted(batch: readonly Taken[], answer: Answer, outcome: Outcome): void {
     const { consumer, webhook, stalls, secrets, keys } = this.#parts;
     const wasAlone = batch.length === 1;
     if (!wasAlone && outcome !== 'unavailable') this.#splitting += batch.length;
@@ -216,22 +210,6 @@ export class Pusher {
         `${webhook.url} answers ${answer.summary}, last to the event at position ${event.position}, and has accepted nothing meanwhile; ` +
           `retrying; to park such events anyway, add ${answer.status} to the webhook's refusals`,
       );
-      if (refusal.kind === 'defer' && !this.#health.isBroken) await this.#probe();
     }
-  }
-
-  /**
-   * Sends the last accepted event again, to learn whether the receiver works. No other request runs
-   * meanwhile, so the event cannot arrive after a later event of its stream.
-   */
-  async #probe(): Promise<void> {
-    const { consumer, pipeline, hidden, clock } = this.#parts;
-    if (this.#acceptedPlace === null || this.#requests > 1 || clock.monotonicMillis() < this.#health.resumeAt) return;
-    this.#isProbing = true;
-    this.#ask();
-    const found = await new EventSource(pipeline, consumer.definition).load([this.#acceptedPlace], this.#ended.signal);
-    const events = found.events.map(({ content }) => messageEvent(content)).filter(({ erased }) => erased !== true);
-    if (events.length > 0 && (await hidden(events)).size === 0) await this.#post(events);
-    this.#isProbing = false;
   }
 }

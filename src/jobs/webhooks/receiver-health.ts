@@ -70,7 +70,7 @@ export class ReceiverHealth {
   }
 
   /** Whether so many events have failed in a row that they cannot all be at fault. */
-  get isBroken(): boolean {
+  get #isBroken(): boolean {
     return this.#failedInARow > FAILED_IN_A_ROW_MAX;
   }
 
@@ -130,9 +130,9 @@ export class ReceiverHealth {
       const yields = outcome === 'unavailable' && (isSingledOut || this.#settings.strategy === 'round-robin');
       return { refusal: { ...later, delayMillis: yields ? 2 * later.delayMillis : 0 }, isInDoubt: false };
     }
-    const isAtFault = outcome === 'refused' || (isSingledOut && wasSuspect && !this.isBroken);
+    const isAtFault = outcome === 'refused' || (isSingledOut && wasSuspect && !this.#isBroken);
     const isLast = attempt > this.#settings.retriesMax;
-    if (!isAtFault && (isLast || this.isBroken)) return { refusal: later, isInDoubt: true };
+    if (!isAtFault && (isLast || this.#isBroken)) return { refusal: later, isInDoubt: true };
     if (!isLast) return { refusal: { kind: 'retry', delayMillis: null }, isInDoubt: !isAtFault && count > 1 };
     this.#failures.delete(position);
     return { refusal: { kind: 'park' }, isInDoubt: false };

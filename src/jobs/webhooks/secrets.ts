@@ -33,8 +33,9 @@ export function readKeys(path: string): Keys | string {
   try {
     const lines = secretText(readFileSync(path)).trim();
     const [first = '', ...others] = lines.split(/\s*\n\s*/);
-    if ([first, ...others].every((key) => key.length >= KEY_LENGTH_MIN)) return [first, ...others];
-    return `--webhook-key-file: each line must be a key of at least ${KEY_LENGTH_MIN} characters (openssl rand -hex 32)`;
+    // A comment must not be taken for a key.
+    if ([first, ...others].every((key) => key.length >= KEY_LENGTH_MIN && !/\s/.test(key))) return [first, ...others];
+    return `--webhook-key-file: each line must be a key of at least ${KEY_LENGTH_MIN} characters without spaces (openssl rand -hex 32)`;
   } catch (error) {
     return `--webhook-key-file: ${errorMessage(error)}`;
   }
@@ -60,9 +61,12 @@ export function sealAnswer(answer: string, event: RecordedEvent, secrets: Secret
   const ofUrl = [url.username, url.password, url.search, basicOf(url) ?? ''].flatMap((part) => [part, unescape(part)]);
   const values = [...ofUrl, ...secrets.signing, ...secrets.headers.map(([, value]) => value)];
   // The receiver may quote a part of a value, or escape its punctuation.
-  const hidden = [...values, ...(values.join(' ').match(/\w{4,}/g) ?? [])].sort((a, b) => b.length - a.length);
+  const words = values.join(' ').match(/\w{4,}/g) ?? [];
+  // Plain words of the path, such as "orders", stay readable elsewhere in the answer.
+  const ofPath = [/^\/.+/g, /\w{16,}|(?=\w*[\dA-Z])\w{4,}/g].flatMap((part) => url.pathname.match(part) ?? []);
+  const hidden = [...values, ...words, ...ofPath].sort((a, b) => b.length - a.length);
   const masked = hidden.reduce((text, value) => text.replaceAll(value, '*'.repeat(value.length)), answer);
-  return `sealed:${seal(masked.slice(0, ANSWER_LENGTH), answerKey(keys[0], event))}`;
+  return `sealed:${seal(masked.slice(0, ANSWER_LENGTH).replace(/\p{Surrogate}$/u, ''), answerKey(keys[0], event))}`;
 }
 
 /** Decrypts the answer in the reason of a parked event. Other reasons stay as they are. */

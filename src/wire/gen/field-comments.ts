@@ -451,7 +451,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "WebhookSettings.refusals": "The statuses that blame the event and never the receiver. The default is 400, 409, 413 and 422.",
   "WebhookSettings.Headers.lines": "Each line is like \"Name: value\". Together they may have 8 KiB.",
   "WebhookSettings.Refusals.statuses": "400 to 599, except 429 and 503.",
-  "Webhook.url": "The URL, with *** in place of its credentials and its query.",
+  "Webhook.url": "The URL, with *** in place of its path, query and credentials.",
   "Webhook.headerNames": "The names of the extra headers, in lower case.",
   "Webhook.hasAuthority": "Whether the webhook has its own authorities.",
   "Webhook.batchMax": "The most events in a request.",

@@ -142,7 +142,7 @@ describe('the secrets of a webhook', () => {
     const { service, client, receiver, append, settled, status, parked } = await webhookScene();
     receiver.answer = ({ url, headers, events }, response) =>
       response.writeHead(422).end(JSON.stringify([events[0]?.data, url, headers['x-key'], headers.authorization]));
-    const url = `${receiver.url.replace('//', '//user:private%401@')}?code=private2`;
+    const url = `${receiver.url.replace('//', '//user:private%401@')}/private4?code=private2`;
     const api = (await webOfTest(service)).api.with(basic(ADMIN));
     const group = { name: 'hook', source: { streamId: 's' }, settings: { retriesMax: 0 } };
     const webhook = { url, secret: SECRET, headers: { lines: ['X-Key: private3'] } };
@@ -152,7 +152,10 @@ describe('the secrets of a webhook', () => {
     await settled();
     const credentials = btoa('user:private@1');
     expect(receiver.requests).toMatchObject([
-      { url: '/events?code=private2', headers: { 'x-key': 'private3', authorization: `Basic ${credentials}` } },
+      {
+        url: '/events/private4?code=private2',
+        headers: { 'x-key': 'private3', authorization: `Basic ${credentials}` },
+      },
     ]);
     const reasons = await parked();
     expect(reasons.join()).toContain('content of bad');
@@ -169,7 +172,11 @@ describe('the secrets of a webhook', () => {
     await expect(client.groups.setWebhook('hook', { url: other.url })).rejects.toThrow('headers: must be set again');
     const change = { url: other.url, headers: { lines: [] }, refusals: { statuses: [] } };
     expect((await api.send('PATCH /groups/hook/webhook', JSON.stringify({ webhook: change }))).status).toBe(200);
-    expect((await status()).webhook).toMatchObject({ url: other.url, headerNames: [], refusals: [] });
+    expect((await status()).webhook).toMatchObject({
+      url: other.url.replace('events', '***'),
+      headerNames: [],
+      refusals: [],
+    });
   });
 
   it('survive a rotation of the key, and can be replaced if it is lost', async () => {
@@ -181,6 +188,8 @@ describe('the secrets of a webhook', () => {
     }
     writeFileSync(keyFile, 'k'.repeat(31));
     await expect(client.groups.setWebhook('hook')).rejects.toThrow('at least 32 characters');
+    writeFileSync(keyFile, `# This comment is long enough for a key.\n${'n'.repeat(32)}`);
+    await expect(client.groups.setWebhook('hook')).rejects.toThrow('without spaces');
     writeFileSync(keyFile, 'k'.repeat(32));
     await client.groups.update('hook', { retriesMax: 1 });
     await stalled('give all members the same keys');
@@ -198,6 +207,7 @@ describe('the settings of a webhook', () => {
     const wrong: [Partial<WebhookSettings>, string][] = [
       [{ url: receiver.url.replace('http', 'ftp') }, 'an http or https URL'],
       [{ url: receiver.url.padEnd(2049, 'x') }, '2,048'],
+      [{ url: receiver.url.replace('events', '***') }, 'the whole URL'],
       [{ secret: secret(23) }, '24 to 64'],
       [{ secret: secret(65) }, '24 to 64'],
       [{ headers: { a: 'b\r\nc: d' } }, 'header 1 is not valid'],
@@ -242,12 +252,14 @@ describe('the settings of a webhook', () => {
       await settled();
       expect(requests[at]?.headers).toMatchObject({ a: '1:2', b: '3' });
     }
-    expect(await groups('show hook')).toContain(`${url} --batch 5 --requests 16 --refusals 404,422,500`);
+    expect(await groups('show hook')).toContain(
+      `${new URL(url).origin}/*** --batch 5 --requests 16 --refusals 404,422,500`,
+    );
     expect(await groups('webhook hook --rotate-secret')).toContain('whsec_');
     expect(await groups('show hook')).toContain('old secret');
     await groups('webhook hook --overlap 0s');
     expect(await groups('show hook')).not.toContain('old secret');
     await groups('webhook hook --remove');
-    expect(await groups('show hook')).not.toContain(url);
+    expect(await groups('show hook')).not.toContain(new URL(url).origin);
   });
 });

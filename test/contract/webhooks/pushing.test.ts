@@ -92,15 +92,24 @@ describe('an outage', () => {
     expect(new Set(receiver.requests.map(({ headers }) => headers['webhook-id'])).size).toBe(3);
   });
 
-  it('parks nothing although the receiver still accepts the events that it knows', async () => {
+  it.each([1, 11])('parks nothing of %i streams although the receiver accepts what it knows', async (length) => {
     const { client, receiver, create, append, settled, status } = await webhookScene();
     receiver.answer = ({ body }) => (body.includes('known') ? 200 : 500);
     await create();
     await append('s', 'known');
     await settled();
-    await client.transaction(Array.from({ length: 11 }, (_, n) => ({ streamId: `s${n}`, events: [{ type: 'new' }] })));
-    await receiver.got(24);
+    await client.transaction(Array.from({ length }, (_, n) => ({ streamId: `s${n}`, events: [{ type: 'new' }] })));
+    await receiver.got(2 * length + 3);
     expect(await status()).toMatchObject({ parked: 0, stall: { reason: 'receiver' } });
+  });
+
+  it('ends although the receiver is too slow for a whole batch', async () => {
+    const { receiver, create, append, settled, parked } = await webhookScene();
+    receiver.answer = ({ events }) => (events.length > 1 ? 504 : 200);
+    await append('s', 'a', 'b', 'c', 'd');
+    await create({ batchMax: 4 }, { strategy: 'single' });
+    await settled();
+    expect(await parked()).toEqual([]);
   });
 
   it('ends by itself, and what was erased meanwhile is not pushed', async () => {
@@ -164,10 +173,14 @@ describe('a refused event', () => {
     receiver.answer = ({ body }, response) => (body.includes('"bad"') ? response.writeHead(code).end('no\nway') : 200);
     await Promise.all(Array.from({ length: 40 }, (_, n) => append(`s${n}`, n === 7 ? 'bad' : 'good', 'later')));
     await create({ batchMax: 30, requestsMax: 2 }, { retriesMax: 2 });
+    await eventually('a parked event', async () => {
+      await append('traffic', 'other');
+      return (await parked()).length > 0;
+    });
     await settled();
     expect(await parked()).toEqual([['bad', `HTTP ${code}: no\\nway`]]);
     const accepted = receiver.requests.flatMap(({ body, events }) => (body.includes('"bad"') ? [] : events));
-    expect(new Set(accepted.map(({ id }) => id)).size).toBe(79);
+    expect(new Set(accepted.filter(({ type }) => type !== 'other').map(({ id }) => id)).size).toBe(79);
     receiver.answer = () => 200;
     receiver.requests.length = 0;
     await client.groups.replay('hook');
@@ -175,13 +188,18 @@ describe('a refused event', () => {
     expect(receiver.types()).toEqual(['bad']);
   });
 
-  it('is parked in a lone stream, when the event before it is still accepted', async () => {
-    const { receiver, create, append, settled, parked } = await webhookScene();
-    receiver.answer = ({ body }) => (body.includes('"bad"') ? 500 : 200);
+  it('waits in a lone stream, until the receiver accepts a new event', async () => {
+    const { receiver, create, append, settled, stalled, parked } = await webhookScene();
+    receiver.answer = ({ body }, response) =>
+      body.includes('"bad"') ? response.writeHead(500).end(`x${'😀'.repeat(256)}`) : 200;
     await create();
     await append('s', 'good', 'bad', 'last');
+    await stalled('add 500');
+    await eventually('the event after it', async () => {
+      await append('traffic', 'other');
+      return receiver.types().includes('last');
+    });
     await settled();
-    expect(receiver.types()).toEqual(['good', 'bad', 'good', 'bad', 'last']);
-    expect(await parked()).toEqual([['bad', 'HTTP 500']]);
+    expect(await parked()).toEqual([['bad', `HTTP 500: x${'😀'.repeat(127)}`]]);
   });
 });

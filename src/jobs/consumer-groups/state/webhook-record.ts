@@ -5,7 +5,7 @@ import { z } from 'zod';
 
 /** Whoever may read `$groups` sees this, so every secret is inside `sealed`. */
 export const STORED_WEBHOOK = z.object({
-  /** The URL without its credentials and its query. */
+  /** The origin of the URL, with `***` in place of the rest. */
   url: z.string(),
   headerNames: z.array(z.string()),
   /** Certificates in PEM. If it is empty, the usual authorities are trusted. */

@@ -657,7 +657,7 @@ export interface WebhookSettings_Refusals {
 
 /** A webhook without its secrets. */
 export interface Webhook {
-  /** The URL, with *** in place of its credentials and its query. */
+  /** The URL, with *** in place of its path, query and credentials. */
   url: string;
   /** The names of the extra headers, in lower case. */
   headerNames: string[];

@@ -12,9 +12,10 @@ import type { ErasureRequest } from '../../domain/removal/erasure.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import { jsonEvent } from '../job-events.ts';
-import { authorTag, isOutputOf, RESULT_TAG, RESULTS_PREFIX } from './output.ts';
+import { authorTag, isOutputOf, partitionResultStream, RESULT_TAG, RESULTS_PREFIX, resultTag } from './output.ts';
 import { ANY, deletionPart } from './records.ts';
 import type { Definition, Extent } from './records.ts';
+import type { ScriptDefinition } from './sandbox/script.ts';
 import { eventFrom, eventsOf, streamChunks } from './store-events.ts';
 
 /** Yields transactions. The caller must have committed each before it asks for the next. */
@@ -47,13 +48,25 @@ export async function* clear(store: StoreReads, definition: Definition, prefix: 
   if (extent !== 'states') yield* eraseOutput(store, definition, authorTag(name), extent === 'emitted');
 }
 
-/** Removes the projection's output that has this tag. */
-export async function* eraseOutput(
+/** Removes the results of a partition of `foreachStream`. */
+export async function* eraseResults(
   store: StoreReads,
   definition: Definition,
-  tag: string,
-  keepsResults = false,
+  script: ScriptDefinition,
+  partition: string,
 ): Removals {
+  const streamId = partitionResultStream(definition, script, partition);
+  if (script.outputsResults && streamId.startsWith(RESULTS_PREFIX)) {
+    // No tag finds the results that are deleted or have expired, but disks and backups have them.
+    const { heads } = await store.loadForDecision({ streams: new Map([[streamId, []]]) });
+    const end = (await eventFrom(store, streamId, 0))?.revision ?? (heads.get(streamId)?.lastRevision ?? -1) + 1;
+    if (end > 0) yield [erasurePart(definition.name, streamId, [[0, end - 1]])];
+  }
+  yield* eraseOutput(store, definition, resultTag(definition, partition));
+}
+
+/** Removes the projection's output that has this tag. */
+async function* eraseOutput(store: StoreReads, definition: Definition, tag: string, keepsResults = false): Removals {
   const isDue = (event: RecordedEvent): boolean =>
     isOutputOf(definition, event) &&
     event.tags.includes(tag) &&

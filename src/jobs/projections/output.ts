@@ -5,7 +5,7 @@
  * Invariant: the tags of an output event name every projection that has led to it, and none of
  * those gets the event. So a chain of events ends, however the scripts feed each other.
  */
-import { randomUUID } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
@@ -24,8 +24,22 @@ export const RESULT_TAG = '$result';
 const TRACKED_TYPE = '$StreamTracked';
 const AUTHOR_TAG = '$projection:';
 const VIA_TAG = '$via:';
-/** The id of an output event ends with this many digits of its projection's id. */
-const MARK_DIGITS = 8;
+/** The id of an output event begins with a checksum of this many digits. */
+const CHECKSUM_DIGITS = 8;
+/** It ends with this many digits of its projection's id. */
+const MARK_DIGITS = 6;
+
+/** The event that a script was handling. */
+export type Cause = Pick<RecordedEvent, 'id' | 'streamId' | 'tags'>;
+
+/**
+ * Returns the id with its checksum. An application that reacts to output may copy its tags, and in
+ * another stream also its id. The checksum tells such an event from output.
+ */
+function withChecksum(id: string, streamId: string): string {
+  const rest = id.slice(CHECKSUM_DIGITS);
+  return hash('sha256', rest + streamId, 'hex').slice(0, CHECKSUM_DIGITS) + rest;
+}
 
 /** Returns the tag of the projection's own output. */
 export function authorTag(name: string): string {
@@ -37,9 +51,10 @@ export function resultTag({ id }: Definition, partition: string): string {
   return `${RESULT_TAG}:${partitionHash(id, partition)}`;
 }
 
-/** Returns the names of the projections that have led to the event. */
-export function ancestorsOf({ tags }: Pick<RecordedEvent, 'tags'>): string[] {
+/** Returns the names of the projections that have led to the event, if it is output. */
+export function ancestorsOf({ id, streamId, tags }: Cause): string[] {
   const named = tags.filter((tag) => tag.startsWith(AUTHOR_TAG) || tag.startsWith(VIA_TAG));
+  if (named.length === 0 || id !== withChecksum(id, streamId)) return [];
   return named.map((tag) => tag.slice(tag.indexOf(':') + 1));
 }
 
@@ -48,25 +63,32 @@ export function ancestorsOf({ tags }: Pick<RecordedEvent, 'tags'>): string[] {
  * earlier projection with this name, and the events of an application that copies tags.
  */
 export function isOutputOf({ id, name }: Definition, event: RecordedEvent): boolean {
-  return event.id.endsWith(id.slice(-MARK_DIGITS)) && event.tags.includes(authorTag(name));
+  const hasId = event.id.endsWith(id.slice(-MARK_DIGITS)) && event.id === withChecksum(event.id, event.streamId);
+  return hasId && event.tags.includes(authorTag(name));
 }
 
-/** Returns the event to store. `cause` is the event that the script was handling. */
+/** Returns the event to store. */
 export function outputEvent(
   { id, name }: Definition,
-  { type, data, metadata }: Omit<Emitted, 'streamId'>,
-  cause: Pick<RecordedEvent, 'id' | 'tags'>,
+  { streamId, type, data, metadata }: Emitted,
+  cause: Cause,
   tags: readonly string[],
 ): ProposedEvent {
-  const causedBy = { $causedBy: cause.id, ...(metadata === '' ? null : parseObject(metadata)) };
   return {
-    id: randomUUID().slice(0, -MARK_DIGITS) + id.slice(-MARK_DIGITS),
+    id: withChecksum(randomUUID().slice(0, -MARK_DIGITS) + id.slice(-MARK_DIGITS), streamId),
     type,
     data: Buffer.from(data),
     contentType: type === LINK_TYPE || type === TRACKED_TYPE || data === '' ? '' : 'application/json',
-    metadata: Buffer.from(JSON.stringify(causedBy)),
+    metadata: Buffer.from(withCause(metadata, cause)),
     tags: [authorTag(name), ...new Set(ancestorsOf(cause).map((ancestor) => VIA_TAG + ancestor)), ...tags],
   };
+}
+
+/** Adds `$causedBy`, unless the script has set it. Encoding anew would round large integers. */
+function withCause(metadata: string, { id }: Cause): string {
+  const member = `"$causedBy":${JSON.stringify(id)}`;
+  if (metadata === '' || metadata === '{}') return `{${member}}`;
+  return parseObject(metadata)?.['$causedBy'] === undefined ? `{${member},${metadata.slice(1)}` : metadata;
 }
 
 /** Returns the note that the projection has created a stream. */

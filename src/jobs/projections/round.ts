@@ -17,6 +17,7 @@ import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Deletion, Feed } from './feed.ts';
 import { ancestorsOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';
 import { RESULT_TAG, validateTarget } from './output.ts';
+import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
 import type { Definition } from './records.ts';
 import type { FoldHost, ScriptFault, ScriptInput, Step } from './sandbox/script.ts';
@@ -108,12 +109,7 @@ export class Round {
   /**
    * Replaces a partition's state after a removal. A result that is refused must not prevent that.
    */
-  async replace(
-    partition: string,
-    before: PartitionState,
-    after: PartitionState,
-    cause: Output['cause'],
-  ): Promise<void> {
+  async replace(partition: string, before: PartitionState, after: PartitionState, cause: Cause): Promise<void> {
     this.transaction.setState(partition, before, after);
     const result = this.#resultOf(partition, before, after.result, cause);
     if (result !== null && (await this.#refusalOf([result])) === null) this.transaction.add(result);
@@ -204,8 +200,12 @@ export class Round {
     },
   };
 
-  #outputOf({ emitted, partition, result }: Step, before: PartitionState, { id, tags }: ScriptInput): Output[] {
-    const cause = { id, tags };
+  #outputOf(
+    { emitted, partition, result }: Step,
+    before: PartitionState,
+    { id, streamId, tags }: ScriptInput,
+  ): Output[] {
+    const cause = { id, streamId, tags };
     const output = emitted.map((one) => {
       return { streamId: one.streamId, event: outputEvent(this.#parts.definition, one, cause, []), cause };
     });
@@ -213,16 +213,17 @@ export class Round {
     return published === null ? output : [...output, published];
   }
 
-  #resultOf(partition: string, before: PartitionState, result: string | null, cause: Output['cause']): Output | null {
+  #resultOf(partition: string, before: PartitionState, result: string | null, cause: Cause): Output | null {
     const { definition, feed } = this.#parts;
     const script = feed.script.definition;
     if (!script.outputsResults || (result ?? before.result) === null) return null;
     const type = result === null ? 'ResultRemoved' : 'Result';
-    const content = { type, data: result ?? '', metadata: partition === '' ? '' : JSON.stringify({ partition }) };
+    const streamId = partitionResultStream(definition, script, partition);
+    const metadata = partition === '' ? '' : JSON.stringify({ partition });
     const tag = feed.isPerStream ? resultTag(definition, partition) : RESULT_TAG;
     return {
-      streamId: partitionResultStream(definition, script, partition),
-      event: outputEvent(definition, content, cause, [tag]),
+      streamId,
+      event: outputEvent(definition, { streamId, type, data: result ?? '', metadata }, cause, [tag]),
       cause,
       listedIn: resultStream(definition.name, script),
     };

@@ -21,10 +21,9 @@ import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { clear, eraseOutput, erasurePart } from './clearing.ts';
+import { clear, eraseResults, erasurePart } from './clearing.ts';
 import type { Removals } from './clearing.ts';
 import { Feed } from './feed.ts';
-import { resultTag } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
 import type { WriteParts } from './progress.ts';
@@ -310,7 +309,7 @@ export class Runner {
   async #rebuild(feed: Feed, streamId: string, causeId: string, change: Partial<Checkpoint> = {}): Promise<void> {
     const { store, cache } = this.#parts;
     const { definition } = this;
-    for await (const parts of eraseOutput(store, definition, resultTag(definition, streamId))) {
+    for await (const parts of eraseResults(store, definition, feed.script.definition, streamId)) {
       await this.#progress.commit({}, parts);
     }
     const erasure = erasurePart(definition.name, this.states.streamOf(streamId), null);
@@ -318,7 +317,11 @@ export class Runner {
     try {
       // The old result is gone by now, but subscribers may still have it.
       const before = { state: '', result: '', from: 0 };
-      await round.replace(streamId, before, await round.refold(streamId), { id: causeId, tags: [] });
+      await round.replace(streamId, before, await round.refold(streamId), {
+        id: causeId,
+        streamId: ERASURES_STREAM,
+        tags: [],
+      });
       await this.#commit(round, change, [erasure]);
     } catch (error) {
       const isRefused = isStoreError(error) && (error.is('PERMISSION_DENIED') || error.is('DISK_FULL'));

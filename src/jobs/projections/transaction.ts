@@ -5,12 +5,13 @@
  * a fold into 1,000 partitions would write one state for each event.
  */
 import type { ExpectedVersion, StreamAppend } from '../../domain/append.ts';
-import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { KEEP_ALL, streamExists } from '../../domain/removal/retention.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import { outputEvent, RESULT_TAG, trackingNote } from './output.ts';
+import type { Cause } from './output.ts';
 import { ANY } from './records.ts';
 import type { Definition } from './records.ts';
 import { NEVER_STORED, stateBytes } from './states.ts';
@@ -20,7 +21,7 @@ import type { PartitionState, States } from './states.ts';
 export interface Output {
   readonly streamId: string;
   readonly event: ProposedEvent;
-  readonly cause: Pick<RecordedEvent, 'id' | 'tags'>;
+  readonly cause: Cause;
   /** For a result: the stream that must have the result, or else a link to it. */
   readonly listedIn?: string;
 }
@@ -72,7 +73,7 @@ export class Transaction {
       if (end !== undefined && listedIn !== undefined && listedIn !== streamId) {
         // The link names a revision, so nobody else may append to the stream meanwhile.
         push(streamId, event, end.version);
-        const link = { type: LINK_TYPE, data: `${end.next}@${streamId}`, metadata: '' };
+        const link = { streamId: listedIn, type: LINK_TYPE, data: `${end.next}@${streamId}`, metadata: '' };
         push(listedIn, outputEvent(definition, link, cause, [RESULT_TAG]));
       } else {
         push(streamId, event);

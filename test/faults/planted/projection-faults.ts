@@ -60,8 +60,8 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   {
     name: 'projection-reset-erases-foreign-events',
     mistake: "a reset erases an application's event that has copied a tag",
-    find: 'event.id.endsWith(id.slice(-MARK_DIGITS)) && ',
-    replace: '',
+    find: 'return hasId && event.tags',
+    replace: 'return event.tags',
     caughtBy: FORGET,
   },
   {

@@ -1,0 +1,54 @@
+// What counts as the output of a server projection, what it contains, and how it is erased.
+import { expect, it } from 'vitest';
+import { Scene } from '../../support/projections/scene.ts';
+import { add, collected, collecting, texts } from '../../support/projections/scripts.ts';
+
+const EMIT = { emit: true };
+
+it.each(['tags', 'tags and id'])('handles and keeps an event that has copied the %s of output', async (copied) => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await client.serverProjections.create('p', collecting('fromStream("in")', 'emit("out", "T", e.data)'), EMIT);
+  await add(client, 'in', 1);
+  await collected(client, 'p');
+  for (const { id, tags } of await client.readStream('out').toArray()) {
+    await client.append('in', [{ type: 'reacted', data: { v: 2 }, tags, ...(copied === 'tags' ? {} : { id }) }]);
+  }
+  await client.serverProjections.reset('p');
+  const state = await collected(client, 'p');
+  expect(await texts(client, 'in')).toEqual(['{"v":1}', '{"v":2}']);
+  expect(state).toEqual([1, 2]);
+});
+
+it('keeps the digits of large integers in emitted metadata', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const emits =
+    'for (const m of [{}, { n: 9007199254740993n }, { $causedBy: 9007199254740993n }]) emit("out", "T", {}, m)';
+  await client.serverProjections.create('p', collecting('fromStream("in")', emits), EMIT);
+  const id = crypto.randomUUID();
+  await client.append('in', [{ id, type: 'T', data: { v: 1 } }]);
+  await collected(client, 'p');
+  for (const members of [`"${id}"`, `"${id}","n":9007199254740993`, '9007199254740993']) {
+    expect(await scene.holds(`{"$causedBy":${members}}`), members).toBe(true);
+  }
+});
+
+it.each(['deleted', 'tombstoned', 'truncated'])('erases the results of a partition that were %s', async (how) => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await client.serverProjections.create('p', `${collecting('fromStream("in").foreachStream()')}.outputState()`);
+  await add(client, 'in', 'Ann Smith', 'kept');
+  await collected(client, 'p');
+  const results = '$projections-p-in-result';
+  if (how === 'truncated') {
+    await add(client, results, 'manual');
+    await client.setStreamMetadata(results, { maxCount: 1 });
+  } else {
+    await client.deleteStream(results, { tombstone: how === 'tombstoned' });
+  }
+  await client.eraseEvents('in', [0], { reason: 'request' });
+  expect(await collected(client, 'p', 'in')).toEqual(['kept']);
+  expect(await scene.holds('Ann Smith')).toBe(false);
+  expect(await scene.holds('manual')).toBe(how === 'truncated');
+});

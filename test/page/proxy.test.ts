@@ -104,7 +104,7 @@ it.each(['', 'proxy_set_header Host $host;'])('the page works without TLS and wi
   await submit(page, 'Sign in', { User: 'admin', Password: PASSWORD });
   await append(page, 'c/d');
   // Another sub-path may be another store, which must not get the password.
-  const refusal = page.waitForResponse('**/other/api/v1/me');
+  const refusal = page.waitForResponse('**/other/api/v1/me?*');
   await page.goto(`http://ops.example.com:${proxyPort}/other/`);
   expect(await (await refusal).headerValue('www-authenticate')).toBe('Bearer');
 });

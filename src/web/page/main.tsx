@@ -17,11 +17,15 @@ import { Await, Notice } from './parts/states.tsx';
 import { sleep } from './time.ts';
 
 const ASK_MILLIS = 3_000;
+/** A member that is silent for this long hangs, because its own deadline is shorter. */
+const SILENCE_MILLIS = 10_000;
+const DEADLINE = { timeoutMillis: 8_000 };
 
 /** Shows null and ends when a login is needed, because each refusal is audited. */
 async function followUser(signal: AbortSignal, show: (me: Me | null) => void): Promise<void> {
   for (;;) {
-    const me = await get<Me>('me', {}, signal).catch(unless('UNAUTHENTICATED'));
+    const limited = AbortSignal.any([signal, AbortSignal.timeout(SILENCE_MILLIS)]);
+    const me = await get<Me>('me', DEADLINE, limited).catch(unless('UNAUTHENTICATED'));
     // The server sees only the sign-in token, but CLI commands need what the user has typed.
     show(me && { ...me, by: (me.by === 'token' ? currentCredentials()?.by : null) ?? me.by ?? '' });
     if (me === null) return;

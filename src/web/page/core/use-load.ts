@@ -4,7 +4,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import { sleep } from '../time.ts';
-import { isTransient, RETRY_MILLIS } from './api.ts';
+import { ApiError, isTransient, RETRY_MILLIS } from './api.ts';
 import { REFRESH } from './refresh.ts';
 
 /** The last value stays while the next one loads, and during transient errors. */
@@ -37,7 +37,9 @@ export function useFeed<T>(feed: Feed<T>, inputs: unknown): Loaded<T> {
             error: error as Error,
             value: keeps && last.key === key ? last.value : undefined,
           }));
-          if (!keeps) return;
+          // What is missing may be created, and some proxies answer 404 while no member is ready.
+          const isMissing = error instanceof ApiError && error.status === 404;
+          if (!keeps && !isMissing) return;
           await sleep(RETRY_MILLIS, signal);
         }
       }

@@ -20,7 +20,7 @@ import { Steps } from './event-table.tsx';
 import { eventJson } from './event-text.ts';
 import { CHECK_MILLIS } from './event-window.ts';
 import { Payload } from './payload.tsx';
-import { lookUp, readPage } from './read-events.ts';
+import { isSameEvent, lookUp, readPage } from './read-events.ts';
 import type { EventName } from './read-events.ts';
 
 type FactList = Parameters<typeof Facts>[0]['of'];
@@ -71,7 +71,7 @@ async function followEvent(
     const { events } = await readPage(source, name.revision, { limit: 1 }, signal);
     const event = events.find(({ revision }) => revision === name.revision);
     let now = event;
-    while (now?.id === event?.id && now?.erased === event?.erased) {
+    while (isSameEvent(now, event) && now?.erased === event?.erased) {
       show(event ?? null);
       await sleep(CHECK_MILLIS, signal);
       [now] = await lookUp([name], signal);

@@ -13,7 +13,7 @@ import type { EventPage, StoredEvent } from '../core/shapes.ts';
 import { useFeed } from '../core/use-load.ts';
 import type { Loaded } from '../core/use-load.ts';
 import { monotonicMillis, sleep } from '../time.ts';
-import { lookUp, placeOf, readEnd, readPage, selectsByContent } from './read-events.ts';
+import { isSameEvent, lookUp, onlyIn, placeOf, readEnd, readPage, selectsByContent } from './read-events.ts';
 import type { Source } from './read-events.ts';
 
 const POLL_MILLIS = 1_000;
@@ -91,6 +91,7 @@ class EventWindow {
       try {
         if (monotonicMillis() >= checkAt) checkAt = await this.#dropRemoved(signal);
         if (this.#isLive && !this.#isFilling && !isReading()) isBehind = await this.#takeNew(signal);
+        if (!this.#isLive && !this.#isFilling) await this.#checkStore(signal);
         if (this.#isFilling && !isStopped) await this.#fill(signal);
       } catch (error) {
         // After a restore or a loss of rights, a new search finds out what is left.
@@ -154,7 +155,7 @@ class EventWindow {
     const { source, size } = this.#options;
     const [newest] = this.#events;
     const from = Math.max(this.#end, newest === undefined ? 0 : placeOf(source, newest) + 1);
-    const end = source.streamId === undefined ? await readEnd(signal) : null;
+    const end = source.streamId === undefined ? await readEnd(signal, this.#store) : null;
     const { events, next }: EventPage = end === from ? { events: [] } : await this.#read(from, 'forwards', signal);
     if (isReading()) return false;
     this.#skips = events.length > size;
@@ -167,18 +168,26 @@ class EventWindow {
     return next !== undefined;
   }
 
+  /** Notices another store under a paused window. In a stream, its events reveal that, if any. */
+  async #checkStore(signal: AbortSignal): Promise<void> {
+    if (this.#options.source.streamId === undefined) await readEnd(signal, this.#store);
+    else if (this.#events.length === 0) this.#reset();
+  }
+
   /** Drops removed events, and the content of erased ones. Returns the time of the next check. */
   async #dropRemoved(signal: AbortSignal): Promise<number> {
     const startedAt = monotonicMillis();
     const current = new Map((await lookUp(this.#events, signal)).map((event) => [event.position, event]));
     signal.throwIfAborted();
-    this.#events = this.#events.flatMap((event) => {
-      const now = current.get(event.position);
-      if (now?.id !== event.id) return [];
+    const kept = this.#events.filter((event) => isSameEvent(event, current.get(event.position)));
+    this.#events = kept.flatMap((event) => {
+      const now = current.get(event.position) ?? event;
       if (now.erased === event.erased) return [event];
       // A row among the results of a search would still tell what the event contained.
       return selectsByContent(this.#options.source) ? [] : [now];
     });
+    // Only another history has a different event at the same revision.
+    if (kept.length < current.size) this.#reset();
     const endedAt = monotonicMillis();
     return endedAt + Math.min(CHECK_MILLIS_MAX, CHECK_MILLIS + CHECK_BACKOFF * (endedAt - startedAt));
   }
@@ -192,8 +201,7 @@ class EventWindow {
 
   async #read(from: number | undefined, direction: string, signal: AbortSignal): Promise<EventPage> {
     const { source, size, keeps = () => true } = this.#options;
-    const store = { 'store.clusterId': this.#store?.clusterId, 'store.lineage': this.#store?.lineage };
-    const page = await readPage(source, from, { direction, limit: size + 1, ...store }, signal);
+    const page = await readPage(source, from, { direction, limit: size + 1, ...onlyIn(this.#store) }, signal);
     signal.throwIfAborted();
     return { ...page, events: page.events.filter(keeps) };
   }

@@ -45,9 +45,19 @@ export function isFiltered(source: Source): boolean {
   return stream.length + streamPrefix.length + type.length > 0 || selectsByContent(source);
 }
 
+/** Returns whether both are one event, or both missing. Another store may have the same ids. */
+export function isSameEvent(one: StoredEvent | undefined, other: StoredEvent | undefined): boolean {
+  return one?.id === other?.id && one?.createdAt === other?.createdAt;
+}
+
+/** Returns the parameters that make a read of any other store fail with STORE_CHANGED. */
+export function onlyIn(store: EventPage['store']): Query {
+  return { 'store.clusterId': store?.clusterId, 'store.lineage': store?.lineage };
+}
+
 /** Returns the store's next position. A search that no index narrows counts every position. */
-export async function readEnd(signal: AbortSignal): Promise<number> {
-  const query = { direction: 'backwards', limit: 1, searchMillis: 1 };
+export async function readEnd(signal: AbortSignal, store?: EventPage['store']): Promise<number> {
+  const query = { direction: 'backwards', limit: 1, searchMillis: 1, ...onlyIn(store) };
   const { examined = 0, remaining = 0 } = await readPage({ payloadBytesMax: 0 }, undefined, query, signal);
   return examined + remaining;
 }

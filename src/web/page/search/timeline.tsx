@@ -20,7 +20,7 @@ import { Choice, Pager } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { Facts, Text } from '../parts/text.tsx';
 import { nowMillis } from '../time.ts';
-import { belongsTo, byCause, byTime, CORRELATION_KEYS } from './correlation.ts';
+import { belongsTo, byCause, byTime, causationId, CORRELATION_KEYS } from './correlation.ts';
 import type { Step } from './correlation.ts';
 
 const EVENTS_MAX = 200;
@@ -77,15 +77,16 @@ function Process({ shown, params }: { shown: Shown; params: URLSearchParams }): 
     Older: shown.hasMore && here({ to: first.position - 1 }),
     Newest: params.has('to') && here({ to: null }),
   };
+  const part = pages.Older || pages.Newest ? 'on this page' : undefined;
   return (
     <>
       <Facts
         as="tiles"
         of={[
-          ['Events', grouped(events.length), pages.Older || pages.Newest ? 'on this page; there are more' : undefined],
-          ['Streams', grouped(streams.length)],
-          ['Duration', duration(between(first.createdAt, last.createdAt))],
-          ['Last event', relativeTime(last.createdAt, nowMillis())],
+          ['Events', grouped(events.length), part && `${part}; there are more`],
+          ['Streams', grouped(streams.length), part],
+          ['Duration', duration(between(first.createdAt, last.createdAt)), part],
+          ['Last event', relativeTime(last.createdAt, nowMillis()), pages.Newest ? part : undefined],
         ]}
       />
       <div class="toolbar">
@@ -127,9 +128,11 @@ function columnsOf(first: StoredEvent, last: StoredEvent, streams: readonly stri
   );
   const wait = (step: Step): VNode => {
     const { createdAt, after = createdAt } = step;
+    const isOrphan = isTree && (causationId(step)?.toLowerCase() ?? step.id) !== step.id;
+    const blank = isOrphan ? 'cause not shown' : '–';
     return (
       <>
-        {step.after === undefined ? '–' : `+${duration(between(after, createdAt))}`}
+        {step.after === undefined ? blank : `+${duration(between(after, createdAt))}`}
         <div class="track">
           <div style={{ left: share(first.createdAt, after), width: share(after, createdAt), '--hue': hueOf(step) }} />
         </div>

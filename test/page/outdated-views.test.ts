@@ -1,0 +1,76 @@
+// A view that is outdated or partial corrects itself, or says so.
+import { randomUUID } from 'node:crypto';
+import { afterAll, afterEach, beforeEach, expect, it } from 'vitest';
+import { launchBrowser } from '../support/page/browser.ts';
+import { startSite } from '../support/page/site.ts';
+import { Visitor } from './visitor.ts';
+
+const [browser, site, other] = await Promise.all([launchBrowser(), startSite(1, false), startSite(1, false)]);
+const url = site.urlOf(await site.cluster.leader());
+const otherUrl = other.urlOf(await other.cluster.leader());
+// Ids that a program derives from its data are the same in every store.
+const id = randomUUID();
+await site.client.append('order-1', [{ id, type: 'placed' }]);
+await other.client.append('order-1', [{ id, type: 'imported' }]);
+await site.client.append('cart-1', [{ type: 'filled' }]);
+await other.client.append('cart-2', [{ type: 'emptied' }]);
+
+let visitor: Visitor;
+
+beforeEach(async () => {
+  visitor = await Visitor.arrive(browser, site, url);
+});
+afterEach(async () => {
+  await visitor.page.unrouteAll({ behavior: 'ignoreErrors' });
+  await visitor.page.context().close();
+  expect(visitor.errors).toEqual([]);
+});
+afterAll(async () => {
+  await browser.close();
+  await Promise.all([site.stop(), other.stop()]);
+});
+
+it.each<[string, Record<string, string>, string, string]>([
+  ['stream', { name: 'order-1', since: '0' }, 'placed', 'imported'],
+  ['stream', { name: 'cart-2', since: '0' }, 'This stream has no events', 'emptied'],
+  ['events', { prefix: 'cart-', since: '0' }, 'filled', 'emptied'],
+  ['events', { prefix: 'cart-' }, 'filled', 'emptied'],
+  ['streams', { stream: 'order-1', revision: '0' }, 'placed', 'imported'],
+])('the view %s %j follows another store at the same address', async (view, query, before, after) => {
+  await visitor.open(view, query);
+  await visitor.sees(before);
+  await visitor.page.route('**/api/v1/**', async (route) => {
+    await route.fulfill({ response: await visitor.page.request.get(route.request().url().replace(url, otherUrl)) });
+  });
+  await visitor.sees(after);
+});
+
+it('shows a consumer group that was missing at first', async () => {
+  await visitor.open('group', { name: 'invoices' });
+  await visitor.sees('does not exist');
+  await site.client.groups.create('invoices', { stream: 'order-1' });
+  await visitor.sees('has work, but no consumer');
+});
+
+it('reports a member that hangs, long before other requests give up', async () => {
+  await visitor.open('events');
+  await visitor.sees('placed');
+  await visitor.page.route('**/api/v1/**', () => undefined);
+  await visitor.page.getByText('does not answer').waitFor({ timeout: 30_000 });
+});
+
+it('says which figures and causes a page of a long timeline lacks', async () => {
+  const step = { type: 'stepped', metadata: { correlationId: 'trip', causationId: id } };
+  const cause = { ...step, id: randomUUID() };
+  const effect = { ...step, metadata: { ...step.metadata, causationId: cause.id } };
+  await site.client.append('trip-1', [step, cause, ...Array.from({ length: 198 }, () => effect)]);
+  await visitor.open('timeline', { name: 'trip', tree: 'true' });
+  const partial = (): Promise<string[]> =>
+    visitor.page.locator('.tiles > div', { hasText: 'on this page' }).locator('dt').allTextContents();
+  await expect.poll(() => visitor.row('cause not shown').count()).toBe(2);
+  expect(await partial()).toEqual([]);
+  await site.client.append('trip-1', [effect]);
+  await expect.poll(partial).toEqual(['Events', 'Streams', 'Duration']);
+  await visitor.follow('Older');
+  await expect.poll(partial).toEqual(['Events', 'Streams', 'Duration', 'Last event']);
+});

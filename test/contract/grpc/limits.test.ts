@@ -169,6 +169,10 @@ describe('limits over the wire', () => {
       // test/contract/security/limits.test.ts
       ...['users', 'rolesPerUser', 'roles', 'grantsPerRole', 'passwordBytesMin', 'passwordBytes'],
       ...['tokensPerUser', 'tokenDescriptionBytes'],
+      // test/contract/search/sdk.test.ts and test/unit/pipeline/searches.test.ts
+      ...['searchConditions', 'searchTextBytes', 'searchKeys', 'searchKeyBytes', 'searches'],
+      // test/integration/projections
+      ...['projections', 'projectionNameBytes'],
     ]);
     const missing = Object.keys(limits).filter((name) => !elsewhere.has(name) && !cases.some(([one]) => one === name));
     expect(missing).toEqual([]);

@@ -15,14 +15,18 @@ import type { StoreReads } from '../../ports/store-reads.ts';
 import { Operations } from '../read/operation.ts';
 import { BatchFilter } from './batch-filter.ts';
 
-/** Under a full load of appends, searches rest this many times as long as their steps take. */
-const REST_FACTOR = 6;
 /**
- * Each appended event justifies this much rest, so a few appends hardly slow a search. An append
- * takes several turns of the event loop, and may wait for a time slice in each. If the rest is as
- * long as these waits together, a writer keeps four fifths of its rate, however slow its disk is.
+ * Each appended event justifies some rest, up to `factor` times as long as the steps take. So a few
+ * appends hardly slow a search. The rule that asks for the longer rest decides.
  */
-const REST_MILLIS_PER_EVENT = 30;
+const REST_RULES = [
+  // An append takes several turns of the event loop, and may wait for a time slice in each. If the
+  // rest is as long as these waits, a writer keeps most of its rate, however slow its disk is.
+  { millisPerEvent: 30, factor: 6 },
+  // A busy server also needs the processor time that the engine and the collector spend on a
+  // search between its steps.
+  { millisPerEvent: 3, factor: 24 },
+] as const;
 const REST_MILLIS_MAX = 1000;
 /** A resting search checks this often whether others wait for the memory of its chunk. */
 const CHECK_MILLIS = 10;
@@ -44,9 +48,9 @@ export class Searches {
   readonly #clock: Clock;
   readonly #slices: WorkSlices;
   readonly #operations = new Operations('searches', limits.searches);
+  readonly #rules = REST_RULES.map((rule) => ({ ...rule, justifiedMillis: 0 }));
   /** The appends below this position have been added to the rest that is justified. */
   #countedEnd = 0;
-  #justifiedMillis = 0;
   #restUntil = 0;
 
   constructor(store: WatchedStore, clock: Clock, slices: WorkSlices) {
@@ -74,11 +78,15 @@ export class Searches {
     const result = await step();
     const now = this.#clock.monotonicMillis();
     const { appliedEnd } = this.#store;
-    const earned = (appliedEnd - this.#countedEnd) * REST_MILLIS_PER_EVENT;
-    const justified = Math.min(this.#justifiedMillis + earned, REST_MILLIS_MAX);
-    const rest = Math.min(justified, (now - began) * REST_FACTOR);
+    let rest = 0;
+    for (const rule of this.#rules) {
+      const earned = (appliedEnd - this.#countedEnd) * rule.millisPerEvent;
+      const justified = Math.min(rule.justifiedMillis + earned, REST_MILLIS_MAX);
+      const asked = Math.min(justified, (now - began) * rule.factor);
+      rule.justifiedMillis = justified - asked;
+      rest = Math.max(rest, asked);
+    }
     this.#countedEnd = appliedEnd;
-    this.#justifiedMillis = justified - rest;
     this.#restUntil = Math.min(Math.max(this.#restUntil, now) + rest, now + REST_MILLIS_MAX);
     return result;
   }

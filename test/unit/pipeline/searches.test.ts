@@ -15,7 +15,9 @@ const SEARCH = { kind: 'search', conditions: [{ kind: 'text', text: 'needle' }] 
 it.each([
   [0, Infinity, 0],
   [1, Infinity, 30],
-  [10_000, Infinity, 60],
+  [20, Infinity, 60],
+  [21, Infinity, 63],
+  [10_000, Infinity, 240],
   [10_000, 15, 20],
 ])('after 10 ms with %i new events, and memory for %d ms, a search rests %i ms', async (appended, spare, expected) => {
   const clock = new ManualClock();
@@ -29,7 +31,7 @@ it.each([
   });
   const ended = clock.monotonicMillis();
   const rested = search.paced(() => Promise.resolve(clock.monotonicMillis() - ended));
-  for (let millis = 0; millis < 100; millis += 1) {
+  for (let millis = 0; millis < 300; millis += 1) {
     await yieldToEventLoop();
     clock.advance(1);
   }

@@ -51,7 +51,8 @@ describe('an import from a store', () => {
       data: Buffer.from(JSON.stringify({ query: 'fromAll()', mode: 'Continuous', enabled: true, ...definition })),
     });
     const source = listed(
-      ...['$streams', 'kept', 'gone'].map((name) => defined(name, {})),
+      ...['$streams', 'kept', 'gone', 'unlisted'].map((name) => defined(name, {})),
+      { streamId: '$projections-$all', type: '$ProjectionDeleted', data: Buffer.from('unlisted') },
       defined('kept', { query: 'fromStream("s")', emitEnabled: true }),
       defined('gone', { deleted: true }),
       defined('shared', { query: 'fromAll().when({ $initShared() {} })' }),

@@ -27,6 +27,10 @@ export class SourceProjections {
 
   /** Takes the next event of the source. */
   add({ streamId, type, data }: RecordedEvent): void {
+    // The source's list of projections records a deletion even if the definition does not.
+    if (streamId === '$projections-$all' && type === '$ProjectionDeleted') {
+      this.#found.delete(new TextDecoder().decode(data));
+    }
     const name = type === '$ProjectionUpdated' ? DEFINITION_STREAM.exec(streamId)?.[1] : undefined;
     if (name === undefined) return;
     const { query, emitEnabled, deleted, deleting, mode } = parseObject(new TextDecoder().decode(data)) ?? {};

@@ -40,6 +40,8 @@ export interface ErasureProgress {
   readonly projectionsToReset?: readonly string[];
   /** The server projections for which the erasure still waits, if there are any. */
   readonly pendingProjections?: readonly string[];
+  /** The deleted server projections whose output may hold derived data, if there are any. */
+  readonly deletedProjections?: readonly string[];
   /** All members, sorted by name. */
   readonly members: readonly {
     readonly id: number;
@@ -259,12 +261,14 @@ export class ClusterClient {
 }
 
 function erasureOf(answer: Uint8Array): ErasureProgress {
-  const { archive, caveat, projectionsToReset, pendingProjections, ...always } = GetErasureResponse.decode(answer);
+  const { archive, caveat, projectionsToReset, pendingProjections, deletedProjections, ...always } =
+    GetErasureResponse.decode(answer);
   const rest = {
     ...always,
     ...(caveat === '' ? {} : { caveat }),
     ...(projectionsToReset.length === 0 ? {} : { projectionsToReset }),
     ...(pendingProjections.length === 0 ? {} : { pendingProjections }),
+    ...(deletedProjections.length === 0 ? {} : { deletedProjections }),
   };
   if (archive === undefined) return rest;
   return { ...rest, archive: { ...archive, error: textOrNull(archive.error), caveat: textOrNull(archive.caveat) } };

@@ -10,6 +10,7 @@ import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
 import type { Caller } from './connection/caller.ts';
+import { GraveyarError } from './errors.ts';
 
 /** Options of {@link ServerProjectionsClient.create}. */
 export interface NewServerProjection extends CallOptions {
@@ -114,24 +115,30 @@ export class ServerProjectionsClient {
     const request = (): Uint8Array => wire.GetProjectionRequest.encode({ name: checkText(name, 'name') }).finish();
     const read = (answer: Uint8Array): ServerProjection =>
       projectionOf(wire.GetProjectionResponse.decode(answer).projection);
-    return this.#caller.unary(SERVICE.getProjection.path, request, read, options);
+    return this.#call(SERVICE.getProjection.path, request, read, options);
   }
 
   /** Returns the projections that the caller may read, sorted by name. */
   list(options: CallOptions = {}): Promise<ServerProjection[]> {
     const read = (answer: Uint8Array): ServerProjection[] =>
       wire.ListProjectionsResponse.decode(answer).projections.map(projectionOf);
-    return this.#caller.unary(SERVICE.listProjections.path, () => new Uint8Array(0), read, options);
+    return this.#call(SERVICE.listProjections.path, () => new Uint8Array(0), read, options);
   }
 
   /**
    * Returns the state of a partition. With `atLeast`, it rejects with the code PROJECTION_NOT_READY
    * if the projection is stopped, faulted or blocked before that position.
    */
-  state<State = unknown, Result = State>(
+  async state<State = unknown, Result = State>(
     name: string,
     options: ServerProjectionStateOptions = {},
   ): Promise<ServerProjectionState<State, Result>> {
+    const { state, result, position } = await this.stateJson(name, options);
+    return { state: parsed(state) as State | undefined, result: parsed(result) as Result | undefined, position };
+  }
+
+  /** Like {@link state}, but returns JSON text, in which integers beyond 2^53 keep their digits. */
+  stateJson(name: string, options: ServerProjectionStateOptions = {}): Promise<ServerProjectionState<string>> {
     const request = (): Uint8Array => {
       if (typeof options !== 'object') throw invalid('options', 'is not an object', 'for example { partition }');
       const { partition = '', atLeast = null } = options;
@@ -142,11 +149,11 @@ export class ServerProjectionsClient {
         wait: atLeast === 'end',
       }).finish();
     };
-    const read = (answer: Uint8Array): ServerProjectionState<State, Result> => {
+    const read = (answer: Uint8Array): ServerProjectionState<string> => {
       const { state, result, position = null } = wire.GetProjectionStateResponse.decode(answer);
-      return { state: parsed(state) as State | undefined, result: parsed(result) as Result | undefined, position };
+      return { state: textOf(state), result: textOf(result), position };
     };
-    return this.#caller.unary(SERVICE.getProjectionState.path, request, read, options);
+    return this.#call(SERVICE.getProjectionState.path, request, read, options);
   }
 
   #change<Request extends { readonly name: string }>(
@@ -155,12 +162,22 @@ export class ServerProjectionsClient {
     options: CallOptions,
   ): Promise<void> {
     const encode = (): Uint8Array => method.requestSerialize({ ...request, name: checkText(request.name, 'name') });
-    return this.#caller.unary(method.path, encode, () => undefined, options, 'append');
+    return this.#call(method.path, encode, () => undefined, options, 'append');
   }
+
+  readonly #call: Caller['unary'] = (...call) =>
+    this.#caller.unary(...call).catch((cause: unknown) => {
+      if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
+      throw new GraveyarError(cause.code, 'server projections need 0.3.0 or later on all members', false, { cause });
+    });
 }
 
-function parsed(json: Uint8Array): unknown {
-  return json.length === 0 ? undefined : JSON.parse(new TextDecoder().decode(json));
+function textOf(json: Uint8Array): string | undefined {
+  return json.length === 0 ? undefined : new TextDecoder().decode(json);
+}
+
+function parsed(json: string | undefined): unknown {
+  return json === undefined ? undefined : JSON.parse(json);
 }
 
 function projectionOf(message: wire.ServerProjection | undefined): ServerProjection {

@@ -15,11 +15,11 @@ it('operates server projections, which go back with a restore', async () => {
     expect(code === 0, `${line}: ${stderr}`).toBe(succeeds);
     return (succeeds ? stdout : stderr).trim();
   };
-  const append = async (v: number): Promise<string> =>
+  const append = async (v: number | bigint): Promise<string> =>
     (await run(`append in --type t --data {"v":${v}}`)).replace(/.* /, '');
   const script = collecting('fromStream("in")', 'if (e.data.v < 0) throw new Error("\\x1b[2J")');
   await writeFile(`${path}/all.js`, `\uFEFF${script.replaceAll('\n', '\r\n')}`, 'utf16le');
-  await writeFile(`${path}/each.js`, collecting('fromAll().foreachStream()'));
+  await writeFile(`${path}/each.js`, `${collecting('fromAll().foreachStream()')}.outputState()`);
   for (const name of ['all', 'each']) await run(`projections create ${name} ${path}/${name}.js`);
   expect(await run('projections show all --script')).toBe(script);
   expect(await run('projections state all', false)).toContain('has no state');
@@ -51,8 +51,13 @@ it('operates server projections, which go back with a restore', async () => {
   expect(await run('projections state each in')).toBe('{"all":[1]}');
   expect(await run('projections state all', false)).toContain('reset the projection');
   await run('projections update all --reset --yes');
-  await append(3);
-  expect(await run('projections state all --wait')).toBe('{"all":[1,3]}');
+  await append(9007199254740993n);
+  expect(await run('projections state all --wait')).toBe('{"all":[1,9007199254740993]}');
   await run('projections delete all --yes');
   expect(await run('projections delete all --yes', false)).toContain('does not exist');
+  await run('projections delete each --yes');
+  const left = await run('stream erase in --reason request --yes --wait');
+  expect(left.match(/deleted server projection "\w+"/g)).toEqual(['deleted server projection "each"']);
+  expect(left).toContain("graveyar read --all --tag '$projection:each'");
+  expect(await run('read --all --tag $projection:each')).toContain('$projections-each-in-result');
 });

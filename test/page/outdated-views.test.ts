@@ -52,6 +52,18 @@ it('shows a consumer group that was missing at first', async () => {
   await visitor.sees('has work, but no consumer');
 });
 
+it('names the server projections that an erasure does not reach', async () => {
+  await site.client.append('person-1', [{ type: 'named' }]);
+  const json = { done: true, members: [], projectionsToReset: ['names'], deletedProjections: ['old'] };
+  await visitor.page.route('**/api/v1/erasures/*', (route) => route.fulfill({ json }));
+  await visitor.open('stream', { name: 'person-1' });
+  await visitor.sees('named');
+  await visitor.press('Erase');
+  await visitor.fill({ Reason: 'request' });
+  await visitor.press('Erase events');
+  await visitor.sees(/projection "names" may hold derived data.*deleted server projection "old"/);
+});
+
 it('reports a member that hangs, long before other requests give up', async () => {
   await visitor.open('events');
   await visitor.sees('placed');

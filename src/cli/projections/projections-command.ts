@@ -7,6 +7,7 @@ import type { CallOptions, ServerProjectionsClient } from '../../client/index.ts
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { delay } from '../../lib/clock.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { StatusLine } from '../status-line.ts';
@@ -134,9 +135,9 @@ async function show({ projections, name, flags, terminal, call }: Invocation): P
 async function printState(invocation: Invocation): Promise<void> {
   const { projections, name, argument: partition, flags, terminal, call } = invocation;
   const atLeast = flags.atLeast ?? (flags.wait === true ? 'end' : null);
-  const found = await projections.state(name, { ...call, partition, atLeast });
+  const found = await projections.stateJson(name, { ...call, partition, atLeast });
   const field = flags.result === true ? 'result' : 'state';
-  if (found[field] !== undefined) return writeJson(terminal.stdout, found[field]);
+  if (found[field] !== undefined) return write(terminal.stdout, `${printable(found[field])}\n`);
   const place = partition === undefined ? 'without a partition' : `for the partition "${partition}"`;
   throw new CommandFailure(`server projection "${name}" has no ${field} ${place}`, EXIT.notFound);
 }

@@ -130,10 +130,14 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
 }
 
 /** Returns a further line for each server projection that the erasure does not reach. */
-function describeDerived({ projectionsToReset = [] }: ErasureProgress): string {
+function describeDerived({ projectionsToReset = [], deletedProjections = [] }: ErasureProgress): string {
   const lines = projectionsToReset.map(
     (name) => `\nserver projection "${name}" may hold derived data: graveyar projections reset '${name}'`,
   );
+  for (const name of deletedProjections) {
+    const command = `graveyar read --all --tag '$projection:${name}'`;
+    lines.push(`\nthe output of deleted server projection "${name}" may hold derived data: ${command}`);
+  }
   return lines.join('');
 }
 

@@ -128,6 +128,7 @@ function getErasure(
     read: (message) => decodeRequest(GetErasureRequest, message).position,
     run: async (asked, signal, { admitted }) => {
       const { position = asked, holding = [], pending = [] } = (await projections?.reachOf(asked, signal)) ?? {};
+      const deleted = (await projections?.deletedWithOutput(signal)) ?? [];
       const shown = (names: readonly string[]): string[] =>
         names.filter(
           (name) => admitted === null || admitted.may('erase') || admitted.projections.may('projection-read', name),
@@ -142,6 +143,7 @@ function getErasure(
         caveat,
         projectionsToReset: shown(holding),
         pendingProjections: shown(pending),
+        deletedProjections: shown(deleted),
       };
     },
     encode: (response) => GetErasureResponse.encode(response).finish(),

@@ -12,7 +12,15 @@ import type { ErasureRequest } from '../../domain/removal/erasure.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import { jsonEvent } from '../job-events.ts';
-import { authorTag, isOutputOf, partitionResultStream, RESULT_TAG, RESULTS_PREFIX, resultTag } from './output.ts';
+import {
+  ancestorsOf,
+  authorTag,
+  isOutputOf,
+  partitionResultStream,
+  RESULT_TAG,
+  RESULTS_PREFIX,
+  resultTag,
+} from './output.ts';
 import { ANY, deletionPart } from './records.ts';
 import type { Definition, Extent } from './records.ts';
 import type { ScriptDefinition } from './sandbox/script.ts';
@@ -63,6 +71,16 @@ export async function* eraseResults(
     if (end > 0) yield [erasurePart(definition.name, streamId, [[0, end - 1]])];
   }
   yield* eraseOutput(store, definition, resultTag(definition, partition));
+}
+
+/** Returns the oldest readable output of all projections that have had this name. */
+export async function oldestOutput(store: StoreReads, name: string): Promise<RecordedEvent | null> {
+  const tag = authorTag(name);
+  for await (const chunk of store.readQuery({ items: [{ types: [], tags: [tag] }] }, 0, 'forwards')) {
+    const found = chunk.flatMap(eventsOf).find((event) => event.tags.includes(tag) && ancestorsOf(event).length > 0);
+    if (found !== undefined) return found;
+  }
+  return null;
 }
 
 /** Removes the projection's output that has this tag. */

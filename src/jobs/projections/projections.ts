@@ -20,8 +20,11 @@ import type { ProjectionAction } from '../../security/role.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
+import { oldestOutput } from './clearing.ts';
 import { Directory, RESET } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
+import { isOutputOf } from './output.ts';
+import { namesEverUsed } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
 import type { Runner } from './runner.ts';
 import { Sandbox } from './sandbox/sandbox.ts';
@@ -211,6 +214,20 @@ export class Projections {
   /** Says how far the erasure at this position has reached the projections. */
   async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach | null> {
     return (await this.#directory(signal)).reachOf(position);
+  }
+
+  /** Returns the names of the deleted projections that have left output. No erasure reaches it. */
+  async deletedWithOutput(signal: AbortSignal): Promise<string[]> {
+    const { store } = this.#options;
+    const directory = await unlessAborted(signal, () => this.#job.current());
+    const names: string[] = [];
+    for await (const name of namesEverUsed(store)) {
+      signal.throwIfAborted();
+      const event = await oldestOutput(store, name);
+      if (event !== null && !directory.runners.some(({ definition }) => isOutputOf(definition, event)))
+        names.push(name);
+    }
+    return names;
   }
 
   /** Ends the job and the sandbox for good. */

@@ -136,6 +136,17 @@ export async function readProjections(store: StoreReads): Promise<StoredProjecti
   return found;
 }
 
+/** Yields the name of every projection that ever existed. Metadata outlasts a deleted stream. */
+export async function* namesEverUsed(store: StoreReads): AsyncGenerator<string> {
+  const prefix = metadataStreamOf(DEFINITIONS);
+  for (let after: string | null = null; ;) {
+    const ids: string[] = (await store.listStreams(prefix, after, limits.pageSize)).map(({ streamId }) => streamId);
+    yield* ids.map((streamId) => streamId.slice(prefix.length));
+    if (ids.length < limits.pageSize) return;
+    after = ids.at(-1) ?? null;
+  }
+}
+
 function jsonOf({ data }: RecordedEvent): unknown {
   return JSON.parse(new TextDecoder().decode(data));
 }

@@ -52,3 +52,24 @@ it.each(['deleted', 'tombstoned', 'truncated'])('erases the results of a partiti
   expect(await scene.holds('Ann Smith')).toBe(false);
   expect(await scene.holds('manual')).toBe(how === 'truncated');
 });
+
+it('names a deleted projection for as long as its output exists', async () => {
+  await using scene = await Scene.open();
+  const { client, job } = await scene.lead();
+  const projections = client.serverProjections;
+  const named = (): Promise<string[]> => job.deletedWithOutput(new AbortController().signal);
+  const create = async (name: string, output: string): Promise<void> => {
+    await projections.create(name, collecting('fromStream("in")', `emit("${output}", "T", e.data)`), EMIT);
+    await collected(client, name);
+  };
+  await client.append('in', [{ type: 'T', data: { v: 1 }, tags: ['$projection:clean'] }]);
+  for (const name of ['clean', 'p']) await create(name, 'old');
+  expect(await named()).toEqual([]);
+  await projections.delete('clean', { eraseOutput: true });
+  await projections.delete('p');
+  await expect.poll(named).toEqual(['p']);
+  await create('p', 'new');
+  expect(await named()).toEqual(['p']);
+  await client.eraseEvents('old', 'all', { reason: 'request' });
+  expect(await named()).toEqual([]);
+});

@@ -12,6 +12,7 @@ import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { Renumbering } from '../../../src/transfer/restore/renumbering.ts';
+import { startService } from '../../support/grpc/grpc-service.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
@@ -137,4 +138,14 @@ it("runs with its owner's current rights", async () => {
   await admin.serverProjections.update('shop-p', {});
   // The partition is rebuilt for the new owner, who may follow the link.
   expect(await collected(admin, 'shop-p', 'shop-1')).toEqual(['linked', 2]);
+});
+
+it('names the release that a server without projections lacks', async () => {
+  await using scene = await Scene.open();
+  const service = await startService({ pipeline: scene.pipeline });
+  scene.defer(service.stop);
+  const projections = service.client().serverProjections;
+  const refusal = { code: 'UNIMPLEMENTED', message: 'server projections need 0.3.0 or later on all members' };
+  await expect(projections.create('p', 'fromAll()')).rejects.toMatchObject(refusal);
+  await expect(projections.list()).rejects.toMatchObject(refusal);
 });

@@ -21,6 +21,8 @@ const STAYS = 'Id, type, position and time stay. This cannot be undone.';
 interface Erasure {
   readonly done: boolean;
   readonly caveat?: string;
+  readonly projectionsToReset?: readonly string[];
+  readonly deletedProjections?: readonly string[];
   readonly members: readonly { readonly name: string; readonly done: boolean; readonly active: boolean }[];
   readonly archive?: { readonly done: boolean; readonly error: string; readonly caveat: string };
 }
@@ -104,8 +106,15 @@ function Progress({ position }: { position: number }): VNode {
   const loaded = useLoad((signal) => get<Erasure>(`erasures/${position}`, {}, signal), position, POLL_MILLIS);
   return (
     <Await on={loaded}>
-      {({ done, members, archive, caveat: ofStore }) => {
-        const caveat = archive?.caveat && <Text of={`The archive may keep it: ${archive.caveat}`} />;
+      {({ done, members, archive, caveat: ofStore, projectionsToReset = [], deletedProjections = [] }) => {
+        const copies = [
+          ...projectionsToReset.map((name) => `Server projection "${name}" may hold derived data until you reset it.`),
+          ...deletedProjections.map(
+            (name) => `The output of deleted server projection "${name}" may hold derived data.`,
+          ),
+          ...(archive?.caveat ? [`The archive may keep it: ${archive.caveat}`] : []),
+        ].join(' ');
+        const caveat = copies && <Text of={copies} />;
         if (done && ofStore)
           return (
             <Notice tone="warning" title="The content is gone from the database">

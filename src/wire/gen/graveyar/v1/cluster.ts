@@ -477,6 +477,11 @@ export interface GetErasureResponse {
   projectionsToReset: string[];
   /** The server projections that have not followed the erasure yet. It is not done until they have. */
   pendingProjections: string[];
+  /**
+   * The deleted server projections whose output still exists, whichever streams they have read.
+   * It has the tag "$projection:NAME", and may hold derived data.
+   */
+  deletedProjections: string[];
 }
 
 /** The progress of an erasure in the continuous archive. */
@@ -2703,7 +2708,15 @@ export const GetErasureRequest: MessageFns<GetErasureRequest> = {
 };
 
 function createBaseGetErasureResponse(): GetErasureResponse {
-  return { done: false, members: [], archive: undefined, caveat: "", projectionsToReset: [], pendingProjections: [] };
+  return {
+    done: false,
+    members: [],
+    archive: undefined,
+    caveat: "",
+    projectionsToReset: [],
+    pendingProjections: [],
+    deletedProjections: [],
+  };
 }
 
 export const GetErasureResponse: MessageFns<GetErasureResponse> = {
@@ -2725,6 +2738,9 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
     }
     for (const v of message.pendingProjections) {
       writer.uint32(50).string(v!);
+    }
+    for (const v of message.deletedProjections) {
+      writer.uint32(58).string(v!);
     }
     return writer;
   },
@@ -2788,6 +2804,14 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
             }
 
             message.pendingProjections.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.deletedProjections.push(reader.string());
             continue;
           }
         }

@@ -8,7 +8,7 @@
  * - All other names begin with a dot or an underscore, which readers of Parquet folders skip.
  */
 import { randomUUID } from 'node:crypto';
-import { statSync } from 'node:fs';
+import { lstatSync, statSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -101,9 +101,17 @@ export class ExportFolder {
     return join(this.#path, `events-${String(from).padStart(16, '0')}.parquet`);
   }
 
-  /** Returns the paths of the user's own files. Rejects if one has a name like those of exports. */
+  /**
+   * Returns the paths of the user's own files. Rejects if one has a name like those of exports, or
+   * is a link in place of an exported file.
+   */
   async foreignFiles(): Promise<readonly string[]> {
     const own = new Set(this.manifest.files.map(({ from }) => this.pathOf(from)));
+    const link = [...own].find((path) => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true);
+    if (link !== undefined) {
+      const problem = `${link} is a symbolic link, and erasures would not reach its target`;
+      throw new CommandFailure(`${problem}; move the file back, or link the whole folder`, EXIT.conflict);
+    }
     const names = (await readdir(this.#path)).filter((name) => !IGNORED_NAME.test(name));
     const foreign = names.map((name) => join(this.#path, name)).filter((path) => !own.has(path));
     const alike = foreign.find((path) => /events-\d{16}\.parquet$/.test(path));

@@ -55,6 +55,17 @@ it('adds to a small file, begins new files, and rewrites only the file with an e
   expect(await rowsIn(folder)).toEqual(await rowsOf(client));
 });
 
+it('refuses a link in place of a file, because its target would keep erased events', async () => {
+  const { client, live, folder } = await scene();
+  await exported(folder, live);
+  await fs.rename(`${folder}/${FIRST}`, `${folder}/_moved`);
+  await fs.symlink('_moved', `${folder}/${FIRST}`);
+  await client.eraseEvents('a', [1], WHY);
+  expect(await exported(folder, live, 9)).toContain(`${FIRST} is a symbolic link`);
+  await fs.rename(`${folder}/_moved`, `${folder}/${FIRST}`);
+  expect(await exported(folder, live)).toContain('1 event erased');
+});
+
 it.each(['--tag', '--text'])('keeps no trace of the erased events that %s has selected', async (flag) => {
   const { client, live, folder } = await scene();
   await exported(folder, [...live, flag, 'secret']);

@@ -333,8 +333,7 @@ export class ConsumerGroups {
   }
 
   get #statusParts(): StatusParts {
-    const { pipeline, clock, removals } = this.#parts;
-    return { pipeline, clock, removals, end: () => this.#options.store.appliedEnd };
+    return { ...this.#parts, end: () => this.#options.store.appliedEnd };
   }
 
   /** Discards the directory if the change fails, and what it knows may be outdated. */

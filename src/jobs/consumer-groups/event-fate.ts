@@ -13,6 +13,7 @@ import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { readSummaries } from '../../record/event-summaries.ts';
 import { readEvent } from '../../record/read-event.ts';
 import { EventKeys } from './feed/event-keys.ts';
+import { visibilityOf } from './feed/event-source.ts';
 import type { GroupParts } from './group-runner.ts';
 import { parkedPage } from './parked-page.ts';
 import type { ServedGroup } from './served-group.ts';
@@ -40,6 +41,7 @@ const DOUBTS = {
   erasedMatch: 'the consumer group has passed the event, but its filter tests tags, which were erased',
   erasedKey: 'the event may still wait behind a slow one: the tag that would tell was erased',
   acl: "the consumer group has passed the event, but the stream's ACL may have been different then",
+  owner: "the consumer group has passed the event, and pushed it only if the webhook's owner could read it then",
   start: 'the consumer group has passed the event, but the release that created it did not record its start',
 };
 
@@ -91,7 +93,7 @@ export async function fateIn(
   // The parking could not be stored, so the event will be delivered again.
   if (state === 'parking') return waiting(group, 0);
 
-  const hidden = aclNames && (await parts.pipeline.acls.visibleTo(aclNames).hidden(() => [event.streamId]));
+  const hidden = await visibilityOf(parts, group.definition)?.hidden(() => [event.streamId]);
   const leftOut: Fate | null = hidden?.has(event.streamId) ? { state: 'not-selected', reason: HIDDEN } : null;
   const keys = new EventKeys(settings);
   const behind = postponed.filter((one) => one.place <= place).map(({ key }) => keys.current(key));
@@ -99,6 +101,10 @@ export async function fateIn(
     return leftOut ?? (isSelected ? waiting(group, 0) : { state: 'not-selected' });
   }
   if (aclNames !== undefined && event.hasNewerMetadata) return unknown('acl');
+  if (aclNames !== undefined && group.definition.webhook !== undefined) {
+    const fromCreator = await parts.pipeline.acls.visibleTo(aclNames).hidden(() => [event.streamId]);
+    if (fromCreator.size > 0) return unknown('owner');
+  }
   if (leftOut !== null) return leftOut;
   if (!isSelected) return unknown('erasedMatch');
   if (event.erased && settings.strategy === 'by-tag' && behind.length > 0) return unknown('erasedKey');

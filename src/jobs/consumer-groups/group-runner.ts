@@ -18,7 +18,7 @@ import { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
 import type { EventKeys } from './feed/event-keys.ts';
 import { EventSource } from './feed/event-source.ts';
-import type { SourcePipeline } from './feed/event-source.ts';
+import type { SourceParts } from './feed/event-source.ts';
 import { GroupConsumer } from './group-consumer.ts';
 import type { ConsumerHost } from './group-consumer.ts';
 import { asError, GroupFeed } from './feed/group-feed.ts';
@@ -33,8 +33,7 @@ import type { Unparking } from './state/parked-events.ts';
 import { settingsInEffect, tuningOf } from './state/tuning.ts';
 
 /** What consumer groups work with. */
-export interface GroupParts {
-  readonly pipeline: SourcePipeline;
+export interface GroupParts extends SourceParts {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Holds events that wait for consumers. */
@@ -84,7 +83,7 @@ export class GroupRunner implements ConsumerHost {
   #timer: { readonly dueAt: number; readonly cancel: CancelTimer } | null = null;
 
   private constructor(parts: GroupParts, definition: GroupDefinition, stalls: Stalls, checkpoints: CheckpointStream) {
-    const { pipeline, clock } = parts;
+    const { clock } = parts;
     this.#parts = parts;
     this.definition = definition;
     this.stalls = stalls;
@@ -104,7 +103,7 @@ export class GroupRunner implements ConsumerHost {
       clock.monotonicMillis(),
       minCheckpointCount,
     );
-    const source = new EventSource(pipeline, definition, readBatchSize);
+    const source = new EventSource(parts, definition, readBatchSize);
     this.#keys = source.keys;
     const changed = (): void => {
       this.changed();

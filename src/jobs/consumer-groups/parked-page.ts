@@ -27,13 +27,14 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 
 /** Up to `limit` parked events after an id, fewer when they are large. */
 export async function parkedPage(
-  { pipeline, parkedList, openReason }: Pick<GroupParts, 'pipeline' | 'parkedList' | 'openReason'>,
+  parts: GroupParts,
   definition: GroupDefinition,
   after: number | null,
   limit: number,
   signal: AbortSignal,
 ): Promise<ParkedPage> {
-  const source = new EventSource(pipeline, definition);
+  const { pipeline, parkedList, openReason } = parts;
+  const source = new EventSource(parts, definition);
   const left = await parkedList.read(definition, signal, after ?? -1, limit + 1);
   const events: ListedEvent[] = [];
   let bytes = 0;

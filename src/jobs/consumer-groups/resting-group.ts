@@ -5,7 +5,7 @@ import { groupStreams } from '../../domain/consumer-group.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import { checkpointAt } from './dispatch/checkpoint.ts';
 import { EventSource } from './feed/event-source.ts';
-import type { SourcePipeline } from './feed/event-source.ts';
+import type { SourceParts } from './feed/event-source.ts';
 import type { Unsettled } from './lag/group-lag.ts';
 import { readCheckpoint } from './state/checkpoint-event.ts';
 import type { GroupDefinition } from './state/records.ts';
@@ -19,7 +19,7 @@ export type RestingGroup = Checkpoint & Unsettled;
  * have written a checkpoint.
  */
 export async function readResting(
-  pipeline: SourcePipeline,
+  parts: SourceParts,
   definition: GroupDefinition,
   hasWritten: boolean,
   signal: AbortSignal,
@@ -27,12 +27,11 @@ export async function readResting(
   // This member has applied the checkpoints of earlier leaders. Its own ones, including the first
   // of a new consumer group, are acknowledged before they are applied.
   const { checkpoint: streamId } = groupStreams(definition.name);
-  const local = hasWritten ? null : await lastEvent(pipeline, streamId, signal, LOCAL);
-  const last = local ?? (await lastEvent(pipeline, streamId, signal));
+  const local = hasWritten ? null : await lastEvent(parts.pipeline, streamId, signal, LOCAL);
+  const last = local ?? (await lastEvent(parts.pipeline, streamId, signal));
   const checkpoint = (last === null ? null : readCheckpoint(last.data, definition.settings)) ?? checkpointAt(null);
   const [open] = checkpoint.open;
-  const found =
-    open === undefined ? [] : (await new EventSource(pipeline, definition).load([open.place], signal)).events;
+  const found = open === undefined ? [] : (await new EventSource(parts, definition).load([open.place], signal)).events;
   const created = [...found, ...checkpoint.postponed].map(({ createdAt }) => createdAt);
   return { ...checkpoint, oldestCreatedAt: created.length === 0 ? null : Math.min(...created), isCaughtUp: false };
 }

@@ -18,7 +18,7 @@ import type { RestingGroup } from './resting-group.ts';
 import { Stalls } from './stalls.ts';
 
 /** What consumer groups need from `src/jobs/webhooks`. */
-export interface GroupWebhooks extends Pick<GroupParts, 'openReason'> {
+export interface GroupWebhooks extends Pick<GroupParts, 'openReason'>, NonNullable<GroupParts['webhooks']> {
   /** Returns the changed webhook, with the caller as its owner. Throws INVALID_ARGUMENT. */
   configure(change: WebhookChange, before: StoredWebhook | null, caller: Caller | null): StoredWebhook;
   /** Consumes from the group, and joins it again until the signal is aborted. Never rejects. */
@@ -156,7 +156,7 @@ export class ServedGroup {
   /** What is known while it does not run. Concurrent callers share one read. */
   atRest(): Promise<RestingGroup> {
     if (this.#resting !== null) return this.#resting;
-    const resting = readResting(this.#parts.pipeline, this.definition, this.#hasWritten, this.#signal);
+    const resting = readResting(this.#parts, this.definition, this.#hasWritten, this.#signal);
     if (this.#opening === null) this.#resting = resting;
     resting.catch(() => {
       if (this.#resting === resting) this.#resting = null;

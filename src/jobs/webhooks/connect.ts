@@ -12,7 +12,6 @@ import type { Socket } from 'node:net';
 import { unescape } from 'node:querystring';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import type { SecureContext } from 'node:tls';
-import { defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { allows, namesExactly } from '../../net/destinations.ts';
 import type { Destination } from '../../net/destinations.ts';
@@ -53,12 +52,15 @@ export async function connect(
   if (proxy === null) {
     return secured(await dialAddresses(hosts, place.port, { clock, signal, attemptMillis: DIAL_MILLIS }), url, trust);
   }
-  try {
-    const target = printHostPort({ host: defined(hosts[0], 'an address'), port: place.port });
-    return secured(await tunnel(proxy, target, network, signal), url, trust);
-  } catch (error) {
-    throw new Error(`the proxy ${proxy.host} failed: ${dialFailure(error)}`, { cause: error });
+  const failures: unknown[] = [];
+  for (const host of hosts) {
+    try {
+      return secured(await tunnel(proxy, printHostPort({ host, port: place.port }), network, signal), url, trust);
+    } catch (error) {
+      failures.push(error);
+    }
   }
+  throw new Error(`the proxy ${proxy.host} failed: ${dialFailure(failures[0])}`, { cause: failures[0] });
 }
 
 /** Returns the credentials of a URL as the value of a header, or null if it has none. */

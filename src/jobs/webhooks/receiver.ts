@@ -7,7 +7,7 @@ import { setMaxListeners } from 'node:events';
 import { Agent, request } from 'node:http';
 import type { IncomingHttpHeaders, RequestOptions } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, TLSSocket } from 'node:tls';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
@@ -70,7 +70,10 @@ export class Receiver {
       let cancel = this.#clock.setTimer(this.#timeoutMillis, () => {
         // Without a socket, the attempt to connect reports its own timeout.
         if (sent.socket === null) return;
-        answer = { status: 408, summary: `no answer within ${describeDuration(this.#timeoutMillis)}` };
+        // Before the end of the handshake, the receiver has seen no event that could be at fault.
+        const isUnsent = sent.socket instanceof TLSSocket && !sent.socket.authorized;
+        const summary = `no ${isUnsent ? 'TLS handshake' : 'answer'} within ${describeDuration(this.#timeoutMillis)}`;
+        answer = { status: isUnsent ? 0 : 408, summary };
         sent.destroy();
       });
       sent.on('response', (response) => {

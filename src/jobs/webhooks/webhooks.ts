@@ -66,6 +66,22 @@ export class Webhooks implements GroupWebhooks {
     });
   }
 
+  visibleToOwner(webhook: StoredWebhook): ReturnType<GroupWebhooks['visibleToOwner']> {
+    const owner = this.#options.access.actingFor(readOwner(webhook.owner));
+    return {
+      hidden: async (streamIds) => {
+        try {
+          await owner?.rights();
+          return (await owner?.pipeline.visibility.hidden(streamIds)) ?? NONE;
+        } catch (error) {
+          // Nothing is pushed without an owner, and the events must wait for the next one.
+          if (isStoreError(error) && error.is('PERMISSION_DENIED')) return NONE;
+          throw error;
+        }
+      },
+    };
+  }
+
   async push(group: ServedGroup, webhook: StoredWebhook, parts: GroupParts, signal: AbortSignal): Promise<void> {
     const isOver = (): boolean => signal.aborted;
     while (!isOver()) {

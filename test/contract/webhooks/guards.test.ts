@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import type { WebhookSettings } from '../../../src/client/index.ts';
+import { eventually } from '../../support/eventually.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { savedForms } from '../../support/saved-forms.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
@@ -16,11 +17,12 @@ import { listen, startReceiver, webhookScene } from '../../support/webhooks/webh
 
 const authority = testTls.cert.toString();
 
-/** Starts a proxy that leads every tunnel to this port on loopback. */
-async function startProxy(port: number) {
+/** Starts a proxy that leads tunnels to this port on loopback, except one to `unreachable`. */
+async function startProxy(port: number, unreachable?: string) {
   const asked: string[] = [];
   const server = createServer().on('connect', ({ url = '', headers }, socket) => {
     asked.push(url);
+    if (url === unreachable) return void socket.end('HTTP/1.1 503 No\r\n\r\n');
     if (headers['proxy-authorization'] !== `Basic ${btoa('user:p@ss')}`)
       return void socket.end('HTTP/1.1 407 No\r\n\r\n');
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
@@ -72,6 +74,28 @@ describe('the destination of a webhook', () => {
     expect([...new Set(asked)]).toEqual(hasProxy ? [`127.0.0.1:${port}`] : []);
   });
 
+  it('is tried at its next address if a proxy cannot reach the first', async () => {
+    const { port, types } = await startReceiver();
+    const { asked, environment } = await startProxy(port, `127.0.0.1:${port}`);
+    const { create, append, settled } = await webhookScene('127.0.0.1,[::1]', environment);
+    await create({ url: `http://localhost:${port}` });
+    await append('s', 't');
+    await eventually('two tunnels', () => asked.length >= 2);
+    expect(asked).toEqual([`127.0.0.1:${port}`, `[::1]:${port}`]);
+    await settled();
+    expect(types()).toEqual(['t']);
+  });
+
+  it('is down while its TLS handshake hangs, even if timeouts park events', async () => {
+    // The listener takes the handshake for a bad request, and does not answer it.
+    const port = await listen(createServer().on('clientError', () => undefined));
+    const { create, append, status } = await webhookScene();
+    await create({ url: `https://127.0.0.1:${port}`, authority, refusals: [408] }, { acknowledgeMillis: 200 });
+    await append('s', 't');
+    await eventually('an outcome', () => status().then(({ stall, parked }) => stall !== null || parked > 0));
+    expect(await status()).toMatchObject({ parked: 0, stall: { reason: 'receiver' } });
+  });
+
   it('is passed to a proxy by name only if the list has exactly that name', async () => {
     const { port } = await startReceiver();
     const { asked, environment } = await startProxy(port);
@@ -118,6 +142,27 @@ describe('the owner of a webhook', () => {
     expect(receiver.types()).toEqual(['first', 'second']);
     expect(await status()).toMatchObject({ stall: null, webhook: { owner: 'admin' } });
     expect(JSON.stringify(service.audit)).toContain(`hook to http://127.0.0.1:${receiver.port}`);
+  });
+
+  it('gets the events that an ACL shows it now, whatever the creator could read', async () => {
+    const { service, client, receiver, create, append, settled, stalled } = await webhookScene();
+    await client.access.setRole('shop', [{ actions: ['read', 'group-admin', 'group-push'], streams: '*' }]);
+    await client.access.setUser('shop', { password: 'password 1', roles: ['shop'] });
+    await create({}, {}, service.as({ username: 'shop', password: 'password 1' }));
+    await client.setStreamMetadata('s', { acl: { read: ['monitor'] } });
+    await client.access.setUser('shop', { roles: ['shop', 'monitor'] });
+    await append('s', 'new role');
+    await settled();
+    expect(receiver.types()).toEqual(['new role']);
+    await client.access.removeUser('shop');
+    await append('s', 'new owner');
+    await stalled('was removed');
+    await client.groups.setWebhook('hook');
+    await settled();
+    expect(receiver.types()).toEqual(['new role', 'new owner']);
+    // The store does not record which rights the owner had at that time.
+    const api = (await webOfTest(service)).api.with(basic(ADMIN));
+    expect(JSON.stringify(await api.ok('GET /streams/s/events/0/fates'))).toContain('owner could read it then');
   });
 
   it('gets no hidden events through the consumer group of an administrator', async () => {

@@ -22,9 +22,36 @@ import type { Postponed } from '../dispatch/postponed-keys.ts';
 import { EventKeys } from './event-keys.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { isNotFound, LOCAL } from '../state/stream-reads.ts';
+import type { StoredWebhook } from '../state/webhook-record.ts';
 
 /** The pipeline, with the ACLs of its streams. */
 export type SourcePipeline = EventPipeline & { readonly acls: StreamAcls };
+
+/** What the events of a consumer group are read with. */
+export interface SourceParts {
+  readonly pipeline: SourcePipeline;
+  readonly webhooks: { readonly visibleToOwner: (webhook: StoredWebhook) => Visibility } | null;
+}
+
+/**
+ * A consumer group skips the streams that ACLs hide from its creator, unless the owner of its
+ * webhook may read them now. Returns null if it skips none.
+ */
+export function visibilityOf(
+  { pipeline, webhooks }: SourceParts,
+  { aclNames, webhook = null }: GroupDefinition,
+): Visibility | null {
+  if (aclNames === undefined) return null;
+  const creator = pipeline.acls.visibleTo(aclNames);
+  if (webhook === null || webhooks === null) return creator;
+  const owner = webhooks.visibleToOwner(webhook);
+  return {
+    hidden: async (streamIds) => {
+      const hidden = await creator.hidden(streamIds);
+      return hidden.size === 0 ? hidden : owner.hidden(() => hidden);
+    },
+  };
+}
 
 /** An event that was read. */
 export type ReadEvent = SourceEvent & {
@@ -62,10 +89,11 @@ export class EventSource {
   #filter: CompiledFilter | null = null;
 
   /** `batchEvents` limits the stored events in one step of {@link follow}. 0 means no limit. */
-  constructor(pipeline: SourcePipeline, { source, settings, aclNames }: GroupDefinition, batchEvents = 0) {
+  constructor(parts: SourceParts, definition: GroupDefinition, batchEvents = 0) {
+    const { source, settings } = definition;
     this.#catchUpEvents = batchEvents || undefined;
-    this.#visibility = aclNames === undefined ? null : pipeline.acls.visibleTo(aclNames);
-    this.#pipeline = pipeline;
+    this.#visibility = visibilityOf(parts, definition);
+    this.#pipeline = parts.pipeline;
     this.#source = source;
     this.#settings = settings;
     this.keys = new EventKeys(settings);

@@ -6,7 +6,7 @@
 import type { Clock } from '../../../lib/clock.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import { EventSource, LOAD_PLACES_MAX } from '../feed/event-source.ts';
-import type { SourcePipeline } from '../feed/event-source.ts';
+import type { SourceParts } from '../feed/event-source.ts';
 import type { Removals } from '../feed/removals.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { eventFrom, lastEvent, LOCAL } from '../state/stream-reads.ts';
@@ -16,8 +16,7 @@ import { UnreadEvents } from './unread-events.ts';
 import type { Counting } from './unread-events.ts';
 
 /** What the lag is counted with. */
-export interface LagParts {
-  readonly pipeline: SourcePipeline;
+export interface LagParts extends SourceParts {
   readonly clock: Clock;
   readonly removals: Removals;
 }
@@ -64,14 +63,14 @@ export class GroupLag {
    * and so read new events once.
    */
   count(group: GroupDefinition, unsettled: Unsettled, end: number, late: number, signal: AbortSignal): Promise<Tally> {
-    const { pipeline, clock, removals } = this.#parts;
+    const { clock, removals } = this.#parts;
     const until = (time: number) => (): boolean => {
       const now = clock.monotonicMillis();
       if (now < time) this.readAt = now;
       return now < time;
     };
     const counted = this.#counting.then(async () => {
-      const counting = { source: new EventSource(pipeline, group), removals, signal, hasTime: until(late) };
+      const counting = { source: new EventSource(this.#parts, group), removals, signal, hasTime: until(late) };
       // Many open events must not keep the others from ever being counted.
       const half = { ...counting, hasTime: until((clock.monotonicMillis() + late) / 2) };
       const known = sum(await countOpen(unsettled, half), await countPostponed(unsettled, half));

@@ -45,6 +45,9 @@ const LINE_START = '{"stream":';
 const UNSEEN_ERASURES =
   'the file still has content that was erased after it was written: only administrators can see erasures';
 
+const FILTERED_RESUME =
+  'the filter applies only after the last line of the file, and the file keeps events that were deleted since';
+
 const NO_SYSTEM_EVENTS =
   '--system has no effect on export, because system events cannot be imported; use `graveyar read --all --system --json`';
 
@@ -53,7 +56,7 @@ Writes one JSON object per line, in the format of \`graveyar import\` and in the
 interrupted export after the last complete line of the file; it rejects a file that is not an export of this store. Without
 a filter, the retention, access control, custom metadata and tombstones of streams are exported too, and --resume first
 corrects the lines that were removed, erased or replaced since. That needs the action backup on all streams. With a filter
-or --partial, the file has only what the user may read.
+or --partial, the file has only what the user may read. With a filter, --resume corrects only erased lines.
 
 An import assigns new positions, and a stream whose first events were removed begins at revision 0. Users, roles, tokens,
 consumer groups and audit records are never exported; \`graveyar copy\` keeps all of this. Notes on standard error say what
@@ -116,8 +119,13 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
       const resumption: Resumption = {
         check: (end) => assertSameStore(client, end, filter, limits),
         correct: async (from) => {
-          if (filter !== null) return;
-          await correctFile(file, await changesSince(client, from, limits), terminal.interrupted);
+          const changes = await changesSince(client, from, limits);
+          if (filter !== null) {
+            // Earlier releases kept deleted events in such a file, so it may be their only copy.
+            for (const change of changes.values()) change.retention = null;
+            notes.say(FILTERED_RESUME);
+          }
+          await correctFile(file, changes, terminal.interrupted);
           if (!(await mayRead(client, ERASURES_STREAM, limits))) notes.say(UNSEEN_ERASURES);
         },
       };

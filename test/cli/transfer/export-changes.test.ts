@@ -49,3 +49,18 @@ it.each([
   await graveyar(source, 'export', whole);
   expect(readFileSync(file, 'utf8')).toBe(readFileSync(whole, 'utf8'));
 });
+
+it('applies erasures when it resumes with a filter, and says that deleted events stay', async () => {
+  const source = await serviceOfTest();
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const [client, file] = [source.client(), join(path, 'file')];
+  for (const name of ['kept', 'deleted', 'erased']) await client.append(name, [{ type: 't', data: `secret-${name}` }]);
+  const resume = (): Promise<string> => graveyar(source, 'export', file, '--text', 'secret', '--resume');
+  await resume();
+  await client.deleteStream('deleted');
+  await client.eraseStream('erased', { reason: 'asked' });
+  const notes = await resume();
+  expect(readFileSync(file, 'utf8').match(/secret-\w+/g)).toEqual(['secret-kept', 'secret-deleted']);
+  expect(notes).toContain('events that were deleted since');
+});

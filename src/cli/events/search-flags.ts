@@ -4,7 +4,7 @@
  * Invariant: flags of one kind that older servers know are not sent as a search.
  */
 import type { Command } from 'commander';
-import type { MetadataMatch, ReadFilter, ReadTime, Search } from '../../client/index.ts';
+import type { MetadataMatch, ReadFilter, Search } from '../../client/index.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { EXIT } from '../../exit/exit-code.ts';
@@ -79,6 +79,9 @@ async function selectionInStore(flags: SearchFlags, terminal: Terminal): Promise
     metadata: flags.metadata?.map(metadataOf),
     text: flags.text,
   };
+  if (own.since !== undefined && own.before !== undefined && own.since.createdAt > own.before.createdAt) {
+    throw new CommandFailure('--since is later than --before, so no event can match', EXIT.usage);
+  }
   const hasOwn = Object.values(own).some((value) => value !== undefined);
   const textKeys = TEXT_FLAGS.map(([key]) => key).filter((key) => flags[key] !== undefined);
   const kinds = textKeys.length + ((flags.type ?? flags.tag) === undefined ? 0 : 1);
@@ -102,7 +105,7 @@ function hasPrefix(key: keyof FilterFlags, prefixes: readonly string[]): Test {
     prefixes.some((prefix) => (key === 'streamPrefix' ? streamId : type).startsWith(prefix));
 }
 
-function timeOf(flag: string, text: string | undefined): ReadTime | undefined {
+function timeOf(flag: string, text: string | undefined): { readonly createdAt: number } | undefined {
   return text === undefined ? undefined : { createdAt: eventTimeOf(flag, text) };
 }
 

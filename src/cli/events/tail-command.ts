@@ -10,6 +10,7 @@ import { addSearchFlags, searchOf } from './search-flags.ts';
 import type { SearchFlags } from './search-flags.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
+import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface TailFlags extends ServerFlags, SearchFlags {
@@ -53,6 +54,9 @@ export function addTailCommand(program: Command, terminal: Terminal): void {
 async function tail(stream: string | undefined, flags: TailFlags, terminal: Terminal): Promise<void> {
   const { filter, matches } = await searchOf(flags, stream, terminal);
   const target = targetOf(stream, filter, flags);
+  if (flags.before !== undefined) {
+    warningsTo(terminal)('tail does not end at --before; for a span in the past, use `graveyar read`');
+  }
   const printer = createEventPrinter(terminal, flags.json === true);
   const { interrupted } = terminal;
   let left = flags.limit ?? Infinity;

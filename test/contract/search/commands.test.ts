@@ -52,6 +52,15 @@ it('combines all flags', async () => {
   expect((await run(address, 'read --all --metadata a')).errors).toContain('--metadata: "a" is not like');
 });
 
+it('says when a span of time is reversed, or leaves nothing to wait for', async () => {
+  const { address } = await serviceOfTest();
+  const errors = async (line: string): Promise<string> => (await run(address, line)).errors;
+  expect(await errors('read --since 2020-01-02 --before 2020-01-01')).toContain('--since is later than --before');
+  expect(await errors('read --since 2020-01-01 --before 2020-01-01')).toBe('');
+  expect(await errors('tail --limit 0 --before 2020-01-01')).toContain('does not end at --before');
+  expect(await errors('tail --limit 0 --since 2020-01-01')).toBe('');
+});
+
 it('filters the stream that is the argument, and still counts in its revisions', async () => {
   const { address, client } = await serviceOfTest();
   const events = ['needle', 'hay', 'needle', 'needle'].map((type) => ({ type, data: { [type]: 1 } }));

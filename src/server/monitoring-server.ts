@@ -11,6 +11,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { optionalTls } from '../net/tls/optional-tls.ts';
 import type { ClusterAdmin } from '../ports/cluster-admin.ts';
+import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import { createHttpServer } from '../telemetry/http-server.ts';
 import type { HttpServer, HttpServerOptions } from '../telemetry/http-server.ts';
@@ -36,6 +37,7 @@ interface MonitoringParts {
 /** The parts that exist only after the member has been opened. */
 interface OpenMember {
   readonly handlers: CallHandlers;
+  readonly pipeline: EventPipeline;
   readonly admin: ClusterAdmin;
   readonly access: AccessControl;
   readonly memory: { readonly requestBytesMax: number };

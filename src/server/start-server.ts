@@ -143,7 +143,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
     started.grpc = grpc;
-    const web = http.serveApi({ bound, memory, handlers: grpc.handlers, admin: node.admin, access });
+    const web = http.serveApi({ bound, memory, handlers: grpc.handlers, pipeline, admin: node.admin, access });
     void readiness.follow(node, access);
     void readiness.logCauses(logger, clock);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);

@@ -107,6 +107,19 @@ it('signs in while the store cannot issue a token, and says when it cannot revok
   await visitor.inspect();
 });
 
+it('clears all tabs at a sign-out, although the member does not answer', async () => {
+  await arrive('admin');
+  const context = visitor.page.context();
+  const other = await context.newPage();
+  await other.goto(`${url}#/events`);
+  await other.getByText('order-placed').waitFor();
+  await context.route('**/api/v1/**', () => undefined);
+  await visitor.press('Sign out');
+  for (const page of context.pages()) {
+    await expect.poll(() => page.getByRole('heading').allInnerTexts()).toEqual(['Sign in']);
+  }
+});
+
 it('changes the own password, and is signed out when somebody else changes it', async () => {
   await client.access.setUser('ann', { password: PASSWORD, roles: ['reader'] });
   await arrive('ann');

@@ -30,6 +30,12 @@ afterAll(async () => {
   await Promise.all([site.stop(), other.stop()]);
 });
 
+async function replaceStore(requests: RegExp): Promise<void> {
+  await visitor.page.route(requests, async (route) => {
+    await route.fulfill({ response: await visitor.page.request.get(route.request().url().replace(url, otherUrl)) });
+  });
+}
+
 it.each<[string, Record<string, string>, string, string]>([
   ['stream', { name: 'order-1', since: '0' }, 'placed', 'imported'],
   ['stream', { name: 'cart-2', since: '0' }, 'This stream has no events', 'emptied'],
@@ -39,10 +45,34 @@ it.each<[string, Record<string, string>, string, string]>([
 ])('the view %s %j follows another store at the same address', async (view, query, before, after) => {
   await visitor.open(view, query);
   await visitor.sees(before);
-  await visitor.page.route('**/api/v1/**', async (route) => {
-    await route.fulfill({ response: await visitor.page.request.get(route.request().url().replace(url, otherUrl)) });
-  });
+  // Members of older releases do not name their store in /me, so the view must notice by itself.
+  await replaceStore(/api\/v1\/(?!me\b)/);
   await visitor.sees(after);
+});
+
+it('closes a dialog that was opened for another store', async () => {
+  await visitor.open('stream', { name: 'order-1' });
+  await visitor.press('Delete');
+  await visitor.sees('You lose all its events');
+  await replaceStore(/api\/v1/);
+  await expect.poll(() => visitor.page.getByRole('dialog').count()).toBe(0);
+  await visitor.sees('imported');
+});
+
+it('does not offer to copy the previous event while the next one loads', async () => {
+  await visitor.open('events', { stream: 'cart-1', revision: '0' });
+  await visitor.sees('Copy event');
+  await visitor.page.route('**/api/v1/streams/**', () => undefined);
+  await visitor.press('Next');
+  await visitor.sees('order-1, revision 0');
+  expect(await visitor.front.getByText(/Copy (id|event)/).count()).toBe(0);
+});
+
+it('tells the age of an event by the clock of the member', async () => {
+  await visitor.page.clock.setFixedTime('2100-01-01');
+  await visitor.open('stream', { name: 'order-1' });
+  await visitor.page.reload();
+  expect(await visitor.row('placed').innerText()).toMatch(/just now|(seconds|minutes) ago/);
 });
 
 it('shows a consumer group that was missing at first', async () => {

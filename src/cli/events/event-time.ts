@@ -5,6 +5,7 @@
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
+import { HOUR_MICROS, localOffset, localReadings } from '../../lib/text/local-time.ts';
 
 export { formatEventTime };
 
@@ -25,7 +26,6 @@ const SHARED_ZONES: Readonly<Record<string, readonly number[]>> = {
 const SHARED_NAME = new RegExp(`(?<![a-z])(?:${Object.keys(SHARED_ZONES).join('|')})\\b`, 'i');
 /** Matches an offset after the time of day, or an unambiguous zone name that `Date` knows. */
 const CLEAR_ZONE = /:[\d.]+(?: *[ap]m)?(?: +\d{4})? *[+-]\d|(?<![a-z])(?:Z|UTC?|GMT|[EM][SD]T|PDT)\b/i;
-const HOUR_MICROS = 3_600_000_000;
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
 
 /**
@@ -102,17 +102,6 @@ function readingsOf(text: string): readonly number[] {
   const american = Date.parse(text) * 1000;
   if (american + localOffset(american) === wall) return [american];
   return offsets.map((hours) => wall - hours * HOUR_MICROS);
-}
-
-/** `wall` is a local time, read as UTC. It has two readings if clocks repeat or skip it. */
-function localReadings(wall: number, offsetAt: TimeZone = localOffset): readonly number[] {
-  const around = new Set([-24, 24].map((hours) => wall - offsetAt(wall + hours * HOUR_MICROS)));
-  const real = [...around].filter((time) => time + offsetAt(time) === wall);
-  return real.length === 1 ? real : [...around];
-}
-
-function localOffset(micros: number): number {
-  return new Date(micros / 1000).getTimezoneOffset() * -60_000_000;
 }
 
 /**

@@ -3,6 +3,7 @@
  * bound like those of gRPC, so the same gate admits their calls. Their messages are JSON.
  */
 import { z } from 'zod';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { METHOD_RULES } from '../../grpc/access/method-rules.ts';
 import { bindMethods } from '../../grpc/calls/bind-methods.ts';
 import type { CallContext } from '../../grpc/calls/call-context.ts';
@@ -22,6 +23,7 @@ import { writeTime } from '../json/scalars.ts';
 /** What the methods report. Times are in microseconds since the epoch. */
 export interface MemberFacts {
   readonly access: AccessControl;
+  readonly pipeline: { readonly identity: StoreIdentity | null };
   readonly history: History;
   readonly name: string;
   readonly storage: string;
@@ -58,6 +60,8 @@ const me = z.object({
   endpoint: text.describe('The host:port at which this member serves gRPC.'),
   tls: z.boolean().describe('Whether gRPC has TLS.'),
   storage: engine,
+  lineage: text.optional().describe('The lineage of the store. It changes when the store is restored or replaced.'),
+  now: time.describe('The time of the clock of this member.'),
 });
 const certificate = z.object({
   for: text.describe('Who gets the certificate: clients or members.'),
@@ -100,7 +104,7 @@ export function memberMethods(facts: MemberFacts, context: CallContext): DirectM
       encode: (value) => Buffer.from(JSON.stringify(value)),
     });
   const factories = {
-    me: method((call) => describeCaller(facts, call)),
+    me: method((call) => describeCaller(facts, call, context.clock.nowMicros())),
     server: method(() => describeServer(facts, context.clock.nowMicros())),
     history: method((_, after) => ({ stepSeconds: STEP_SECONDS, ...facts.history.columns(after) })),
   };
@@ -108,9 +112,10 @@ export function memberMethods(facts: MemberFacts, context: CallContext): DirectM
   return bindMethods(MEMBER_SERVICE, factories, { me: anyUser, server: status, history: status }, context);
 }
 
-function describeCaller({ access, endpoint, tls, storage }: MemberFacts, { admitted }: ServedCall): z.infer<typeof me> {
+function describeCaller(facts: MemberFacts, { admitted }: ServedCall, now: number): z.infer<typeof me> {
+  const { access, pipeline, endpoint, tls, storage } = facts;
   const caller = admitted?.caller ?? null;
-  const member = { endpoint, tls, storage };
+  const member = { endpoint, tls, storage, lineage: pipeline.identity?.lineage, now: writeTime(now) };
   if (caller === null) {
     const grants = [{ actions: ACTIONS, streams: ALL_STREAMS }];
     return { authentication: false, administrator: true, roles: [], grants, ...member };

@@ -1,6 +1,6 @@
 /**
  * Starts the page: the login if the member asks for one, and then the frame. It keeps asking who
- * the user is, and so notices changed roles and a member that is gone.
+ * the user is, and so notices changed roles, another store, and a member that is gone.
  */
 import { render } from 'preact';
 import type { VNode } from 'preact';
@@ -14,21 +14,35 @@ import { useFeed } from './core/use-load.ts';
 import { Frame } from './frame.tsx';
 import { Login } from './login.tsx';
 import { Await, Notice } from './parts/states.tsx';
-import { sleep } from './time.ts';
+import { setMemberTime, sleep } from './time.ts';
 
 const ASK_MILLIS = 3_000;
 /** A member that is silent for this long hangs, because its own deadline is shorter. */
 const SILENCE_MILLIS = 10_000;
 const DEADLINE = { timeoutMillis: 8_000 };
 
+/** Whether the user who is shown has signed in on the page, and not by a certificate or a proxy. */
+let hadCredentials = false;
+/** The last lineage that a member has named. Behind a balancer, some may name none. */
+let lineage: string | undefined;
+
 /** Shows null and ends when a login is needed, because each refusal is audited. */
 async function followUser(signal: AbortSignal, show: (me: Me | null) => void): Promise<void> {
+  // A sign-out clears the screen even if the member does not answer.
+  if (hadCredentials && currentCredentials() === null) show(null);
   for (;;) {
     const limited = AbortSignal.any([signal, AbortSignal.timeout(SILENCE_MILLIS)]);
     const me = await get<Me>('me', DEADLINE, limited).catch(unless('UNAUTHENTICATED'));
+    if (me === null) {
+      show(null);
+      return;
+    }
+    const { now, ...caller } = me;
+    if (now !== undefined) setMemberTime(now);
+    hadCredentials = currentCredentials() !== null;
+    lineage = me.lineage ?? lineage;
     // The server sees only the sign-in token, but CLI commands need what the user has typed.
-    show(me && { ...me, by: (me.by === 'token' ? currentCredentials()?.by : null) ?? me.by ?? '' });
-    if (me === null) return;
+    show({ ...caller, lineage, by: (me.by === 'token' ? currentCredentials()?.by : null) ?? me.by ?? '' });
     await sleep(ASK_MILLIS, signal);
   }
 }
@@ -55,7 +69,8 @@ function Page(): VNode {
   }
   return (
     <SessionContext.Provider value={session}>
-      <Frame key={session.user} gone={gone} />
+      {/* No dialog or form outlives the user or the store that it was opened for. */}
+      <Frame key={JSON.stringify([session.user, session.lineage])} gone={gone} />
     </SessionContext.Provider>
   );
 }

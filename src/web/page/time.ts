@@ -18,9 +18,16 @@ export function sleep(millis: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Returns the time of day by the browser's clock, in milliseconds since the epoch. */
+let memberAheadMillis = 0;
+
+/** Takes the current time of the member, because the browser's clock may be wrong. */
+export function setMemberTime(now: string): void {
+  memberAheadMillis = Date.parse(now) - Date.now();
+}
+
+/** Returns the time of day by the member's clock, in milliseconds since the epoch. */
 export function nowMillis(): number {
-  return Date.now();
+  return Date.now() + memberAheadMillis;
 }
 
 /** Returns a time for measuring durations, which nobody can set. */

@@ -1,9 +1,9 @@
 // The parts of the page that need no browser: commands, input, and the words for problems.
 import { execFileSync } from 'node:child_process';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { rawChildren } from '../../../src/lib/text/raw-members.ts';
 import { commandLine } from '../../../src/web/page/core/command.ts';
-import { listText, parseCount, parseList } from '../../../src/web/page/core/format.ts';
+import { listText, parseCount, parseList, parseTime } from '../../../src/web/page/core/format.ts';
 import type { ClusterState, Member, Server } from '../../../src/web/page/core/shapes.ts';
 import { loneValues } from '../../../src/web/page/overview/lone-values.ts';
 import { problemsOf } from '../../../src/web/page/overview/problems.ts';
@@ -106,4 +106,23 @@ describe('problems', () => {
   ])('%j: %s', (changes, title) => {
     expect(titles(changes)).toEqual(title === undefined ? [] : [title]);
   });
+});
+
+it('takes a time only if it names exactly one instant', () => {
+  vi.stubEnv('TZ', 'Europe/Berlin');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const [text, time] of [
+    ['2026-07-01', '2026-06-30T22:00:00.000Z'],
+    ['2026-10-25 01:59:59.999', '2026-10-24T23:59:59.999Z'],
+    ['2026-10-25T03:00', '2026-10-25T02:00:00.000Z'],
+    ['2026-10-25 02:30+01:00', '2026-10-25T01:30:00.000Z'],
+    ['2028-02-29 02:30Z', '2028-02-29T02:30:00.000Z'],
+  ] as const) {
+    expect(parseTime(text)).toBe(time);
+  }
+  expect(() => parseTime('2026-10-25 02:00')).toThrow('2026-10-25T00:00:00.000Z or 2026-10-25T01:00:00.000Z');
+  expect(() => parseTime('2026-03-29 02:30')).toThrow('is ambiguous');
+  for (const text of ['2026-02-29', '2026-06-31 10:00Z', '2026-06-01 25:00', '01.07.2026']) {
+    expect(() => parseTime(text)).toThrow('is not a time like');
+  }
 });

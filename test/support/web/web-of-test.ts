@@ -27,7 +27,7 @@ const history = new History(new MetricsRegistry(), () => ({ appliedEnd: 0 }) as 
 
 /** Starts it. A service without `access` has no `/me`. */
 export async function webOfTest(
-  { server, address, access }: GrpcService & { readonly access?: AccessControl },
+  { server, pipeline, address, access }: GrpcService & { readonly access?: AccessControl },
   { upgrade, connectionsMax = 256, requestBytesMax = limits.requestBytes, ...own }: WebOfTestOptions = {},
 ): Promise<{ api: ApiClient; port: number; web: WebHandler }> {
   const authentication = access?.required ?? false;
@@ -36,7 +36,7 @@ export async function webOfTest(
   const web = new WebHandler({ policy, connectionsMax, clock: systemClock });
   const notReady = (): null => null;
   web.serve({
-    ...{ handlers: server.handlers, access: access as AccessControl, history, requestBytesMax, notReady },
+    ...{ handlers: server.handlers, pipeline, access: access as AccessControl, history, requestBytesMax, notReady },
     ...{ name: 'node-1', storage: 'rocksdb', endpoint: address, tls: false, startedAt: 0, auditRetentionMillis: 0 },
     certificates: () => [],
   });

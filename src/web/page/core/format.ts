@@ -1,11 +1,14 @@
 /**
  * Numbers, times and lists as people read and type them. Pure, and independent of the DOM.
  */
+import { formatEventTime } from '../../../lib/text/event-time.ts';
+import { localReadings } from '../../../lib/text/local-time.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 
 const INTEGER = new Intl.NumberFormat('en-US');
 const MEASURE = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 });
 const SIZES = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ]([\d:.]+)(Z|[+-][\d:]+)?)?$/i;
 const AGES = [
   ['day', 86_400_000],
   ['hour', 3_600_000],
@@ -39,6 +42,24 @@ export function age(millis: number): string {
 export function localTime(time: string | number): string {
   const date = new Date(time);
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace('T', ' ');
+}
+
+/**
+ * Parses a day or a time, which is local unless it has a zone, and returns it in UTC. Throws if it
+ * is invalid, or if local clocks repeat or skip it.
+ */
+export function parseTime(text: string): string {
+  const [, day = '', clock = '00:00', zone] = TIME.exec(text) ?? [];
+  const micros = Date.parse(`${day}T${clock}${zone ?? 'Z'}`) * 1000;
+  // `Date` reads 30 February as 2 March.
+  if (Number.isNaN(micros) || new Date(day).getUTCDate() !== Number(day.slice(-2))) {
+    throw new Error(`"${text}" is not a time like 2026-12-01 10:00`);
+  }
+  const [time = '', other] = (zone === undefined ? localReadings(micros) : [micros]).map(formatEventTime);
+  if (other === undefined) return time;
+  throw new Error(
+    `"${text}" is ambiguous, because local clocks are changed at that time: it may be ${time} or ${other}`,
+  );
 }
 
 /**

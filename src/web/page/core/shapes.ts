@@ -15,6 +15,9 @@ export interface Me {
   readonly endpoint: string;
   readonly tls: boolean;
   readonly storage: string;
+  /** Members of older releases send neither of these. */
+  readonly lineage?: string | undefined;
+  readonly now?: string;
 }
 
 /**

@@ -32,7 +32,7 @@ export function EventDrawer({ stream, revision }: { stream: string; revision: st
       followEvent({ streamId: stream, revision: parseCount(revision, 'the revision') ?? 0 }, signal, show),
     [stream, revision],
   );
-  const shown = loaded.value;
+  const shown = loaded.isStale ? null : loaded.value;
   const title = [<Text of={stream} />, ', revision ', <Text of={revision} />];
   return (
     <Dialog drawer title={title} onClose={() => go(here({ stream: null, revision: null }))}>

@@ -5,7 +5,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Command } from '../core/command.ts';
-import { parseCount } from '../core/format.ts';
+import { parseCount, parseTime } from '../core/format.ts';
 import { go, here } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { valuesOf } from '../parts/form.tsx';
@@ -111,12 +111,7 @@ function Jump({ source, edge }: { source: Source; edge: 'to' | 'since' }): VNode
       go(at({ [edge]: parseCount(text, 'the number') ?? 0 }));
       return;
     }
-    // Without a time of day, a date would begin at midnight UTC.
-    const millis = /^\d{4}-\d\d-\d\d/.test(text)
-      ? Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'))
-      : NaN;
-    if (Number.isNaN(millis)) throw new Error('type a number, or a time like 2026-12-01 10:00');
-    const place = await placeAt(source, new Date(millis).toISOString(), signal);
+    const place = await placeAt(source, parseTime(text), signal);
     if (place === undefined) throw new Error(`no event of this list was appended at or after ${text}`);
     go(at({ [edge]: place }));
   };

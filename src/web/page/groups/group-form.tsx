@@ -7,7 +7,7 @@ import { DEFAULT_GROUP_SETTINGS } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { send } from '../core/api.ts';
-import { parseList } from '../core/format.ts';
+import { parseList, parseTime } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import type { Group } from '../core/shapes.ts';
@@ -143,7 +143,7 @@ function sourceOf(values: Values): object {
 
 function startOf(values: Values): object {
   const start = values('start');
-  if (start === 'time') return { fromTime: new Date(values('time')).toISOString() };
+  if (start === 'time') return { fromTime: parseTime(values('time')) };
   if (start === 'after') return { after: requiredCount(values('after'), 'the start') };
   return start === 'end' ? { end: true } : {};
 }

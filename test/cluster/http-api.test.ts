@@ -13,6 +13,8 @@ import { runInProcess } from '../support/processes/in-process.ts';
 import { ADMIN } from '../support/security/secured-service.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ApiClient, basic } from '../support/web/api-client.ts';
+import { SECRET } from '../support/webhooks/verify.ts';
+import { webhookFlags } from '../support/webhooks/webhook-life.ts';
 
 const ORDER = { events: [{ type: 'order-placed', data: { total: 10 } }] };
 
@@ -51,6 +53,32 @@ async function useAccounts(api: ApiClient): Promise<void> {
   await eventually('the audit', async () => (await api.send('GET /audit')).text.includes('RemoveRole'));
 }
 
+/** The stream stays empty, so nothing is pushed. */
+async function useWebhooks(api: ApiClient): Promise<void> {
+  const webhook = { url: 'http://127.0.0.1:1', secret: SECRET };
+  await api.ok('POST /webhooks', { group: { name: 'hook', source: { streamId: 'empty' } }, webhook });
+  await api.ok('PATCH /groups/hook/webhook', { webhook: { batchMax: 5 } });
+  expect(await api.ok('GET /groups')).toMatchObject({ groups: [{ webhook: { batchMax: 5, owner: 'admin' } }] });
+  await api.ok('DELETE /groups/hook/webhook');
+  expect((await api.send('GET /groups/hook')).text).not.toContain('batchMax');
+  await api.ok('DELETE /groups/hook');
+}
+
+async function useProjections(api: ApiClient): Promise<void> {
+  const script = (handler: string): string => `fromStream('f').when({ $init: () => 0, $any: ${handler} })`;
+  const { lastPosition } = await api.ok<{ lastPosition: number }>('POST /streams/f/events', ORDER);
+  await api.ok('POST /projections', { name: 'p', script: script('() => missing') });
+  await api.ok('POST /projections/p/skip', { position: lastPosition });
+  await api.ok('POST /projections/p/stop');
+  await api.ok('PATCH /projections/p', { script: script('(sum, event) => sum + event.data.total') });
+  expect(await api.ok('GET /projections/p')).toMatchObject({ projection: { status: 'stopped', version: 1 } });
+  await api.ok('POST /projections/p/reset');
+  await api.ok('POST /projections/p/start');
+  expect(await api.ok(`GET /projections/p/state?atLeast=${lastPosition}`)).toMatchObject({ state: 10 });
+  expect(await api.ok('GET /projections')).toMatchObject({ projections: [{ name: 'p', status: 'running' }] });
+  await api.ok('DELETE /projections/p');
+}
+
 it('serves every route on a follower, and live events go on at another member when the leader dies', async () => {
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
@@ -62,8 +90,9 @@ it('serves every route on a follower, and live events go on at another member wh
   ]);
   const read = (name: string): Buffer => readFileSync(join(path, 'certs/admin', name));
   const tls = { ca: read('ca.crt'), cert: read('tls.crt'), key: read('tls.key') };
+  const flags = ['--workers', '1', '--audit-retention', '1h', ...webhookFlags(path)];
   const cluster = await startCluster(path, 3, {
-    flags: (name) => ['--tls-directory', join(path, 'certs', name), '--workers', '1', '--audit-retention', '1h'],
+    flags: (name) => ['--tls-directory', join(path, 'certs', name), ...flags],
     environment: {
       // The follower must stay one until the leader is killed, also on a busy machine.
       GRAVEYAR_ELECTION_TIMEOUT: '3s',
@@ -85,6 +114,8 @@ it('serves every route on a follower, and live events go on at another member wh
   expect((await api.send('GET /openapi.json')).text.trim()).toBe(openApiJson());
   await useStreams(api);
   await useAccounts(api);
+  await useWebhooks(api);
+  await useProjections(api);
   const signedIn = { authorization: `Bearer ${(await api.ok<{ secret: string }>('POST /sign-in')).secret}` };
   for (const node of cluster.nodes) await (await apiOf(node)).with(signedIn).ok('GET /me');
   await api.with(signedIn).ok('POST /sign-out');

@@ -47,6 +47,7 @@ const KINDS: Record<string, (client: GraveyarClient) => Step> = {
   eraseEvents: (client) => () => client.eraseEvents('doomed', 'all', WHY),
   eraseStream: (client) => () => client.eraseStream('doomed', WHY),
   groups: (client) => () => client.groups.get('consume'),
+  serverProjections: (client) => () => client.serverProjections.list(),
   access: (client) => () => client.access.setRole('nobody', []),
   cluster: (client) => () => client.cluster.status(),
   subscribe: (client) => {

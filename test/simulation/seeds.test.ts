@@ -35,6 +35,19 @@ describe('a seed', () => {
     expect(other.hash).not.toBe(one.hash);
   });
 
+  it('keeps a leader paused that was paused just before the recovery', async () => {
+    const seed = 54_536_566;
+    const { failures } = await runCampaign({
+      nodes: 'core',
+      from: seed,
+      to: seed,
+      eventsMax: null,
+      twice: 10,
+      failures: 1,
+    });
+    expect(failures).toEqual([]);
+  });
+
   it('stops after the given number of events', async () => {
     const { events } = await runSeed({ seed: 11, eventsMax: 300 });
     expect(events).toBe(300);

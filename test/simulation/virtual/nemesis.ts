@@ -90,7 +90,8 @@ export abstract class Nemesis<F extends FaultName> {
     else if (fault === 'pause') {
       machine.pause();
       scheduler.after(random.between(10_000, pauseMicrosMax), () => {
-        if (machine.process === process) machine.resume();
+        // After the faults, the recovery decides which machines stay paused.
+        if (!this.#stopped && machine.process === process) machine.resume();
       });
     } else if (process !== null) {
       if (fault === 'stall') process.behaviour.stalledUntil = scheduler.now + random.between(...stallMicros);

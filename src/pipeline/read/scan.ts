@@ -197,8 +197,9 @@ class ChunkScan {
     // An empty chunk is a step too: the caller may want to stop.
     let hasLooked = chunk.length === 0;
     for (const append of chunk) {
-      const { untilPosition } = this.#plan;
-      if (untilPosition !== null && append.firstPosition >= untilPosition) {
+      const { direction, untilPosition } = this.#plan;
+      // Backwards, the first append may begin after the start, if its first events were removed.
+      if (direction === 'forwards' && untilPosition !== null && append.firstPosition >= untilPosition) {
         this.ended = true;
         break;
       }

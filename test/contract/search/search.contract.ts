@@ -148,6 +148,22 @@ export function searchContract(
       await subject.close();
     });
 
+    it.each(['all', 'some'] as const)('begins among removed events, for a reader of %s streams', async (rights) => {
+      const client = services[rights].client();
+      const readable = positions(await client.readAll().toArray());
+      // The truncation ends within an append, so the position before this one is removed.
+      const kept = nth(await client.readStream('cut').toArray(), 0).position;
+      for (const condition of [{ streamRegex: '.' }, { types: TYPES }]) {
+        for (let from = kept - 3; from <= kept + 3; from += 1) {
+          const options = { filter: { kind: 'search', ...condition }, from } as const;
+          const later = await client.readAll(options).toArray();
+          const earlier = await client.readAll({ ...options, direction: 'backwards' }).toArray();
+          expect(positions(later)).toEqual(readable.filter((position) => position >= from));
+          expect(positions(earlier).reverse()).toEqual(readable.filter((position) => position <= from));
+        }
+      }
+    });
+
     it.each(['all', 'some'] as const)('equals a plain filter, for a reader of %s streams', async (rights) => {
       const client = services[rights].client();
       const readable = await client.readAll().toArray();

@@ -18,8 +18,11 @@ using client = new GraveyarClient('127.0.0.1:4000');
 /** test/package/client.test.ts follows the first, and test/kurrent/manual.test.ts the second. */
 const FOLLOWED_ELSEWHERE = ['docs/applications/example.md', 'docs/applications/python-and-go.md'];
 
+/** This page needs a server with other flags. test/cli/webhooks.test.ts takes the same steps. */
+const WEBHOOKS = 'docs/applications/consumer-groups/webhooks.md';
+
 const applicationPages = listFiles().filter(
-  (path) => path.startsWith('docs/applications/') && !FOLLOWED_ELSEWHERE.includes(path),
+  (path) => path.startsWith('docs/applications/') && ![...FOLLOWED_ELSEWHERE, WEBHOOKS].includes(path),
 );
 
 /** Times, ids and positions depend on the run, and on the pages that were followed before. */

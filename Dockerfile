@@ -31,6 +31,7 @@ COPY . .
 # CI checks the types.
 RUN node node_modules/typescript/bin/tsc -p src/build/tsconfig.build.json --noCheck --declaration false \
   && node src/web/build-page.ts \
+  && node src/build/bundle-commands.ts \
   && node src/build/bundle-kubernetes-client.ts
 # The command graveyar. BASE_IMAGE may have no /usr/bin/env.
 RUN sed --in-place '1c #!/usr/local/bin/node' dist/src/main.js && chmod 755 dist/src/main.js

@@ -75,7 +75,10 @@ export class Life {
     if (this.#remembers) this.#past.unshift(copyObjects(world));
     this.#past.length = Math.min(this.#past.length, REMEMBERED);
     const look = this.#look(stale, deaf);
-    disturb(world, what, pick);
+    // The operator cannot know of a volume that is deleted after it has decided to remove another
+    // voter. The remaining voters may need that volume for their majority.
+    const isRemoving = [look, this.#late].some((one) => one?.planned.step?.kind === 'remove');
+    disturb(world, isRemoving && what === 'delete-claim-by-hand' ? 'nothing' : what, pick);
     // A replaced operator that does not know it yet carries out its earlier plan.
     if (this.#late !== null) this.#act(this.#late, 'none');
     this.#late = null;

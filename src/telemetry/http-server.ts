@@ -57,7 +57,8 @@ export interface HttpServer {
 interface HttpConnection {
   /** The socket below TLS, if there is any. */
   readonly accepted: Socket;
-  /** Null means that a request is being answered. */
+  /** The response to the newest request, until that response closes. */
+  newest: ServerResponse | null;
   stopWaiting: CancelTimer | null;
 }
 
@@ -73,7 +74,7 @@ const STOP_MILLIS = 1000;
 
 /** Creates the server, which does not listen yet. */
 export function createHttpServer(options: HttpServerOptions): HttpServer {
-  const upgrade: Upgrade = options.upgrade ?? ((socket, serve) => serve(socket));
+  const upgrade: Upgrade = options.upgrade ?? ((socket, use) => use(socket));
   const slots = new ConnectionSlots(options.connectionsMax ?? DEFAULT_CONNECTIONS);
   const connections = new WeakMap<Socket, HttpConnection>();
   const metrics = options.metrics && { ...options.metrics, print: shared(options.metrics.print) };
@@ -82,26 +83,33 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     slots.idle(connection.accepted);
     connection.stopWaiting = systemClock.setTimer(IDLE_MILLIS, () => connection.accepted.destroy());
   };
-  const http = createServer({ keepAliveTimeout: KEEP_ALIVE_MILLIS }, (request, response) => {
-    const connection = defined(connections.get(request.socket), 'the connection of a request');
-    // With pipelining, one packet could ask for the metrics a thousand times.
-    if (connection.stopWaiting === null) {
-      request.socket.destroy();
-      return;
-    }
-    connection.stopWaiting();
-    connection.stopWaiting = null;
+  const serve = (connection: HttpConnection, request: IncomingMessage, response: ServerResponse): void => {
+    // A response that has lost its connection while it waited would never report that it closed.
+    if (response.socket?.destroyed !== false) return;
+    connection.stopWaiting?.();
     slots.busy(connection.accepted);
-    response.once('close', () => wait(connection));
+    response.once('close', () => {
+      if (connection.newest === response) connection.newest = null;
+      wait(connection);
+    });
     answer(request, response, { ...options, metrics }).catch((error: unknown) => {
       options.logger.error('an HTTP request failed', { path: request.url, error });
       response.destroy();
     });
+  };
+  const http = createServer({ keepAliveTimeout: KEEP_ALIVE_MILLIS }, (request, response) => {
+    const connection = defined(connections.get(request.socket), 'the connection of a request');
+    const previous = connection.newest;
+    connection.newest = response;
+    if (previous === null) serve(connection, request, response);
+    // With TLS, a response closes one turn after it was sent, and the client may be quicker.
+    else if (previous.writableEnded) previous.once('close', () => serve(connection, request, response));
+    else request.socket.destroy();
   });
   // The library's server cannot listen itself, because a connection may begin with TLS.
   const server = createListener({ allowHalfOpen: true, noDelay: true }, (accepted) => {
     if (!slots.take(accepted.on('error', () => undefined))) return;
-    const connection: HttpConnection = { accepted, stopWaiting: null };
+    const connection: HttpConnection = { accepted, newest: null, stopWaiting: null };
     wait(connection);
     accepted.once('close', () => connection.stopWaiting?.());
     upgrade(accepted, (socket) => {

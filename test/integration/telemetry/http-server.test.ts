@@ -1,23 +1,32 @@
 // The HTTP server: its responses, what it rejects, and how it stops.
+import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { connect as connectSecurely } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { optionalTls } from '../../../src/net/tls/optional-tls.ts';
 import { createHttpServer } from '../../../src/telemetry/http-server.ts';
-import type { HttpServer } from '../../../src/telemetry/http-server.ts';
+import type { HttpServer, HttpServerOptions } from '../../../src/telemetry/http-server.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { fixedTls } from '../../support/net/fixed-tls.ts';
+import { testTls } from '../../support/test-certificate.ts';
 
 const running: HttpServer[] = [];
 afterEach(async () => {
   await Promise.all(running.splice(0).map((server) => server.stop()));
 });
 
-async function start(overrides: { port?: number; notReady?: () => string | null; print?: () => Promise<string> } = {}) {
+async function start(overrides: Partial<HttpServerOptions> & { print?: () => Promise<string> } = {}) {
   const server = createHttpServer({
     host: '127.0.0.1',
-    port: overrides.port ?? 0,
+    port: 0,
     metrics: { contentType: 'text/plain; version=0.0.4', print: overrides.print ?? (() => Promise.resolve('a 1\n')) },
-    notReady: overrides.notReady ?? (() => null),
+    notReady: () => null,
     logger: silentLogger,
+    ...overrides,
   });
   running.push(server);
   const bound = await server.start();
@@ -65,6 +74,32 @@ describe('the HTTP server', () => {
     expect(printed).toBe(1);
     text.resolve('a 1\n');
     expect(await (await fetch(`${url}/metrics`)).text()).toBe('a 1\n');
+  });
+
+  it('closes such a connection also if each answer is ready at once', async () => {
+    const { url } = await start();
+    const socket = connect(Number(new URL(url).port), '127.0.0.1');
+    socket.write('GET /livez HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(100));
+    expect((await readText(socket)).split('200 OK').length).toBeLessThanOrEqual(3);
+  });
+
+  it('serves a client whose next request arrives before TLS has reported the last answer as written', async () => {
+    const { url } = await start({
+      upgrade: optionalTls(fixedTls({ ...testTls, ca: null }), systemClock, () => undefined),
+      others: async (_, response) => {
+        await nextTurn();
+        response.end('first');
+        // A client in another process is this quick when the server loses the processor here.
+        socket.write('GET /livez HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+      },
+    });
+    const socket = connectSecurely(Number(new URL(url).port), '127.0.0.1', {
+      ca: testTls.cert,
+      servername: 'localhost',
+    });
+    await once(socket.setNoDelay(), 'secureConnect');
+    socket.write('GET /other HTTP/1.1\r\nHost: a\r\n\r\n');
+    expect((await readText(socket)).match(/200 OK/g)).toHaveLength(2);
   });
 
   it('survives a failure of the metrics', async () => {

@@ -48,8 +48,8 @@ export interface StorageFile {
   datasync(): Promise<void>;
 
   /**
-   * Extends an empty file to `size` and allocates its blocks. It then reads as zeros, and later
-   * writes within it need no allocation. Durable when it resolves.
+   * Extends a file to `size` and allocates the new blocks. They read as zeros, and later writes to
+   * them need no allocation. Durable when it resolves.
    */
   preallocate(size: number): Promise<void>;
 

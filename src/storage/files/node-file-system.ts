@@ -30,6 +30,7 @@ const statDescriptor = promisify(fs.fstat);
  * Zeros are written in pieces of this size, so that preallocation holds only one piece in memory.
  */
 const ZERO_CHUNK_BYTES = 1 << 20;
+let zeros: Uint8Array | undefined;
 /**
  * Where writes are not durable, preallocation syncs this often, so that the sync of a group never
  * waits behind a long queue of dirty pages.
@@ -136,10 +137,11 @@ class NodeFile implements StorageFile {
   }
 
   async preallocate(size: number): Promise<void> {
-    assert((await this.size()) === 0, `${this.path} must be empty to be preallocated`);
-    const zeros = new Uint8Array(Math.min(size, ZERO_CHUNK_BYTES));
-    for (let at = 0; at < size; at += zeros.length) {
-      if (at > 0 && at % ZERO_SYNC_BYTES === 0) await this.datasync();
+    const from = await this.size();
+    assert(from <= size, `${this.path} is larger than the size to preallocate`);
+    zeros ??= new Uint8Array(ZERO_CHUNK_BYTES);
+    for (let at = from; at < size; at += zeros.length) {
+      if (at > from && (at - from) % ZERO_SYNC_BYTES === 0) await this.datasync();
       await this.write([zeros.subarray(0, Math.min(zeros.length, size - at))], at);
     }
     await this.datasync();

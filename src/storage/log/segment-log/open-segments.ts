@@ -22,6 +22,10 @@ interface OpenSegment extends SegmentFile {
   firstNumber: number | null;
 }
 
+/** The next segment is prepared while the active one fills from the first share to the second. */
+const PREPARE_FROM = 0.5;
+const PREPARE_UNTIL = 0.9;
+
 export class OpenSegments {
   readonly #fileSystem: FileSystem;
   readonly #directory: string;
@@ -89,9 +93,11 @@ export class OpenSegments {
     return this.#get(sequence).firstNumber;
   }
 
-  /** Creates the next segment in the background. */
-  prepareNext(): void {
-    this.#preparer.prepare(this.active.header.sequence + 1);
+  /** Prepares the next segment in the background, as the active one fills up to `end`. */
+  prepareNext(end: number): void {
+    const { sequence, bytes } = this.active.header;
+    const share = (end / bytes - PREPARE_FROM) / (PREPARE_UNTIL - PREPARE_FROM);
+    if (share > 0) this.#preparer.prepare(sequence + 1, share);
   }
 
   /** Makes the next segment active. It has room for `bytes` bytes of frames. */

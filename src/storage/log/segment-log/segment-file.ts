@@ -7,6 +7,7 @@
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { assert } from '../../../lib/assert.ts';
+import { KiB } from '../../../lib/sizes.ts';
 import type { FileSystem, StorageFile } from '../../files/file-system.ts';
 import { corrupt } from './damage.ts';
 import type { SegmentHeader } from './segment-header.ts';
@@ -21,6 +22,8 @@ export interface SegmentFile {
 
 const SEGMENT_NAME = /^(\d{10})\.segment$/;
 const PREPARING_SUFFIX = '.preparing';
+/** A new segment is filled in steps of this size. A write of the log may wait behind one step. */
+const STEP_BYTES = 256 * KiB;
 
 /** File name of segment `sequence`. */
 export function segmentName(sequence: number): string {
@@ -29,6 +32,7 @@ export function segmentName(sequence: number): string {
 
 /**
  * Durably creates a new segment file, blank after the header, and opens it for reading and writing.
+ * Between two steps it waits for `pace`, which gets the share of the file that is filled.
  */
 export async function createSegmentFile(
   fileSystem: FileSystem,
@@ -36,6 +40,7 @@ export async function createSegmentFile(
   sequence: number,
   bytes: number,
   logId: number,
+  pace?: (filled: number) => Promise<void>,
 ): Promise<SegmentFile> {
   assert(
     bytes > SEGMENT_HEADER_BYTES && bytes <= SEGMENT_BYTES_MAX,
@@ -47,6 +52,10 @@ export async function createSegmentFile(
   await fileSystem.unlink(preparing);
   const blank = await fileSystem.open(preparing, 'create');
   try {
+    for (let filled = STEP_BYTES; pace !== undefined && filled < bytes; filled += STEP_BYTES) {
+      await blank.preallocate(filled);
+      await pace(filled / bytes);
+    }
     await blank.preallocate(bytes);
     await blank.write([page], 0);
     await blank.datasync();

@@ -254,7 +254,7 @@ export class SegmentLog {
     this.#nextNumber = nextNumber;
     this.#unconfirmed = true;
     for (const [i, batch] of batches.entries()) batch.resolve(defined(answers[i], 'an answer'));
-    if (end > segment.header.bytes / 2) this.#segments.prepareNext();
+    this.#segments.prepareNext(end);
   }
 
   /** Moves the batches that fit into one flush from the queue to `batches`, and encodes them. */

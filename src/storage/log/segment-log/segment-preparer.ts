@@ -1,11 +1,13 @@
 /**
- * Prepares the next segment while the current one is written, so that rotation costs no time.
+ * Prepares the next segment while the current one is written, so that rotation costs no time. The
+ * work keeps step with the log, because a burst of zeros would delay the log's own writes.
  *
  * At most one segment is prepared at a time. If that fails (on a full disk), it is tried once more
  * when the segment is needed, and only then the error is reported: no acknowledged write depends on
  * the segment, and the existing ones can still be read and filled.
  */
 import { assert } from '../../../lib/assert.ts';
+import { ThresholdWaiters } from '../../../lib/flow/threshold-waiters.ts';
 import type { FileSystem } from '../../files/file-system.ts';
 import { isOutOfSpace } from '../../files/out-of-space.ts';
 import type { SegmentFile } from './segment-file.ts';
@@ -20,6 +22,8 @@ export class SegmentPreparer {
   readonly #logId: number;
   readonly #segmentBytes: number;
   #next: Promise<SegmentFile> | null;
+  /** The share of the next segment that should be filled by now. */
+  #due = new ThresholdWaiters(0);
 
   /** `ready` is a blank segment left by an earlier process. The preparer takes ownership of it. */
   constructor(
@@ -36,10 +40,15 @@ export class SegmentPreparer {
     this.#next = ready === null ? null : Promise.resolve(ready);
   }
 
-  /** Starts to create segment `sequence`, unless one is ready or being created. */
-  prepare(sequence: number): void {
-    if (this.#next !== null) return;
-    this.#next = createSegmentFile(this.#fileSystem, this.#directory, sequence, this.#segmentBytes, this.#logId);
+  /** Fills segment `sequence` up to a share of its size in the background. 1 completes it. */
+  prepare(sequence: number, share = 1): void {
+    if (this.#next !== null) {
+      if (share > this.#due.value) this.#due.advance(share);
+      return;
+    }
+    this.#due = new ThresholdWaiters(share);
+    const pace = share < 1 ? (filled: number) => this.#due.wait(filled) : undefined;
+    this.#next = createSegmentFile(this.#fileSystem, this.#directory, sequence, this.#segmentBytes, this.#logId, pace);
     this.#next.catch(() => undefined);
   }
 
@@ -77,10 +86,11 @@ export class SegmentPreparer {
   }
 
   /**
-   * Waits for the segment being created and closes its file; the next process uses it. Never
-   * rejects.
+   * Closes a prepared segment, which the next process uses, and removes one that is not due yet.
+   * Never rejects.
    */
   async close(): Promise<void> {
+    this.#due.fail(new Error('the log is closed'));
     try {
       await (await this.#next)?.file.close();
     } catch {

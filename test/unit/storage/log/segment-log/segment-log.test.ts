@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { StoreError } from '../../../../../src/domain/errors.ts';
+import { MiB } from '../../../../../src/lib/sizes.ts';
 import { MemoryFileSystem } from '../../../../support/disk/memory-file-system.ts';
 import { LOG_DIRECTORY, openSegmentLog as openLog, payload } from '../../../../support/disk/segment-logs.ts';
 
@@ -65,6 +66,38 @@ describe('segment log', () => {
     const texts = [...found.values()];
     expect(texts[0]).toMatch(/^before \d+$/);
     expect(texts.at(-1)).toBe('59'.padEnd(1000, '.'));
+  });
+
+  describe('prepares the next segment in step with the log', () => {
+    const NEXT = '0000000002.segment';
+    const share = (part: number) => [payload('x'.repeat(part * 4 * MiB))];
+    const halfPrepared = async () => {
+      const fileSystem = new MemoryFileSystem();
+      const { log } = await openLog(fileSystem, { segmentBytes: 4 * MiB });
+      await log.append(share(0.69));
+      const size = async () => (await fileSystem.open(`${LOG_DIRECTORY}/${NEXT}.preparing`, 'read')).size();
+      await expect.poll(size).toBe(2 * MiB);
+      return { fileSystem, log };
+    };
+
+    it('and has it ready before it is needed', async () => {
+      const { fileSystem, log } = await halfPrepared();
+      expect((await log.append(share(0.22))).segment).toBe(1);
+      await expect.poll(() => fileSystem.list(LOG_DIRECTORY)).toContain(NEXT);
+    });
+
+    it('but at once for a batch that needs it', async () => {
+      const { log } = await halfPrepared();
+      expect((await log.append(share(0.5))).segment).toBe(2);
+    });
+
+    it.each(['close', 'kill'])('and leaves no part of it after a %s', async (end) => {
+      const { fileSystem, log } = await halfPrepared();
+      if (end === 'close') await log.close();
+      else fileSystem.kill();
+      expect((await openLog(fileSystem)).found.size).toBe(1);
+      expect(await fileSystem.list(LOG_DIRECTORY)).toEqual(['0000000001.segment']);
+    });
   });
 
   it('creates a separate segment for a batch that is larger than a segment', async () => {

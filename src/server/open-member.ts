@@ -11,6 +11,7 @@ import { hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../config/ad
 import type { Settings } from '../config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
+import { randomFraction } from '../lib/random.ts';
 import type { TlsFiles } from '../net/tls/tls-files.ts';
 import { PeerTransport } from '../cluster/peer/peer-transport.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
@@ -91,7 +92,9 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       settings: {
         inflightBytesMax: context.memory.replication,
         unappliedBytesMax: context.memory.replication,
-        trimBytes: settings.logSize,
+        // A cut flushes the state, which keeps the disk busy. With different sizes, members seldom
+        // flush together. Cutting early also saves the flush of a full write buffer just before.
+        trimBytes: Math.floor(settings.logSize * (0.5 + randomFraction() / 4)),
         keepBytes: settings.logSize,
         reclaimBytesPerSecond: settings.reclaimRate,
         archiveTarget,

@@ -67,8 +67,6 @@ export const TRANSACTION: AppendKind<AppendTransactionResponse> = {
 
 /** One attempt to append. */
 export interface AppendAttempt {
-  /** A serialized AppendEventRequest or AppendTransactionRequest. */
-  readonly request: Uint8Array;
   /** Whether followers must refuse it instead of forwarding it. */
   readonly requiresLeader: boolean;
   /** The value of the header `authorization`, or null to send no such header. */
@@ -89,17 +87,21 @@ export class SharedAppends {
     this.#lineOf = sharedLines(clock, APPENDS);
   }
 
-  /** Rejects with an error of grpc-js, or one like it. */
+  /**
+   * Rejects with an error of grpc-js, or one like it. The serialized `request` is no field of
+   * `attempt`, for the reason that `SharedRequest` gives.
+   */
   async append<Result extends Written>(
     client: Client,
     kind: AppendKind<Result>,
+    request: Uint8Array,
     attempt: AppendAttempt,
   ): Promise<Result> {
-    const { request, requiresLeader, authorization, deadline, signal } = attempt;
+    const { requiresLeader, authorization, deadline, signal } = attempt;
     const line = this.#lineOf(client);
     const isTransaction = kind.tag === TRANSACTION.tag;
     const isTooNew = isTransaction && this.#clock.monotonicMillis() < this.#olderUntil;
-    if (isTooNew || !line.admits(request)) return this.#unary(client, kind, attempt);
+    if (isTooNew || !line.admits(request)) return this.#unary(client, kind, request, attempt);
     const shared = line.call(requiresLeader, authorization);
     try {
       // The server answers each kind of request with its own kind of result.
@@ -116,7 +118,7 @@ export class SharedAppends {
       if (isRefused) line.pause(REFUSED_MILLIS);
       const isOlder = isTransaction && code === Code.INVALID_ARGUMENT && details === NO_TRANSACTIONS;
       if (isOlder) this.#olderUntil = failedAt + UNARY_MILLIS;
-      if (isUnknown || isRefused || isOlder) return this.#unary(client, kind, attempt);
+      if (isUnknown || isRefused || isOlder) return this.#unary(client, kind, request, attempt);
       throw error;
     }
   }
@@ -124,9 +126,10 @@ export class SharedAppends {
   async #unary<Result extends Written>(
     client: Client,
     kind: AppendKind<Result>,
+    request: Uint8Array,
     attempt: AppendAttempt,
   ): Promise<Result> {
-    const { request, requiresLeader, authorization, deadline, signal } = attempt;
+    const { requiresLeader, authorization, deadline, signal } = attempt;
     const metadata = callMetadata(requiresLeader, authorization);
     const until = deadlineForGrpc(this.#clock, deadline);
     return kind.decode(await callOnce(client, kind.path, request, metadata, until, signal));

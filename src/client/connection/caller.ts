@@ -102,7 +102,7 @@ export class Caller {
     return this.#repeat(encode, options, 'append', (client, request, deadline, authorization) => {
       const { requiresLeader } = this.#endpoints;
       const { signal } = options;
-      return this.#appends.append(client, kind, { request, requiresLeader, authorization, deadline, signal });
+      return this.#appends.append(client, kind, request, { requiresLeader, authorization, deadline, signal });
     });
   }
 

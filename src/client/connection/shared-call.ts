@@ -32,16 +32,34 @@ export const IDLE_MILLIS = 250;
 /** A call without any answer in this time does not work: no busy server is that slow. */
 export const SILENCE_MILLIS = 10_000;
 
-/** A request without an answer. */
-interface SharedRequest<Result> extends ListedRequest {
+/**
+ * A request without an answer. It is a class for the sake of the garbage collector. After a burst,
+ * V8 would allocate an object literal as old for good, and each would keep young garbage alive.
+ */
+class SharedRequest<Result> implements ListedRequest {
+  readonly correlationId: number;
+  readonly request: Uint8Array;
+  readonly tag: number;
   readonly startedAt: number;
   readonly deadline: number;
-  readonly resolve: (result: Result) => void;
-  readonly reject: (error: Error) => void;
-  /** Stops listening to the signal. */
-  readonly release: () => void;
+  resolve!: (result: Result) => void;
+  reject!: (error: Error) => void;
+  readonly outcome = new Promise<Result>((resolve, reject) => {
+    this.resolve = resolve;
+    this.reject = reject;
+  });
+  /** Stops listening to the signal, if there is one. */
+  release: (() => void) | null = null;
   /** Whether its caller has an answer, or has given up. */
-  settled: boolean;
+  settled = false;
+
+  constructor(correlationId: number, request: Uint8Array, tag: number, startedAt: number, deadline: number) {
+    this.correlationId = correlationId;
+    this.request = request;
+    this.tag = tag;
+    this.startedAt = startedAt;
+    this.deadline = deadline;
+  }
 }
 
 /** What differs between the methods. */
@@ -115,23 +133,23 @@ export class SharedCall<Result> {
     signal: AbortSignal | undefined,
     tag: number = LIST.request,
   ): Promise<Result> {
-    return new Promise((resolve, reject) => {
+    const startedAt = this.#clock.monotonicMillis();
+    const shared = new SharedRequest<Result>(this.#requests.nextId, request, tag, startedAt, deadline);
+    if (signal !== undefined) {
       const abort = (): void => {
         // As in #check, a silent call is not used again. An abort alone does not show that the call
         // is broken, because it may come at any time.
         if (this.#clock.monotonicMillis() - this.#silentSince >= SILENCE_MILLIS) this.#open = false;
         this.#abandon(shared, serviceError(Code.CANCELLED, 'the request was aborted'));
       };
-      const release = (): void => signal?.removeEventListener('abort', abort);
-      const correlationId = this.#requests.nextId;
-      const startedAt = this.#clock.monotonicMillis();
-      const shared = { correlationId, request, tag, startedAt, deadline, resolve, reject, release, settled: false };
-      signal?.addEventListener('abort', abort, { once: true });
-      this.#requests.add(shared);
-      this.#awaited++;
-      this.#wakeAt(Math.min(deadline, startedAt + this.#silenceMillisMax));
-      this.#sendSoon();
-    });
+      shared.release = () => signal.removeEventListener('abort', abort);
+      signal.addEventListener('abort', abort, { once: true });
+    }
+    this.#requests.add(shared);
+    this.#awaited++;
+    this.#wakeAt(Math.min(deadline, startedAt + this.#silenceMillisMax));
+    this.#sendSoon();
+    return shared.outcome;
   }
 
   /**
@@ -167,7 +185,7 @@ export class SharedCall<Result> {
     this.#requests.remove(request);
     if (request.settled) return;
     request.settled = true;
-    request.release();
+    request.release?.();
     if (result.$case === 'success') request.resolve(result.success);
     else {
       const { code, message, status } = result.failure;
@@ -183,7 +201,7 @@ export class SharedCall<Result> {
     if (request.settled) return;
     request.settled = true;
     this.#requests.withdraw(request);
-    request.release();
+    request.release?.();
     if (outcome instanceof Error) request.reject(outcome);
     else request.resolve(outcome.result);
     this.#left();

@@ -35,13 +35,12 @@ it.each([
     const aborted = new AbortController();
     if (limit === 'signals') clock.setTimer(6_000, () => aborted.abort());
     const attempt = {
-      request: new Uint8Array(8),
       authorization: null,
       requiresLeader: true,
       deadline: clock.monotonicMillis() + (limit === 'signals' ? 60_000 : 6_000),
       signal: aborted.signal,
     };
-    return appends.append(client, APPEND, attempt).catch((error: unknown) => error);
+    return appends.append(client, APPEND, new Uint8Array(8), attempt).catch((error: unknown) => error);
   };
   await append();
   for (const [at, expected] of ['shared', 'shared'].entries()) {

@@ -87,12 +87,15 @@ async function loadDocuments(
 ): Promise<ReadonlyMap<string, Uint8Array>> {
   if (streamIds.length === 0) return NO_DOCUMENTS;
   const documents = new Map<string, Uint8Array>();
-  for (const streamId of streamIds) {
+  const load = async (streamId: string): Promise<void> => {
     const metadataStream = metadataStreamOf(streamId);
     // Most deleted streams have no metadata. A read for each of them would make all appends wait.
-    if (streams.has(metadataStream) && !heads.has(metadataStream)) continue;
+    if (streams.has(metadataStream) && !heads.has(metadataStream)) return;
     const newest = await newestMetadata(view, metadataStream);
     if (newest !== null) documents.set(streamId, newest.event(newest.count - 1).data);
+  };
+  for (let from = 0; from < streamIds.length; from += READS_AT_ONCE) {
+    await Promise.all(streamIds.slice(from, from + READS_AT_ONCE).map(load));
   }
   return documents;
 }

@@ -134,7 +134,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const backups = openBackups(settings, { ...context, node, pipeline, contact, memory, accounts, registry });
     started.backups = backups;
     const job = { pipeline, store: node.store, leadership: node.admin, access, clock, logger };
-    const projections = new Projections({ ...job, memory: memory.projections, memoryLimit: memory.total });
+    const projections = new Projections({ ...job, memory: memory.projections, budget: accounts.projections });
     started.projections = projections;
     createProjectionMetrics(registry, () => projections.measure());
 

@@ -16,6 +16,7 @@ const TAKEN = 0;
 /** The account's `used`, minus the part of TAKEN that it includes. */
 const REST = 1;
 const WAITING = 2;
+const CAPACITY = 3;
 
 type Borrower = Pick<Link<Pick<ToWorker, 'granted' | 'contended'>>, 'call'>;
 
@@ -31,11 +32,12 @@ export class BudgetLender {
 
   constructor(budget: ByteBudget) {
     this.#budget = budget;
-    const cells = new BigInt64Array(new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT));
+    const cells = new BigInt64Array(new SharedArrayBuffer(4 * BigInt64Array.BYTES_PER_ELEMENT));
     this.shared = { limit: budget.limit, cells };
     const publish = (): void => {
       Atomics.store(cells, REST, BigInt(budget.used) - this.#booked);
       Atomics.store(cells, WAITING, BigInt(budget.waiting));
+      Atomics.store(cells, CAPACITY, BigInt(budget.capacity));
     };
     publish();
     this.close = budget.watch(publish);
@@ -115,7 +117,7 @@ export class BorrowedBudget implements IntakeBudget {
     while (this.waiting === 0) {
       const taken = Atomics.load(this.#cells, TAKEN);
       const used = Number(taken + Atomics.load(this.#cells, REST));
-      if (used > 0 && used + bytes > this.limit) break;
+      if (used > 0 && used + bytes > Atomics.load(this.#cells, CAPACITY)) break;
       if (Atomics.compareExchange(this.#cells, TAKEN, taken, taken + BigInt(bytes)) !== taken) continue;
       this.#main.call('taken');
       return true;

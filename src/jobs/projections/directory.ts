@@ -157,6 +157,7 @@ export class Directory implements JobInstance {
   /** Stops listening to the store. */
   end(): void {
     for (const stop of this.#listeners.splice(0)) stop();
+    this.parts.recent.clear();
   }
 
   async #add(stored: StoredProjection, script: Script | null): Promise<void> {
@@ -177,6 +178,7 @@ export class Directory implements JobInstance {
   }
 
   readonly #applied = (appends: readonly StoredAppend[]): void => {
+    this.parts.recent.add(appends);
     const erasure = appends.findLast((append) => append.isSystem && append.streamId === ERASURES_STREAM);
     if (erasure !== undefined) this.#erasuresEnd = erasure.firstRevision + erasure.count;
     for (const { changes } of this.#runners.values()) changes.changed();
@@ -202,7 +204,8 @@ export class Directory implements JobInstance {
     if (name.startsWith(SYSTEM_PREFIX) && SYSTEM_SCRIPTS.get(name) !== text) {
       throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
     }
-    const script = await this.parts.sandbox.load(text);
+    // A new projection leaves room for one more script, or no projection could be corrected.
+    const script = await this.parts.sandbox.load(text, this.#runners.has(name) ? 0 : 1);
     try {
       this.#checkStreams(name, script.definition);
       await new OwnerRights(name, this.parts.access.actingFor(owner)).checkSource(script.definition);

@@ -11,6 +11,7 @@ import { openAll } from '../../pipeline/read/read-plan.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { ancestorsOf } from './output.ts';
+import type { RecentAppends } from './recent-appends.ts';
 import type { Script, ScriptInput } from './sandbox/script.ts';
 
 /**
@@ -29,6 +30,12 @@ export interface Portion {
   readonly end: number;
 }
 
+/** Where a feed finds its events. */
+export interface FeedParts {
+  readonly store: StoreReads;
+  readonly recent: RecentAppends;
+}
+
 const PORTION_EVENTS = 1000;
 /** For fewer positions than this, a scan costs less than opening an index. */
 const INDEX_FROM = 10_000;
@@ -38,15 +45,15 @@ export class Feed {
   /** Whether each stream is a partition. */
   readonly isPerStream: boolean;
   readonly #name: string;
-  readonly #store: StoreReads;
+  readonly #parts: FeedParts;
   readonly #index: CompiledFilter | null;
   readonly #filters: readonly CompiledFilter[];
 
-  constructor(name: string, script: Script, store: StoreReads) {
+  constructor(name: string, script: Script, parts: FeedParts) {
     this.script = script;
     this.isPerStream = script.definition.partitioning === 'stream';
     this.#name = name;
-    this.#store = store;
+    this.#parts = parts;
     // An index does not find the deletions.
     this.#index = script.filter === null || this.isPerStream ? null : compileFilter(script.filter);
     this.#filters = script.definition.source?.filters.map((filter) => compileFilter(filter)) ?? [];
@@ -67,11 +74,14 @@ export class Feed {
 
   /** Yields what waits from a position on, up to the end of the store. Portions may be empty. */
   async *from(position: number): AsyncGenerator<Portion, void, undefined> {
-    const { appliedEnd } = this.#store;
+    const { store, recent } = this.#parts;
+    const { appliedEnd } = store;
     if (position >= appliedEnd) return;
     const index = appliedEnd - position < INDEX_FROM ? null : this.#index;
     let end = position;
-    for await (const chunk of openAll(this.#store, index, 'forwards', false, this.isPerStream).open(position)) {
+    const held = await recent.since(position, appliedEnd);
+    const chunks = held === null ? openAll(store, index, 'forwards', false, this.isPerStream).open(position) : [held];
+    for await (const chunk of chunks) {
       let events: RecordedEvent[] = [];
       for (const append of chunk) {
         const { firstPosition, count, isSystem } = append;

@@ -85,11 +85,19 @@ export class Progress {
     return this.#current;
   }
 
-  /** Stores a changed checkpoint together with other parts. Calls must not overlap. */
-  async commit(change: Partial<Checkpoint>, others: readonly StreamAppend[] = []): Promise<void> {
+  /**
+   * Stores a changed checkpoint together with other parts. `onStored` runs before anyone can see
+   * the new checkpoint here. Calls must not overlap.
+   */
+  async commit(
+    change: Partial<Checkpoint>,
+    others: readonly StreamAppend[] = [],
+    onStored?: () => void,
+  ): Promise<void> {
     const next = { ...this.#current, ...change };
     const streams = [checkpointPart(this.#name, next, this.#fence), ...others];
     this.#revision = await writeFenced(this.#parts, this.#name, streams);
+    onStored?.();
     this.#stored = next;
     this.#current = next;
   }

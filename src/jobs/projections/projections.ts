@@ -9,6 +9,7 @@ import { projectionError, validateProjectionName } from '../../domain/server-pro
 import type { ServerProjection } from '../../domain/server-projection.ts';
 import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { unlessAborted, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { MiB } from '../../lib/sizes.ts';
@@ -24,6 +25,7 @@ import { oldestOutput } from './clearing.ts';
 import { Directory, RESET } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
 import { isOutputOf } from './output.ts';
+import { RecentAppends } from './recent-appends.ts';
 import { namesEverUsed } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
 import type { Runner } from './runner.ts';
@@ -38,10 +40,10 @@ export interface ProjectionsOptions {
   readonly access: Pick<AccessControl, 'actingFor'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The bytes for cached states and for transactions, besides the sandbox. Default: 64 MiB. */
+  /** The bytes for caches and for transactions, besides the sandbox. Default: 64 MiB. */
   readonly memory?: number;
-  /** The memory of the whole server, which must have room for the sandbox. */
-  readonly memoryLimit?: number;
+  /** Pays for those bytes and for the sandbox, while a script is loaded. Default: no limit. */
+  readonly budget?: ByteBudget;
 }
 
 /** One call of a client. The guard is null without authentication. */
@@ -89,7 +91,7 @@ export class Projections {
   constructor(options: ProjectionsOptions) {
     const { leadership, clock } = options;
     this.#options = options;
-    this.#sandbox = new Sandbox(options);
+    this.#sandbox = new Sandbox({ budget: options.budget, callerBytes: options.memory });
     this.#job = new LeaderJob({ leadership, clock, starts: 'at-once', start: (signal) => this.#open(signal) });
   }
 
@@ -201,7 +203,8 @@ export class Projections {
       if (clearing !== null) return { state: null, result: null, position: null };
       runner.checkNotLost();
       try {
-        const { state, result } = await this.#stateReads.run(() => runner.states.read(partition));
+        const { state, result } =
+          runner.states.cached(partition) ?? (await this.#stateReads.run(() => runner.states.read(partition)));
         const wasReset = runner.checkpoint.clearing !== null || runner.checkpoint.emptyAt !== emptyAt;
         if (!wasReset) return { state, result, position: end === 0 ? null : end - 1 };
       } catch (error) {
@@ -243,7 +246,8 @@ export class Projections {
         ...this.#options,
         signal,
         sandbox: this.#sandbox,
-        cache: new StateCache(memory / 2),
+        cache: new StateCache((3 * memory) / 8),
+        recent: new RecentAppends(store, memory / 8),
         turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
         refuseEvents: () => store.refuseAppend(0, 'events'),
         discard: (reason) => this.#job.discard(signal, reason),

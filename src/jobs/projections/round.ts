@@ -21,7 +21,7 @@ import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
 import type { Definition } from './records.ts';
 import type { FoldHost, ScriptFault, ScriptInput, Step } from './sandbox/script.ts';
-import { stateBytes } from './states.ts';
+import { NEVER_STORED, stateBytes } from './states.ts';
 import type { PartitionState, States } from './states.ts';
 import { eventFrom, streamChunks } from './store-events.ts';
 import { Transaction } from './transaction.ts';
@@ -176,10 +176,13 @@ export class Round {
       const { states } = this.#parts;
       const found: (string | null)[] = [];
       this.#loaded.clear();
+      const inMemory = (partition: string): PartitionState | undefined =>
+        this.transaction.states.get(partition) ?? this.#committing?.states.get(partition) ?? states.cached(partition);
+      const absent = await states.neverStored(partitions.filter((partition) => inMemory(partition) === undefined));
       for (let bytes = 0; found.length < partitions.length && bytes < LOADED_BYTES;) {
         const group = partitions.slice(found.length, found.length + LOADS_AT_ONCE);
         const load = async (partition: string): Promise<void> => {
-          const known = this.#committing?.states.get(partition) ?? states.cached(partition);
+          const known = absent.has(partition) ? NEVER_STORED : inMemory(partition);
           const state = known ?? (await states.read(partition));
           if (known === undefined) states.remember(partition, state);
           this.#loaded.set(partition, state);

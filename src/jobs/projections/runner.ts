@@ -24,6 +24,7 @@ import type { Logger } from '../../telemetry/logger.ts';
 import { clear, eraseResults, erasurePart } from './clearing.ts';
 import type { Removals } from './clearing.ts';
 import { Feed } from './feed.ts';
+import type { FeedParts } from './feed.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
 import type { WriteParts } from './progress.ts';
@@ -38,7 +39,7 @@ import type { StateCache } from './states.ts';
 import { streamChunks } from './store-events.ts';
 
 /** What the runners of one instance share. */
-export interface RunnerParts extends WriteParts {
+export interface RunnerParts extends WriteParts, FeedParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly access: Pick<AccessControl, 'actingFor'>;
@@ -100,7 +101,7 @@ export class Runner {
     this.#progress = new Progress(parts, stored);
     this.definition = stored.definition;
     this.states = new States(stored.definition.id, parts.store, parts.cache);
-    this.feed = script && new Feed(stored.definition.name, script, parts.store);
+    this.feed = script && new Feed(stored.definition.name, script, parts);
   }
 
   get checkpoint(): Checkpoint {
@@ -166,7 +167,7 @@ export class Runner {
       if (redefined !== undefined) {
         this.feed?.script.close();
         this.definition = redefined.definition;
-        this.feed = new Feed(name, redefined.script, this.#parts.store);
+        this.feed = new Feed(name, redefined.script, this.#parts);
       }
       this.#removals = null;
       this.fault = null;
@@ -216,11 +217,11 @@ export class Runner {
   }
 
   async #step(): Promise<void> {
-    const { sandbox, store, signal } = this.#parts;
+    const { sandbox, signal } = this.#parts;
     const { clearing } = this.checkpoint;
     signal.throwIfAborted();
     if (clearing !== null) return this.#clear(clearing);
-    this.feed ??= new Feed(this.definition.name, await sandbox.load(this.definition.script), store);
+    this.feed ??= new Feed(this.definition.name, await sandbox.load(this.definition.script), this.#parts);
     // Later erasures wait for the next round, so that `$deleted` runs for a stream that is erased.
     const erasuresEnd = this.#parts.erasuresEnd();
     try {
@@ -274,8 +275,9 @@ export class Runner {
     const { transaction, isMixed } = round;
     const change = isMixed ? { ...given, isMixed } : given;
     const parts = await transaction.parts(this.definition, this.states, this.#parts.store);
-    await this.#progress.commit(change, [...first, ...parts]);
-    for (const [partition, state] of transaction.states) this.states.remember(partition, state);
+    await this.#progress.commit(change, [...first, ...parts], () => {
+      for (const [partition, state] of transaction.states) this.states.remember(partition, state);
+    });
   }
 
   async #followErasures(feed: Feed, end: number): Promise<void> {
@@ -327,8 +329,7 @@ export class Runner {
       const isRefused = isStoreError(error) && (error.is('PERMISSION_DENIED') || error.is('DISK_FULL'));
       if (!isRefused || change.erasuresEnd === undefined) throw error;
       // The erasure must not wait. The partition is rebuilt when it is needed.
-      await this.#progress.commit(change, [erasure]);
-      cache.clear();
+      await this.#progress.commit(change, [erasure], () => cache.clear());
     }
   }
 

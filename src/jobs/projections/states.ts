@@ -2,7 +2,8 @@
  * The stored states of partitions. Each partition has a system stream that keeps only its newest
  * event, so the store reclaims the older states.
  *
- * Invariant: the cache has only states that are committed.
+ * Invariant: the cache has only states that are committed, and none that is older than the
+ * checkpoint.
  */
 import { hash, randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
@@ -106,6 +107,14 @@ export class States {
   /** Caches a committed state. Only the projection's runner may call it. */
   remember(partition: string, state: PartitionState): void {
     this.#cache.set(this.#id, partition, state);
+  }
+
+  /** Returns the partitions that have no stream yet. One lookup serves all of them. */
+  async neverStored(partitions: readonly string[]): Promise<ReadonlySet<string>> {
+    if (partitions.length === 0) return new Set();
+    const ids = partitions.map((partition) => this.streamOf(partition));
+    const { heads } = await this.#store.loadForDecision({ streams: new Map(ids.map((id) => [id, []])) });
+    return new Set(partitions.filter((_, i) => !heads.has(ids[i] ?? '')));
   }
 
   /** Reads a state from the store. Rejects with {@link ErasedState}. */

@@ -26,6 +26,7 @@ export class ByteBudget {
   readonly #observer: BudgetObserver | null;
   readonly #waiters = new Set<Waiter>();
   #used = 0;
+  #setAside = 0;
   #changed: (() => void) | null = null;
 
   constructor(name: string, limit: number, observer: BudgetObserver | null = null) {
@@ -37,6 +38,17 @@ export class ByteBudget {
 
   get used(): number {
     return this.#used;
+  }
+
+  /** The part of the limit that is not set aside. */
+  get capacity(): number {
+    return this.limit - this.#setAside;
+  }
+
+  /** Keeps this much of the limit free for another budget, in place of what it kept before. */
+  setAside(bytes: number): void {
+    this.#setAside = bytes;
+    this.release(0);
   }
 
   /** Number of waiters. */
@@ -64,8 +76,8 @@ export class ByteBudget {
   }
 
   /**
-   * Calls `changed` after each change of `used` or `waiting`, until the returned function is
-   * called. A budget has at most one such listener.
+   * Calls `changed` after each change of `used`, `capacity` or `waiting`, until the returned
+   * function is called. A budget has at most one such listener.
    */
   watch(changed: () => void): () => void {
     assert(this.#changed === null, () => `the budget "${this.name}" is watched already`);
@@ -98,7 +110,7 @@ export class ByteBudget {
   }
 
   #fits(bytes: number): boolean {
-    return this.#used === 0 || this.#used + bytes <= this.limit;
+    return this.#used === 0 || this.#used + bytes <= this.capacity;
   }
 
   #grant(): void {

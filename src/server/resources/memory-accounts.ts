@@ -19,6 +19,8 @@ export interface MemoryAccounts {
   readonly loads: ByteBudget;
   readonly snapshots: ByteBudget;
   readonly consumerGroups: ByteBudget;
+  /** It has no share of its own: what it uses is set aside in `requests` and `responses`. */
+  readonly projections: ByteBudget;
 }
 
 /**
@@ -51,6 +53,8 @@ export function reportMemory(
 }
 
 const LOG_PAUSE_MILLIS = 60_000;
+/** Requests and responses keep the rest of their memory, however many projections there are. */
+const PROJECTIONS_PART = 3 / 4;
 
 /** Creates the accounts. */
 export function openMemoryAccounts(
@@ -64,9 +68,17 @@ export function openMemoryAccounts(
     loggedAt.set(name, now);
     logger.warn(`the memory for ${name} is full: new ones wait or are rejected`, { limit, used, waiting });
   };
+  const requests = new ByteBudget('requests', plan.requests, { full });
+  const responses = new ByteBudget('responses', plan.responses, { full });
+  const both = plan.requests + plan.responses;
+  const projections = new ByteBudget('projections', Math.floor(both * PROJECTIONS_PART));
+  projections.watch(() => {
+    for (const budget of [requests, responses]) budget.setAside(Math.ceil((projections.used / both) * budget.limit));
+  });
   return {
-    requests: new ByteBudget('requests', plan.requests, { full }),
-    responses: new ByteBudget('responses', plan.responses, { full }),
+    requests,
+    responses,
+    projections,
     hotStreams: new ByteBudget('hot-streams', plan.hotStreams),
     loads: new ByteBudget('loads', plan.loads),
     snapshots: new ByteBudget('snapshots', plan.snapshots),

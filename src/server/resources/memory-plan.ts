@@ -72,7 +72,7 @@ export interface MemoryPlan {
   readonly erasures: number;
   /** Events that wait for the consumers of groups. */
   readonly consumerGroups: number;
-  /** The cached states and the transactions of server projections. */
+  /** The caches and transactions of server projections. They borrow it from other parts. */
   readonly projections: number;
   /**
    * Files of the archive that are being written, merged or pruned. The size is 0 without
@@ -148,7 +148,7 @@ export function planMemory(total: number, workers = 0, target: keyof typeof TARG
     consumerGroups: share(2, 64 * MiB),
     projections: share(2, 64 * MiB),
     archive,
-    garbage: Math.floor(share(9, 4_096 * MiB) / (workers + 1)),
+    garbage: Math.floor(share(8, 4_096 * MiB) / (workers + 1)),
     semiSpace: Math.floor(Math.min(SEMI_SPACE_MAX, (total * YOUNG_PART) / 2) / MiB) * MiB,
     calls: Math.floor(share(5, 512 * MiB) / CALL_BYTES),
   };

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- projections`: a real server folds events of 256 bytes into partitions. It
  * measures the catch-up beside the bare sandbox, the delay under steady appends, and a reset.
- * `--events 1000000 --partitions 1000000 --memory-limit 512MiB` shows the memory of many
+ * `--events 1000000 --partitions 1000000 --memory-limit 768MiB` shows the memory of many
  * partitions.
  */
 import assert from 'node:assert/strict';
@@ -15,18 +15,20 @@ import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
 import { treeCpuMillis } from '../child-usage.ts';
+import { pace } from '../peers/clients.ts';
 
 const { values } = parseArgs({
   options: {
     events: { type: 'string', default: '300000' },
     partitions: { type: 'string', default: '1000' },
     rate: { type: 'string', default: '5000' },
-    seconds: { type: 'string', default: '20' },
+    seconds: { type: 'string', default: '30' },
     'memory-limit': { type: 'string', default: '2GiB' },
   },
 });
 const [events, partitions] = [Number(values.events), Number(values.partitions)];
-const [rate, seconds] = [Number(values.rate), Number(values.seconds)];
+const rate = Number(values.rate);
+const WARM_UP_SECONDS = Number(values.seconds) / 3;
 
 const SCRIPT = `fromCategory('account').foreachStream().when({
   $init: () => ({ balance: 0 }),
@@ -52,7 +54,8 @@ try {
   await projections.create('p', SCRIPT, { stopped: true });
   const served = await measure('catch-up', () => treeCpuMillis(server.pid), catchUp);
   console.log(`catch-up / bare sandbox: ${(served / bare).toFixed(2)}`);
-  await follow();
+  await follow('while V8 warms up', WARM_UP_SECONDS);
+  await follow('afterwards', Number(values.seconds));
   const began = performance.now();
   await projections.stop('p');
   await projections.reset('p');
@@ -129,7 +132,7 @@ async function catchUp(): Promise<void> {
 /**
  * A delay lasts from the acknowledgement of an append until a client has read the state with it.
  */
-async function follow(): Promise<void> {
+async function follow(when: string, seconds: number): Promise<void> {
   const delays: number[] = [];
   const send = async (n: number): Promise<void> => {
     const { lastPosition } = await client.append(streamOf(n), [EVENT]);
@@ -138,19 +141,14 @@ async function follow(): Promise<void> {
     await projections.state('p', { partition: streamOf(n), atLeast: lastPosition });
     delays.push(performance.now() - acknowledged);
   };
-  const sent: Promise<void>[] = [];
+  let sent = 0;
   const [began, cpuBefore] = [performance.now(), treeCpuMillis(server.pid)];
-  while (sent.length < rate * seconds) {
-    await pause(2);
-    const due = rate * Math.min(seconds, (performance.now() - began) / 1000);
-    while (sent.length < due) sent.push(send(sent.length));
-  }
-  await Promise.all(sent);
-  const reached = Math.round((sent.length * 1000) / (performance.now() - began));
-  const micros = Math.round(((treeCpuMillis(server.pid) - cpuBefore) * 1000) / sent.length);
+  await pace(rate, seconds * 1000, () => send(sent++));
+  const reached = Math.round((sent * 1000) / (performance.now() - began));
+  const micros = Math.round(((treeCpuMillis(server.pid) - cpuBefore) * 1000) / sent);
   delays.sort((a, b) => a - b);
   const at = (share: number): number => Math.round(delays[Math.ceil(delays.length * share) - 1] ?? NaN);
   console.log(
-    `delay at ${reached} appends/s: p50 ${at(0.5)} ms, p99 ${at(0.99)} ms; ${micros} µs of processor time each`,
+    `delay at ${reached} appends/s, ${when}: p50 ${at(0.5)} ms, p99 ${at(0.99)} ms; ${micros} µs of processor time each`,
   );
 }

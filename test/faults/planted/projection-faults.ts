@@ -18,8 +18,8 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   {
     name: 'projection-output-apart',
     mistake: 'the checkpoint of a projection is stored before its output',
-    find: 'await this.#progress.commit(change, [...first, ...parts]);',
-    replace: 'await this.#progress.commit(change); await this.#progress.commit({}, [...first, ...parts]);',
+    find: 'await this.#progress.commit(change, [...first, ...parts],',
+    replace: 'await this.#progress.commit(change); await this.#progress.commit({}, [...first, ...parts],',
     caughtBy: ONCE,
   },
   {

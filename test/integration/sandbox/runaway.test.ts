@@ -1,14 +1,15 @@
-// Runaway scripts on a real server with the least memory that runs scripts.
+// Runaway scripts on a real server with little more memory than they need.
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { Sandbox } from '../../../src/jobs/projections/sandbox/sandbox.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { peakOf } from '../../abuse/memory-group.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { IS_LONG_TIER } from '../../support/runs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const LIMIT_MIB = 512;
+const LIMIT_MIB = 800;
 const RUNAWAYS = Object.entries({
   loop: ['for (;;) try { for (;;); } catch {}', 'steps'],
   pattern: ['/(a+)+b/.test("a".repeat(99))', 'steps'],
@@ -48,9 +49,25 @@ it('each is stopped, while appends and another projection go on', async () => {
   await expect.poll(() => projections.state('count'), { timeout: 30_000 }).toMatchObject({ state: appends });
   expect(await Array.fromAsync(client.listStreams({ prefix: 'out' }))).toEqual([]);
   console.log(`${appends} appends meanwhile; peak memory ${peakOf(server.pid)} MiB`);
-  expect(peakOf(server.pid)).toBeLessThan(LIMIT_MIB);
+  expect(peakOf(server.pid)).toBeLessThan(512);
+  const metrics = await (await fetch(`${server.metricsUrl}/metrics`)).text();
+  expect(Number(/memory_used_bytes\{account="projections"\} (\d+)/.exec(metrics)?.[1])).toBeGreaterThan(128 * MiB);
 });
 
-it('a server with less memory refuses scripts', async () => {
-  await expect(new Sandbox({ memoryLimit: LIMIT_MIB * MiB - 1 }).load('fromAll()')).rejects.toThrow('at least 512 MiB');
+it('scripts are paid from a budget while they are loaded, and refused beyond it', async () => {
+  const budget = new ByteBudget('projections', 140 * MiB);
+  const sandbox = new Sandbox({ budget, callerBytes: 10 * MiB });
+  onTestFinished(() => sandbox.close());
+  const text = 'fromAll().when({ t() {} })';
+  await expect(sandbox.load('(')).rejects.toThrow('SyntaxError');
+  expect(budget.used).toBe(0);
+  const first = await sandbox.load(text, 1);
+  await expect(sandbox.load(text, 1)).rejects.toThrow('memory has no room for more scripts than 1');
+  const second = await sandbox.load(text);
+  await expect(sandbox.load(text)).rejects.toThrow('memory has no room for more scripts than 2');
+  first.close();
+  first.close();
+  expect(budget.used).toBe(139 * MiB);
+  second.close();
+  expect(budget.used).toBe(0);
 });

@@ -81,7 +81,7 @@ export class ResponseMemory {
     const newestFirst = [...this.#pending]
       .filter(([, { since }]) => now - since >= STALLED_MILLIS)
       .sort(([, a], [, b]) => b.since - a.since);
-    let room = this.budget.limit + STALLED_BYTES;
+    let room = this.budget.capacity + STALLED_BYTES;
     for (const [call, { bytes, since }] of newestFirst) {
       room -= bytes + call.readAheadBytes;
       if (room >= 0) continue;

@@ -4,45 +4,57 @@
  */
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
 import { defined } from '../../../lib/assert.ts';
+import { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import { MiB } from '../../../lib/sizes.ts';
 import { LoadedScript } from './loaded-script.ts';
 import { faultText, scriptLimits } from './script.ts';
 import type { Script } from './script.ts';
 import { ScriptThread } from './thread.ts';
 
-/** The thread takes up to 128 MiB, and 1 MiB for each script. A smaller server has no such room. */
-const MEMORY_LIMIT_MIN = 512 * MiB;
+/** The most that the thread takes, when a script is at its limits. */
+const THREAD_BYTES = 128 * MiB;
+/** What each loaded script takes besides. */
+const SCRIPT_BYTES = 1 * MiB;
 
 export interface SandboxOptions {
   /** The time limit for one event. */
   readonly seconds?: number;
-  /** The bytes that the whole process may use. Default: no limit. */
-  readonly memoryLimit?: number;
+  /** Pays for the thread and the scripts, and for nothing else. Default: no limit. */
+  readonly budget?: ByteBudget | undefined;
+  /** What the caller needs while any script is loaded. It is paid together with the thread. */
+  readonly callerBytes?: number | undefined;
 }
 
 /** The scripts of one server or command. */
 export class Sandbox {
   readonly #thread: ScriptThread;
   readonly #open = new Set<number>();
-  readonly #memoryLimit: number;
+  readonly #budget: ByteBudget;
+  readonly #fixedBytes: number;
   #nextId = 0;
 
-  constructor({ seconds = scriptLimits.seconds, memoryLimit = Infinity }: SandboxOptions = {}) {
-    this.#memoryLimit = memoryLimit;
+  constructor({ seconds = scriptLimits.seconds, budget, callerBytes = 0 }: SandboxOptions = {}) {
+    this.#budget = budget ?? new ByteBudget('scripts', Infinity);
+    this.#fixedBytes = THREAD_BYTES + callerBytes;
     this.#thread = new ScriptThread(seconds);
   }
 
-  /** Checks and loads a script in JavaScript or TypeScript. Throws INVALID_ARGUMENT. */
-  async load(text: string): Promise<Script> {
+  /**
+   * Checks and loads a script in JavaScript or TypeScript. Throws INVALID_ARGUMENT, also if the
+   * budget has no room for it and for `spare` more scripts.
+   */
+  async load(text: string, spare = 0): Promise<Script> {
     validateText(text, 1, scriptLimits.scriptBytes, () => 'script');
-    if (this.#memoryLimit < MEMORY_LIMIT_MIN) {
-      const problem = `cannot run, because the server's memory limit is ${Math.floor(this.#memoryLimit / MiB)} MiB`;
-      throw invalidArgument('script', problem, `a server with at least ${MEMORY_LIMIT_MIN / MiB} MiB`);
+    const most = Math.max(0, Math.floor((this.#budget.limit - this.#fixedBytes) / SCRIPT_BYTES) - spare);
+    if (this.#open.size >= most) {
+      const problem = `cannot run, because the server's memory has no room for ${most === 0 ? 'scripts' : `more scripts than ${most}`}`;
+      throw invalidArgument('script', problem, 'a server with more memory, such as 2 GiB');
     }
     const scriptId = this.#nextId++;
+    this.#budget.charge(this.#nextScriptBytes);
     this.#open.add(scriptId);
     const close = (): void => {
-      this.#open.delete(scriptId);
+      if (this.#open.delete(scriptId)) this.#budget.release(this.#nextScriptBytes);
       this.#thread.forget(scriptId, () => this.#open.size === 0);
     };
     try {
@@ -71,6 +83,10 @@ export class Sandbox {
       close();
       throw error;
     }
+  }
+
+  get #nextScriptBytes(): number {
+    return SCRIPT_BYTES + (this.#open.size === 0 ? this.#fixedBytes : 0);
   }
 
   /** Ends the thread at once. Running and later calls reject with NOT_SERVING. */

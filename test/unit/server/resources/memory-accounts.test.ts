@@ -1,0 +1,35 @@
+// Server projections borrow their memory from requests and responses.
+import { expect, it, vi } from 'vitest';
+import { BorrowedBudget, BudgetLender } from '../../../../src/grpc/workers/shared-budget.ts';
+import { systemClock } from '../../../../src/lib/clock.ts';
+import { MiB } from '../../../../src/lib/sizes.ts';
+import { openMemoryAccounts } from '../../../../src/server/resources/memory-accounts.ts';
+import { planMemory } from '../../../../src/server/resources/memory-plan.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
+
+const plan = { ...planMemory(1024 * MiB), requests: 300, responses: 100 };
+const open = () => openMemoryAccounts(plan, { logger: silentLogger, clock: systemClock });
+
+it('takes the memory in proportion, and gives it back to those that wait', () => {
+  const { requests, responses, projections } = open();
+  projections.charge(projections.limit);
+  expect([requests.capacity, responses.capacity]).toEqual([75, 25]);
+  expect([requests.take(74), requests.take(1), requests.take(1)]).toEqual([true, true, false]);
+  const granted = vi.fn();
+  requests.wait(225, granted);
+  projections.release(projections.limit);
+  expect(granted).toHaveBeenCalledOnce();
+});
+
+it('still admits the largest request', () => {
+  const { requests, projections } = open();
+  projections.charge(projections.limit);
+  expect(requests.take(300)).toBe(true);
+});
+
+it('takes it from worker threads too', () => {
+  const { requests, projections } = open();
+  const worker = new BorrowedBudget(new BudgetLender(requests).shared, { call: () => undefined });
+  projections.charge(projections.limit);
+  expect([worker.take(74), worker.take(1), worker.take(1)]).toEqual([true, true, false]);
+});

@@ -5,7 +5,7 @@ import { startMembers } from '../three-members.ts';
 import { startEtcd } from './etcd.ts';
 import { goSdk, ourSdk, wire } from './clients.ts';
 import * as ours from './loading/our-loads.ts';
-import { startOne, startSecured, startThree } from './loading/our-stores.ts';
+import { startOne } from './loading/our-stores.ts';
 import * as theirs from './loading/their-loads.ts';
 import type { Load, Shape } from './measure.ts';
 import { startNats } from './nats.ts';
@@ -23,10 +23,7 @@ export const SYSTEMS = {
   umadb: startUmaDb,
   postgres: startEventTable,
   'filled one': startOne,
-  'filled secured': startSecured,
-  'filled three': startThree,
   'filled postgres': theirs.startFilledPostgres,
-  'filled umadb': theirs.startFilledUmaDb,
 } satisfies Record<string, (directory: string) => Promise<RunningPeer>>;
 
 export type SystemName = keyof typeof SYSTEMS;
@@ -89,13 +86,11 @@ const APPENDS: readonly Comparison[] = [
   pair('unary calls', unary(1024), unaryPut(1024)),
   pair('unary calls', unary(64), unaryPut(64)),
   pair('unary calls', unary(1), unaryPut(1)),
-  ...[1024, 64, 1].map((inFlight) => pair('SDK', append(inFlight), publish(inFlight))),
-  pair('one server', alone(1024), umadb(1024)),
+  ...[64, 1].map((inFlight) => pair('SDK', append(inFlight), publish(inFlight))),
   ...[umadb, insert].flatMap((other) => [
     pair('one server', alone(64), other(64)),
     pair('one server', alone(1), other(1)),
     pair('one server', alone(16, 100), other(16, 100)),
-    pair('one server', alone(1, 100), other(1, 100)),
   ]),
 ];
 
@@ -115,15 +110,6 @@ const LOADS: readonly Comparison[] = [
   ]),
   pair('plain ReadStream', casesOf('filled one', ours.readStream)(64), select(64)),
   pair('KurrentDB API', casesOf('filled one', ours.readKurrent)(64), select(64)),
-  ...(['secured', 'three'] as const).flatMap((kind) => [
-    pair(`${kind}: load`, casesOf(`filled ${kind}`, ours.load)(64), select(64)),
-    pair(`${kind}: load, then append`, casesOf(`filled ${kind}`, ours.loadAndAppend)(64), selectAndInsert(64)),
-  ]),
-  pair(
-    'load by tag, then append with a condition',
-    casesOf('filled one', ours.loadByTagAndAppend)(64),
-    casesOf('filled umadb', theirs.readByTagAndAppend)(64),
-  ),
 ];
 
 /** Both systems get calls at the same rate. `inFlight` is then the most that the other one gets. */

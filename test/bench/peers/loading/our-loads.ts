@@ -2,8 +2,7 @@
  * How applications load from our stores. Every client decodes all events.
  */
 import { Client, credentials } from '@grpc/grpc-js';
-import { AppendConditionFailedError, WrongExpectedVersionError } from '../../../../src/client/index.ts';
-import type { GraveyarClient } from '../../../../src/client/index.ts';
+import { GraveyarClient, WrongExpectedVersionError } from '../../../../src/client/index.ts';
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { EventStoreService, ReadStreamRequest } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { encodeFields, pathOf } from '../../../support/kurrent/sample-calls.ts';
@@ -11,17 +10,16 @@ import { repeatCall } from '../clients.ts';
 import type { Load } from '../measure.ts';
 import { PAYLOAD } from '../prepared-requests.ts';
 import { anyStream, checked, HOT_STREAMS } from './data.ts';
-import { clientOf } from './our-stores.ts';
 
 function withSdk(prepare: (client: GraveyarClient) => () => Promise<unknown>): Load {
   return async (address, shape, window) => {
-    using client = clientOf(address);
+    using client = new GraveyarClient(address);
     return await repeatCall(prepare(client), shape, window);
   };
 }
 
 /** A call for each read, as generated clients make it. */
-export function withGrpc(prepare: (client: Client) => () => Promise<unknown>): Load {
+function withGrpc(prepare: (client: Client) => () => Promise<unknown>): Load {
   return (address, shape, window) => {
     const client = new Client(address, credentials.createInsecure());
     return repeatCall(prepare(client), shape, window).finally(() => client.close());
@@ -29,12 +27,7 @@ export function withGrpc(prepare: (client: Client) => () => Promise<unknown>): L
 }
 
 /** The decoded messages of a server-streaming call. */
-export function messagesOf<T>(
-  client: Client,
-  path: string,
-  request: Uint8Array,
-  decode: (bytes: Buffer) => T,
-): Promise<T[]> {
+function messagesOf<T>(client: Client, path: string, request: Uint8Array, decode: (bytes: Buffer) => T): Promise<T[]> {
   return new Promise((resolve, reject) => {
     const messages: T[] = [];
     const call = client.makeServerStreamRequest(path, (bytes: Buffer) => bytes, decode, Buffer.from(request));
@@ -47,7 +40,7 @@ export function messagesOf<T>(
 
 /** Two commands meet on a stream now and then. */
 function ignoreConflict(error: unknown): void {
-  if (!(error instanceof WrongExpectedVersionError || error instanceof AppendConditionFailedError)) throw error;
+  if (!(error instanceof WrongExpectedVersionError)) throw error;
 }
 
 const newEvents = (stream: string) => [{ type: 'bench', data: PAYLOAD, tags: [stream] }];
@@ -79,14 +72,6 @@ export const commandWithKeptState = withSdk((client) => {
   const data = PAYLOAD.toString().slice(2);
   let made = 0;
   return () => counter.handle(`kept-${made++ % KEPT_STREAMS}`, data);
-});
-
-export const loadByTagAndAppend = withSdk((client) => async () => {
-  const streamId = anyStream();
-  const query = { items: [{ types: [], tags: [streamId] }] };
-  const { position } = checked(await client.readAll({ filter: { kind: 'query', query } }).toArray());
-  const condition = { query, afterPosition: position };
-  await client.transaction([{ streamId, events: newEvents(streamId) }], { condition }).catch(ignoreConflict);
 });
 
 export const readStream = withGrpc((client) => {

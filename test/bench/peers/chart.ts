@@ -1,0 +1,50 @@
+/**
+ * Draws the chart of the performance page from the output of `npm run bench -- peers --json`:
+ *
+ * npm run --silent bench -- chart < figures.jsonl > docs/performance.svg
+ */
+import { readFileSync } from 'node:fs';
+import { defined } from '../../../src/lib/assert.ts';
+
+interface Row {
+  readonly against: string;
+  readonly what: string;
+  readonly ratio: number;
+}
+
+const BARS = [
+  ['etcd', 'SDK, 64 in flight', '64 appends at a time'],
+  ['etcd', 'SDK, 1 in flight', 'one append at a time'],
+  ['etcd', 'unary calls, 64 in flight', '64 unary appends at a time'],
+  ['PostgreSQL', 'one server, 64 in flight', '64 appends at a time'],
+  ['PostgreSQL', 'one server, 1 in flight', 'one append at a time'],
+  ['PostgreSQL', 'load of a hot stream, 64 in flight', '64 hot loads at a time'],
+  ['PostgreSQL', 'load, 64 in flight', '64 cold loads at a time'],
+  ['PostgreSQL', 'load, 1 in flight', 'one cold load at a time'],
+] as const;
+/** The bars begin at a ratio of 1. The scale is logarithmic, so a half is as long as a double. */
+const EQUAL_X = 440;
+const DOUBLING_WIDTH = 60;
+const ROW_HEIGHT = 24;
+
+const lines = readFileSync(0, 'utf8').split('\n');
+const rows = lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as Row);
+const bars = BARS.map(([system, what, label], index) => {
+  const row = rows.find((one) => one.against.startsWith(system) && one.what === what);
+  const { ratio } = defined(row, `the row "${what}" of ${system}`);
+  const length = Math.round(Math.log2(ratio) * DOUBLING_WIDTH);
+  const y = (index + 2) * ROW_HEIGHT;
+  const box = `x="${EQUAL_X + Math.min(0, length)}" y="${y - 13}" width="${Math.abs(length)}" height="16"`;
+  return `<text x="10" y="${y}">${system}: ${label}</text>
+<rect ${box} fill="${ratio >= 1 ? '#1f6fb2' : '#c4621a'}"/>
+<text x="${EQUAL_X + Math.max(0, length) + 6}" y="${y}">${ratio.toFixed(2)}</text>`;
+});
+const height = (BARS.length + 2) * ROW_HEIGHT;
+console.log(`<svg xmlns="http://www.w3.org/2000/svg" width="660" height="${height}" font-family="sans-serif" font-size="13">
+<rect width="100%" height="100%" fill="white"/>
+<text x="10" y="20" font-weight="bold">graveyar_db's rate, divided by that of</text>
+<text x="${EQUAL_X - 6}" y="20" text-anchor="end">slower</text>
+<text x="${EQUAL_X + 6}" y="20">faster</text>
+${bars.join('\n')}
+<path d="M${EQUAL_X} 8V${height - 12}" stroke="black"/>
+</svg>`);

@@ -22,7 +22,7 @@ export interface SegmentFile {
 
 const SEGMENT_NAME = /^(\d{10})\.segment$/;
 const PREPARING_SUFFIX = '.preparing';
-/** A new segment is filled in steps of this size. A write of the log may wait behind one step. */
+/** A new segment is filled in multiples of this size. A write of the log may wait behind one. */
 const STEP_BYTES = 256 * KiB;
 
 /** File name of segment `sequence`. */
@@ -32,7 +32,7 @@ export function segmentName(sequence: number): string {
 
 /**
  * Durably creates a new segment file, blank after the header, and opens it for reading and writing.
- * Between two steps it waits for `pace`, which gets the share of the file that is filled.
+ * Each step waits for `pace`, which gets the share that is filled and returns the share to reach.
  */
 export async function createSegmentFile(
   fileSystem: FileSystem,
@@ -40,7 +40,7 @@ export async function createSegmentFile(
   sequence: number,
   bytes: number,
   logId: number,
-  pace?: (filled: number) => Promise<void>,
+  pace?: (filled: number) => Promise<number>,
 ): Promise<SegmentFile> {
   assert(
     bytes > SEGMENT_HEADER_BYTES && bytes <= SEGMENT_BYTES_MAX,
@@ -52,11 +52,11 @@ export async function createSegmentFile(
   await fileSystem.unlink(preparing);
   const blank = await fileSystem.open(preparing, 'create');
   try {
-    for (let filled = STEP_BYTES; pace !== undefined && filled < bytes; filled += STEP_BYTES) {
+    for (let filled = 0; filled < bytes;) {
+      const due = pace === undefined ? 1 : await pace(filled / bytes);
+      filled = Math.min(bytes, Math.max(filled + STEP_BYTES, Math.ceil((due * bytes) / STEP_BYTES) * STEP_BYTES));
       await blank.preallocate(filled);
-      await pace(filled / bytes);
     }
-    await blank.preallocate(bytes);
     await blank.write([page], 0);
     await blank.datasync();
   } catch (error) {

@@ -47,7 +47,7 @@ export class SegmentPreparer {
       return;
     }
     this.#due = new ThresholdWaiters(share);
-    const pace = share < 1 ? (filled: number) => this.#due.wait(filled) : undefined;
+    const pace = (filled: number): Promise<number> => this.#due.wait(filled).then(() => this.#due.value);
     this.#next = createSegmentFile(this.#fileSystem, this.#directory, sequence, this.#segmentBytes, this.#logId, pace);
     this.#next.catch(() => undefined);
   }

@@ -47,7 +47,9 @@ export const settings = z
       .describe('Lowest level to log.'),
     logSize: mebibytes
       .default('64Mi')
-      .describe('Size of the Raft log at which its old part is deleted, 1Mi to 64Gi. It bounds the restart time.'),
+      .describe(
+        'How much the Raft log may grow before its old part is deleted, 1Mi to 64Gi. It bounds the restart time.',
+      ),
     segmentSize: mebibytes.default('64Mi').describe('Size of a segment of the Raft log, 1Mi to 1Gi.'),
     reclaimRate: mebibytesOrNone
       .describe(

@@ -84,8 +84,11 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     connection.stopWaiting = systemClock.setTimer(IDLE_MILLIS, () => connection.accepted.destroy());
   };
   const serve = (connection: HttpConnection, request: IncomingMessage, response: ServerResponse): void => {
-    // A response that has lost its connection while it waited would never report that it closed.
-    if (response.socket?.destroyed !== false) return;
+    // A response that has not got the connection by now might never report that it has closed.
+    if (response.socket?.destroyed !== false) {
+      request.socket.destroy();
+      return;
+    }
     connection.stopWaiting?.();
     slots.busy(connection.accepted);
     response.once('close', () => {

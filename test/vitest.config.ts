@@ -11,19 +11,25 @@ const UNIT = ['test/unit/**', 'test/tidy/**'];
 const END_TO_END = ['test/e2e/**'];
 /** These take long to set up, and belong to `npm run test:long`. */
 const LONG = ['test/cql/**', 'test/kurrent/**'];
-/** So do these. They test the tests, or take minutes for what CI checks in a shorter form. */
+/** So do these. They test the tests, or take long for parts that CI also covers otherwise. */
 const EXTENDED = [
   'test/abuse/abuse',
-  'test/operator/{life.api-server,security.api-server,members-label}',
+  'test/chaos/s3-archive',
+  'test/cluster/{applications/read-models,security/tls-rotation,security/turn-on-tls}',
+  'test/integration/projections/many',
+  'test/operator/members-label',
+  'test/operator/{drift,fork,life,operators,platform,quarantine,security}.api-server',
+  'test/page/outdated-views',
   'test/releases/sign-in',
   'test/simulation/{reach,operator/plan-mistakes}',
+  'test/tooling/kubernetes/control-plane.api-server',
 ];
 /** These need more than Node: root, Java, Kubernetes, openssl, or outside data and packages. */
 const SYSTEM = [
   'test/{operator,chart,tooling,abuse,chaos,package,page}/**',
   'test/**/full-disk',
   'test/cli/{security/certs,serve,transfer/parquet/readers,wrong-input}',
-  'test/cluster/{cassandra,applications/read-models,applications/postgres-import}',
+  'test/cluster/{cassandra,applications/postgres-import}',
   'test/integration/{server/offered-tls,net/company-certificates,net/tls-files}',
   'test/integration/backup/s3',
   'test/raft/conformance',
@@ -31,11 +37,12 @@ const SYSTEM = [
 /** These lie among the quick files, but wait for real timeouts or start many processes. */
 const WAITING = [
   'test/contract/client/{connecting,cut-off-member,deadlines,unreachable-servers}',
+  'test/contract/kurrent/{append-records,one-store,persistent-subscriptions,subscription-settings}',
   'test/contract/search/engines',
   'test/contract/security/jwt',
   'test/docs/examples',
   'test/integration/grpc/{idle-subscribers,upload-windows,workers}',
-  'test/integration/server/{leader-label,start-settings}',
+  'test/integration/server/{collect-buffers,leader-label,outdated-rights,start-settings,tune-v8}',
 ];
 /** These set globals: the clock, the proxy, the tracer, or the messages of KurrentDB's clients. */
 const ISOLATED = [

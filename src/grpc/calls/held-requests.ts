@@ -74,7 +74,9 @@ export class HeldRequests {
    */
   checkMemory(): void {
     const requests = this.#context.memory?.requests;
-    if (requests === undefined || !this.#keepsMuch || requests.used <= requests.limit) return;
+    if (requests === undefined || !this.#keepsMuch) return;
+    // One call may use memory that is set aside, so that the largest request still passes.
+    if (requests.used <= Math.min(requests.limit, requests.capacity + this.#bytes)) return;
     const details = { queue: 'memory for requests', limit: requests.limit };
     throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
   }

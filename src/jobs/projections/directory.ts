@@ -23,7 +23,7 @@ import { OwnerRights } from './owner-rights.ts';
 import { writeFenced } from './progress.ts';
 import { creationParts, firstCheckpoint, readProjections } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
-import { Runner } from './runner.ts';
+import { Runner, SPARE_SCRIPTS } from './runner.ts';
 import type { RunnerParts } from './runner.ts';
 import type { Script, ScriptDefinition } from './sandbox/script.ts';
 import { SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
@@ -204,8 +204,7 @@ export class Directory implements JobInstance {
     if (name.startsWith(SYSTEM_PREFIX) && SYSTEM_SCRIPTS.get(name) !== text) {
       throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
     }
-    // A new projection leaves room for one more script, or no projection could be corrected.
-    const script = await this.parts.sandbox.load(text, this.#runners.has(name) ? 0 : 1);
+    const script = await this.parts.sandbox.load(text, this.#runners.has(name) ? 0 : SPARE_SCRIPTS);
     try {
       this.#checkStreams(name, script.definition);
       await new OwnerRights(name, this.parts.access.actingFor(owner)).checkSource(script.definition);

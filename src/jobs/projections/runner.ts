@@ -76,6 +76,9 @@ const RETRY_MILLIS = 200;
 /** A failure that usually passes counts as a problem after so many steps in a row. */
 const FAILURES_MAX = 5;
 
+/** Projections leave memory for this many more scripts, because an update loads a second one. */
+export const SPARE_SCRIPTS = 1;
+
 export class Runner {
   readonly states: States;
   /** Wakes whoever waits for the store, or for a change of this runner. */
@@ -116,10 +119,15 @@ export class Runner {
     return this.problem === null ? 'running' : 'blocked';
   }
 
-  /** Returns whether no erasure below this revision of `$erasures` will still change a state. */
+  /**
+   * Returns whether no erasure below this revision of `$erasures` will still change a state. Throws
+   * PROJECTION_NOT_READY if that needs the script, and the script cannot be loaded.
+   */
   hasFollowed(erasuresEnd: number): boolean {
-    const { checkpoint, feed } = this;
-    return checkpoint.erasuresEnd >= erasuresEnd || checkpoint.clearing !== null || feed?.isPerStream === false;
+    const { checkpoint, feed, problem } = this;
+    if (checkpoint.erasuresEnd >= erasuresEnd || checkpoint.clearing !== null) return true;
+    if (feed !== null || problem === null) return feed?.isPerStream === false;
+    throw projectionError('PROJECTION_NOT_READY', this.definition.name, `cannot follow an erasure: ${problem}`);
   }
 
   /** Throws PROJECTION_NOT_READY if the states and the position do not fit the events. */
@@ -221,7 +229,11 @@ export class Runner {
     const { clearing } = this.checkpoint;
     signal.throwIfAborted();
     if (clearing !== null) return this.#clear(clearing);
-    this.feed ??= new Feed(this.definition.name, await sandbox.load(this.definition.script), this.#parts);
+    this.feed ??= new Feed(
+      this.definition.name,
+      await sandbox.load(this.definition.script, SPARE_SCRIPTS),
+      this.#parts,
+    );
     // Later erasures wait for the next round, so that `$deleted` runs for a stream that is erased.
     const erasuresEnd = this.#parts.erasuresEnd();
     try {

@@ -40,7 +40,9 @@ export function reportMemory(
   createMemoryMetrics(registry, [
     ...Object.values(accounts).map((budget: ByteBudget) => ({
       name: budget.name,
-      limit: budget.limit,
+      get limit() {
+        return budget.capacity;
+      },
       used: () => budget.used,
     })),
     { name: 'appends', limit: plan.appends, used: () => pipeline.appends.queuedBytes },

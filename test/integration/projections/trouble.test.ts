@@ -6,6 +6,7 @@ import { diskFull } from '../../../src/domain/errors.ts';
 import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { eventsOf } from '../../../src/jobs/projections/store-events.ts';
+import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { encodeGroup } from '../../../src/record/group.ts';
 import { recordsIn } from '../../../src/record/removed-records.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
@@ -148,4 +149,20 @@ it('names the release that a server without projections lacks', async () => {
   const refusal = { code: 'UNIMPLEMENTED', message: 'server projections need 0.3.0 or later on all members' };
   await expect(projections.create('p', 'fromAll()')).rejects.toMatchObject(refusal);
   await expect(projections.list()).rejects.toMatchObject(refusal);
+});
+
+it('says that a leader has no memory for its script, and can still be deleted', async () => {
+  await using scene = await Scene.open();
+  const first = await scene.lead();
+  await first.client.serverProjections.create('p', collecting('fromAll().foreachStream()'));
+  await add(first.client, 'a', 1);
+  await first.client.serverProjections.state('p', { atLeast: 'end' });
+  await first.job.close();
+  const { client } = await scene.lead({ budget: new ByteBudget('projections', 1) });
+  await expect.poll(async () => (await client.serverProjections.get('p')).error).toContain('no room for scripts');
+  await client.eraseEvents('a', [0], { reason: 'asked' });
+  const reading = client.serverProjections.state('p', { partition: 'a', deadlineMillis: 20_000 });
+  await expect(reading).rejects.toMatchObject({ code: 'PROJECTION_NOT_READY' });
+  await client.serverProjections.delete('p');
+  await expect.poll(() => client.serverProjections.list()).toEqual([]);
 });
